@@ -1,5 +1,5 @@
-// The only globals beyond the language that the pure layers may use (tsconfig.pure.json):
-// both are pure functions of their arguments and exist in every runtime.
+// The code listed in tsconfig.pure.json may use only standard ECMAScript globals, plus TextEncoder
+// and TextDecoder. These two are allowed because they do no I/O and exist in every runtime.
 
 declare class TextEncoder {
   encode(input?: string): Uint8Array<ArrayBuffer>;

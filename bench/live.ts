@@ -12,7 +12,7 @@ const QUERIES = 1000;
 const WRITERS = 64;
 const MEASURED_MS = 10_000;
 
-/** The files that implement live queries. Time in the functions they call is counted too. */
+/** Matches the source files that implement live queries, to find them in the CPU profile. */
 const LIVE_QUERY_FILES = /\/src\/(?:changes\/live|api\/live|db\/changes)\.ts$/;
 
 const directory = mkdtempSync(join(tmpdir(), 'quorlite-live-'));

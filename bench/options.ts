@@ -28,7 +28,7 @@ export interface Timing {
   readonly plainMs: number;
   /** The number of times the failover benchmark kills the leader. */
   readonly kills: number;
-  /** The time budget for each result table. No new round starts once it is used up. */
+  /** Time allowed for measuring one table of the report. After that, no new round starts. */
   readonly budgetMs: number;
 }
 

@@ -3,7 +3,9 @@ import path from 'node:path';
 import { type Durability, type PlainResult, PlainSqlite } from './systems/sqlite.ts';
 import { isWrite, type Operation, rowsPerRequest, type Workload } from './workloads/workload.ts';
 
-/** The results of one plain SQLite operation in all rounds. */
+/**
+ * The measurements of one operation run directly on SQLite, one per repetition of the benchmark.
+ */
 export interface PlainSamples {
   readonly name: string;
   readonly operation: Operation;

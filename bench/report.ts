@@ -70,7 +70,10 @@ export function verdictOf(row: RowSamples, pair: Pair): Verdict {
   return ratio >= ratioMin ? 'pass' : 'FAIL';
 }
 
-/** Formats the result table and any failed samples. If `wanted` is true, includes the targets. */
+/**
+ * Formats the benchmark results as a table, followed by the errors of any failed runs. If `wanted`
+ * is true, the table also shows each workload's throughput target.
+ */
 export function formatRows(rows: readonly RowSamples[], pair: Pair, wanted: boolean): string {
   const compared = pair.rival !== null;
   const head = ['row', ...clusterHead(pair.ours), 'load us'];

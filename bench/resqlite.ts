@@ -1,4 +1,7 @@
-/** Runs ReSqlite's benchmark files on three nodes and on plain SQLite (one sync per statement). */
+/**
+ * Runs the SQL benchmark files of ReSqlite, another replicated SQLite, on a three-node quorlite
+ * cluster and on plain SQLite. Plain SQLite syncs to disk after each statement.
+ */
 
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';

@@ -78,8 +78,9 @@ const WARM_UP: readonly Pick<Workload, 'role' | 'clients' | 'operation' | 'rqlit
 ];
 
 /**
- * Runs each kind of operation on the nodes where it will be measured. V8 keeps compiling for
- * several seconds. Without this warm-up, compilation took 15 % of a server's CPU in round one.
+ * Warms up the servers by running each kind of operation on the nodes where it will be measured.
+ * V8's JIT compiler needs several seconds to optimize the code. Without this warm-up, compilation
+ * took 15 % of a server's CPU time in the first round.
  */
 export async function warmUp(settings: RoundsSettings): Promise<void> {
   const { contenders, workloads, signal, onRow } = settings;

@@ -128,7 +128,7 @@ async function firstStage(
     : null;
   const contenders = [ours, rival].filter((each) => each !== null);
   const onRound = async (): Promise<void> => plain?.measure(timing.plainMs);
-  // The targets are relative to rqlite, so they apply only when rqlite is measured.
+  // `ratioMin` is a performance target relative to rqlite. Drop it if rqlite is not measured.
   const workloads = systems.has('rqlite')
     ? selection.workloads
     : selection.workloads.map((workload) => ({ ...workload, ratioMin: null }));
@@ -148,7 +148,8 @@ async function firstStage(
 /** Runs the write workloads with delayed disk syncs. Returns null if this was not requested. */
 async function delayedStage(run: Run, rival: Contender | null): Promise<Stage | null> {
   const { systems, selection, syncDelayMs, quick } = run.options;
-  // A slow disk affects only writes. A quick run skips writes through a follower.
+  // Keep only writes, as a slow disk does not affect reads. `--quick` sends them only to the
+  // leader.
   const workloads = selection.workloads.filter(
     ({ operation, role }) => isWrite(operation) && (role === 'leader' || !quick),
   );

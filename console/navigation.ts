@@ -11,7 +11,7 @@ import { Sql } from './pages/sql.tsx';
 import { Users } from './pages/users.tsx';
 import type { PageProps } from './state.ts';
 
-/** A page of the console. Pages that need the permission `query` show the selected database. */
+/** A page of the web console. `needs` is the permission required to view it. */
 export interface Page {
   readonly path: string;
   readonly title: string;

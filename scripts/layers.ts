@@ -21,7 +21,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   trace: { imports: ['base'] },
 
   raft: { imports: ['base'], pure: true },
-  // Reuses the log and the effect handling of the `raft` layer.
+  // Implements chain replication. Imports `raft` to reuse code such as the log.
   chain: { imports: ['base', 'raft'], pure: true },
   sql: { imports: [], pure: true },
   command: { imports: ['base'], pure: true },
@@ -37,12 +37,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   tls: { imports: ['base'] },
   // Importing this layer loads the gRPC packages, so other layers do so only when gRPC is enabled.
   grpc: { imports: ['base', 'package'] },
-  // The gRPC transport loads its `.proto` file with the `grpc` layer. The `library` and `cli`
-  // layers choose the transport.
+  // Connects nodes to each other. Imports `grpc` to load the `.proto` file of the gRPC transport.
   peer: { imports: ['base', 'raft', 'chain', 'tls', 'grpc'] },
-  // Imports `result` for the interface through which result encoders read rows from SQLite's heap.
+  // Imports `result` for the `RowSource` interface, which this layer implements to expose rows.
   engine: { imports: ['base', 'result'] },
-  // Imports `engine` to present page versions to SQLite as files, and `storage` to store them.
+  // Keeps multiple versions of each database page. Imports `storage` to write the pages to disk,
+  // and `engine` for the virtual file interface through which SQLite accesses them.
   pages: { imports: ['base', 'storage', 'engine'] },
   // Imports `sql` to scan statements for keywords when it checks the client's permissions.
   execute: { imports: ['base', 'sql', 'command', 'result', 'changes', 'engine'] },
@@ -50,7 +50,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   functions: { imports: ['base', 'package', 'command', 'engine'] },
 
   replica: { imports: ['base', 'raft', 'chain', 'storage', 'peer'] },
-  // Implements the replica's state machine interface for a database, using the layers above.
+  // Implements the state machine interface of the `replica` layer for a SQLite database.
   machine: {
     imports: [
       'base',
@@ -90,12 +90,13 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
 
-  // Imports `command` to send statements, `sql` to detect parameters inside quotes, and `access`
-  // for the types that describe users.
+  // Imports `command` to send statements, and `access` for the types that describe users. Imports
+  // `sql` to reject a statement that has a parameter placeholder inside a quoted string.
   api: { imports: ['base', 'trace', 'sql', 'command', 'changes', 'access'] },
 
-  // Imports `result` to read the catalog table, `machine` to read it on a stopped node, `raft` and
-  // `host` to create replication groups, and `api` for its file helpers.
+  // Maintains the table that lists all databases. Imports `result` to read that table, and
+  // `machine` to read it while the node is stopped. Imports `raft` and `host` to create replication
+  // groups, and `api` for file helpers.
   catalog: {
     imports: [
       'base',
@@ -111,8 +112,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
 
-  // The client protocols call the `db` layer with statements from `command` and formats from
-  // `result`. The Hrana protocol imports `sql` to detect input with more than one statement.
+  // Implements the client protocols. They build requests with `command`, run them with `db`, and
+  // encode the rows with `result`. They use `sql` to split SQL text into statements.
   serve: {
     imports: [
       'base',
@@ -190,12 +191,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'serve',
     ],
   },
-  // Published as `quorlite/craq`. Imports `api` to store objects in SQL tables. It can also store
-  // them in key-value stores, for which it reuses the state machine code of `consensus`.
+  // A chain-replicated object store, published as `quorlite/craq`. Imports `api` to keep objects in
+  // SQL tables. Imports `consensus` to run a key-value store as a replicated state machine.
   craq: { imports: ['base', 'chain', 'storage', 'peer', 'replica', 'host', 'consensus', 'api'] },
-  // Imports `sql` to split shell scripts into statements, `catalog` to recover a stopped node's
+  // Imports `sql` to split SQL scripts into statements, `catalog` to recover a stopped node's
   // files, and `access` to list the permissions in the help text. The `doctor` command imports
-  // `storage`, `archive` and `sinks` to check the files that a node would read.
+  // `storage`, `archive` and `sinks` to check a node's data and configuration files.
   cli: {
     imports: [
       'base',

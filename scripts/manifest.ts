@@ -3,8 +3,10 @@
 //
 //   node scripts/manifest.ts publish   writes the package.json to publish
 //   node scripts/manifest.ts restore   restores the development package.json
-//   node scripts/manifest.ts refuse    makes `npm publish` of the folder fail, because npm would
-//                                      reread and publish the restored development package.json
+//   node scripts/manifest.ts refuse    fails with the advice to publish a tarball
+//
+// `refuse` blocks a plain `npm publish` in this folder. That command reads package.json again after
+// postpack has restored it, and so would send the development version to the registry.
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

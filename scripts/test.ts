@@ -31,10 +31,10 @@ interface Outcome {
   readonly counts: Counts;
 }
 
-// Without this cache, every process and thread strips the types of hundreds of files again.
+// Without this cache, every process and thread compiles hundreds of TypeScript files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
 
-// The processes and worker threads that tests start run the built package.
+// When a test starts a process or worker thread, use the bundled build instead of the sources.
 process.env['QUORLITE_TEST_BUILT'] ??= '1';
 await bundle();
 
@@ -57,7 +57,7 @@ console.log(closingLines(counts, performance.now() - startedMs));
 if (process.argv.length === 2) console.log('ℹ The remaining tests run with: npm run test:long');
 process.exitCode = ok ? 0 : 1;
 
-/** Runs `files` in a child process. A child that exits without reporting counts has failed. */
+/** Runs `files` in a child process. The job fails if the child exits without reporting results. */
 async function runFiles({ kind, files }: Job): Promise<Outcome> {
   const name = kind === 'integration' ? `tests of ${files.join()}` : `job "${kind}"`;
   const reporter = fileURLToPath(new URL('./testing/reporter.ts', import.meta.url));

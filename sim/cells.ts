@@ -49,7 +49,7 @@ export class VersionedCells {
     return this.#changes.length > 0;
   }
 
-  /** Returns the changes made through `newest` since the last call. */
+  /** Returns the writes that commands have made since the last call of this method. */
   takeChanges(): Changes {
     const changes = this.#changes;
     this.#changes = [];

@@ -50,7 +50,7 @@ export type Answer =
       readonly ok: true;
       readonly result: OpResult;
       readonly index: Index;
-      /** The serial number of the execution that produced the result; 0 for a read. */
+      /** For a write, the unique number that the simulator gave to its execution. 0 for a read. */
       readonly serial: number;
       /** Whether the node that received the request served it without forwarding it. */
       readonly here: boolean;
@@ -152,7 +152,10 @@ interface LocalRead extends ReadResult {
   readonly term: Term;
 }
 
-/** Creates the read path. Each read served from local state is reported to the invariants. */
+/**
+ * Creates the node's `ReadService`. Whenever the node reads its own data for a client, the
+ * simulator's invariant checks are notified.
+ */
 function makeReading(parts: Parts, rpc: Rpc): ReadService {
   const { participant, replica, clock, machine, setup, random } = parts;
   const { watch } = participant.group;

@@ -50,7 +50,10 @@ export const COUNTERS = [
   'removalsAcknowledged',
 ] as const;
 
-/** Events that occur only with SQLite. The model state machine does not deduplicate requests. */
+/**
+ * Events that occur only in simulations that run real SQLite. The other simulations use a
+ * simplified state machine, which does not detect repeated writes.
+ */
 export const SQLITE_ONLY: ReadonlySet<Counter> = new Set<Counter>(['repeatedWrites']);
 
 /** Events that occur only with chain replication. */

@@ -3,8 +3,8 @@ import type { Cluster } from './cluster.ts';
 import type { SimulatedNode } from './node.ts';
 
 /**
- * Flips a bit in a database file of `node`. Does nothing unless the node is a voter, because it
- * needs a snapshot from another member to recover.
+ * Flips a bit in a database file of `node`, but only if the node is a voter. A damaged node needs a
+ * snapshot from another member to recover, and a node outside the group would never get one.
  */
 export function damagePage(cluster: Cluster, node: SimulatedNode): void {
   const config = cluster.leader()?.watched.core?.config;
@@ -21,13 +21,17 @@ export function damagePage(cluster: Cluster, node: SimulatedNode): void {
   participant.machine?.forgetPages();
 }
 
-/** Runs a cluster verification through `node`, and checks the result against the known state. */
+/**
+ * Asks `node` to compare the data of all nodes, as an operator would. Checks the reported result
+ * against the simulator's own record of each node's data.
+ */
 export function verify(cluster: Cluster, node: SimulatedNode | null, timeoutMs: number): void {
   const client = node?.client ?? null;
   if (node === null || client === null) return;
   const full = cluster.coverage.verifications % 2 === 0;
-  // A node that is unavailable both before and after the verification may have responded in
-  // between. To detect that, remember each node's process and its number of installed snapshots.
+  // A node that is unavailable during the whole verification must not report a result. But a node
+  // can recover, by restarting or installing a snapshot, and then fail again. To recognize such a
+  // node, remember each node's current process and its number of installed snapshots.
   const stateOf = ({ watched }: SimulatedNode): string => `${watched.lifetime}/${watched.replaced}`;
   const before = new Map(cluster.nodes.map((one) => [one.id, stateOf(one)]));
   const down = cluster.nodes.filter(isSilent);

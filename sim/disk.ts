@@ -39,10 +39,13 @@ type NameChange = { readonly at: number } & (
 /** The kinds of silent corruption: a flipped bit, a lost write, or a write to the wrong place. */
 export type Damage = 'bit-flip' | 'lost' | 'misdirected';
 
-/** The number of sectors at the end of a file in which a lost write cannot be detected. */
+/**
+ * Lost writes are not simulated in this many sectors at the end of a file. A node could not tell
+ * such damage from a write that a crash interrupted.
+ */
 const TAIL_SECTORS = 8;
 
-/** A file larger than this contains data beyond its header. */
+/** When choosing a file to corrupt, assume that files up to this size hold only a header. */
 const FULL_BYTES = 4608;
 
 /** What a power loss did to a disk. */
@@ -260,7 +263,8 @@ export class MachineDisk {
         .get(path)
         ?.durableContents()
         .findLastIndex((byte) => byte !== 0) ?? -1) + 1;
-    // Prefer the newest file: its data matters most and has no other copy on this disk.
+    // Prefer the last non-empty file in name order, which is normally the newest log file. Its
+    // entries are the least likely to be stored in the database file as well.
     const full = candidates.filter((path) => usedOf(path) > FULL_BYTES);
     const newest = this.#faultRandom.percent(60) ? full.at(-1) : undefined;
     const path = newest ?? this.#faultRandom.pick(candidates);
@@ -274,7 +278,7 @@ export class MachineDisk {
       inode.flip(position, 1 << this.#faultRandom.below(8));
       return `${path} at ${position}`;
     }
-    // Skip the end of the file, where a lost write cannot be detected.
+    // Skip the end of the file. A lost write there looks like a write that a crash interrupted.
     const sectors = Math.floor(used / SECTOR_BYTES) - TAIL_SECTORS;
     if (sectors <= 0) return null;
     const sector = this.#faultRandom.below(sectors);

@@ -18,8 +18,8 @@ export interface Event {
 const POLL_MS = 0.01;
 
 /**
- * The event queue, which alone advances global time. Events of a stalled process wait until the
- * stall ends. Events of a dead process are dropped.
+ * The simulator's event queue. Running an event sets the simulated clock to its time. Events
+ * of a stalled process wait until the stall ends. Events of a dead process are dropped.
  */
 export class Events {
   /** Global simulation time, in virtual milliseconds since the start of the run. */

@@ -16,7 +16,7 @@ export interface EntryPosition {
 
 /** The leader's response to a write. */
 export interface Executed {
-  /** The serial number of the execution that produced the result. */
+  /** Each execution of an operation gets a serial number. This one produced `result`. */
   readonly serial: number;
   /** The operation's result, or null if it failed and had no effect. */
   readonly result: OpResult;
@@ -49,7 +49,7 @@ export class Executions {
     this.#machine = parts.machine;
   }
 
-  /** Executes `op` on the newest state. Returns null if it continues as a long-running command. */
+  /** Executes `op` and returns the response. Returns null if `op` is slow and will finish later. */
   run(op: Op, deadline: number, key: RequestKey | null): Uint8Array | QuorliteError | null {
     const execution = { serial: this.#globalLog.nextSerial(), op };
     const bytes = this.#machine.run(op, { deadline, key, serial: execution.serial });
@@ -60,12 +60,16 @@ export class Executions {
     }
     const result = this.#kind.resultOf(bytes);
     const serial = this.#kind.serialOf(bytes) ?? execution.serial;
-    // A different serial number means that the request is a retry of an earlier execution.
+    // A retried request gets the stored reply of its first execution, with the old serial number.
+    // Nothing was executed in that case, so there is nothing to record.
     if (result !== null && serial === execution.serial) this.#unappended.push(execution);
     return encode({ serial, result });
   }
 
-  /** Executes one request of a transaction. The last request carries the whole operation. */
+  /**
+   * Executes one request of a multi-request transaction. `step.op` describes the transaction as a
+   * whole, and is null in all requests but the last.
+   */
   step(step: Step, deadline: number): Uint8Array | null {
     const { op } = step;
     const bytes = this.#machine.step(step, deadline);
@@ -75,8 +79,11 @@ export class Executions {
   }
 
   /**
-   * Wraps the outcome of a long-running command to track its entries and encode its response. If
-   * the command produced no entry, it is recorded with the last log entry, which `last` returns.
+   * Called when a long-running command finishes. Returns `outcome` with its result encoded, and
+   * with its log entries wrapped so that this class notices the final one.
+   *
+   * A command that produced no entries is attributed to the newest entry already in the log. `last`
+   * returns the position of that entry.
    */
   finished(outcome: Finished, last: () => EntryPosition): Finished {
     const { entries, result } = outcome;
@@ -89,8 +96,8 @@ export class Executions {
   }
 
   /**
-   * Records which commands produced the entry that was just appended, and returns their number. A
-   * command that produced several entries is recorded only with the last of them.
+   * Records which commands produced the log entry that was just appended, and returns how many
+   * there are. A command that produced several entries counts only for its last entry.
    */
   added(index: Index, term: Term): number {
     let executed: readonly Execution[] = this.#unappended;
@@ -112,8 +119,9 @@ export class Executions {
   }
 
   /**
-   * Yields `entries`, then sets `#isLast`. The replica reads one entry ahead, so the flag is set
-   * just before it appends the last entry.
+   * Yields `entries`, and sets `#isLast` when they run out. The consumer always asks for the next
+   * entry before it appends the current one to the log. So `#isLast` is already true when the last
+   * entry is appended.
    */
   *#watched(entries: Iterable<Uint8Array>, last: () => EntryPosition): Iterable<Uint8Array> {
     let isEmpty = true;

@@ -1,4 +1,4 @@
-/** Assertions for tests with handwritten plans. */
+/** Assertions for tests that run handwritten scenarios (plans) in the simulator. */
 import assert from 'node:assert/strict';
 
 import { addCoverage, type Coverage, noCoverage } from './counters.ts';
@@ -6,7 +6,10 @@ import { MUTATIONS } from './mutations.ts';
 import type { Plan } from './plan.ts';
 import { type Report, run } from './run.ts';
 
-/** Asserts that no plan violates an invariant. Returns their combined coverage. */
+/**
+ * Simulates each plan (a test scenario), and asserts that no invariant is violated. Returns the
+ * coverage counters, summed over all runs.
+ */
 export function expectHolds(plans: readonly Plan[]): Coverage {
   const coverage = noCoverage();
   for (const plan of plans) {
@@ -22,7 +25,10 @@ export function expectHolds(plans: readonly Plan[]): Coverage {
   return coverage;
 }
 
-/** Asserts that one of the plans detects the deliberate bug `name`, and returns its report. */
+/**
+ * Simulates each plan with the deliberate bug `name` enabled, and asserts that some run detects the
+ * bug. Returns the report of that run.
+ */
 export function expectFinds(name: string, plans: readonly Plan[]): Report {
   const mutation = MUTATIONS.find((candidate) => candidate.name === name);
   assert.ok(mutation !== undefined, `there is no mutation ${name}`);

@@ -267,7 +267,7 @@ export class FaultInjector {
         node.taint();
         const journal = (path: string): boolean => /\/journal\//.test(path);
         const any = (path: string): boolean => /\/journal\/|\/meta$|\/snapshots\//.test(path);
-        // Usually corrupt the journal; one bit flip in eight may hit any file.
+        // Corrupt the journal. One bit flip in eight may hit a snapshot or `meta` file instead.
         const everywhere = fault.how === 'bit-flip' && fault.at % 8 === 0;
         const hit = node.disk.damage(fault.how, everywhere ? any : journal);
         this.#cluster.trace(node.number, 'bf', hit ?? 'no data to corrupt');
@@ -291,7 +291,7 @@ export class FaultInjector {
       case 'add': {
         const node = this.#find(fault.node);
         if (node === null) return;
-        // As documented, a node may rejoin once it has been removed and wiped.
+        // A node may rejoin only after it has been removed from the cluster and its disk erased.
         const members = this.#cluster.leader()?.watched.core?.config.members ?? [];
         const isOut = members.length > 0 && !members.some(({ id }) => id === node.id);
         if (node.wiped && isOut) node.retired = false;
@@ -380,8 +380,8 @@ export class FaultInjector {
   }
 
   /**
-   * Whether `node` is a voter and enough voters remain without it. One more must remain if a disk
-   * has been corrupted.
+   * Whether `node` is a voter that may be removed. At least `VOTERS_MIN` voters must remain, or
+   * `VOTERS_MIN + 1` if any node's disk has been corrupted.
    */
   #mayRemove(node: SimulatedNode): boolean {
     const config = this.#cluster.leader()?.watched.core?.config;

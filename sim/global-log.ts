@@ -40,8 +40,9 @@ export class GlobalLog {
   }
 
   /**
-   * Records an entry that node `where` wrote. Checks Log Matching (I3): entries with the same index
-   * and term must have the same content, and follow an entry of the same term.
+   * Records an entry that node `where` wrote. Checks invariant I3, Log Matching: if two entries
+   * have the same index and term, their contents must be equal. The terms of the entries just
+   * before them (`previous`) must be equal too.
    */
   recordEntry(entry: Entry, previous: Term, where: string): void {
     const key = keyOf(entry.index, entry.term);
@@ -83,7 +84,7 @@ export class GlobalLog {
     }
   }
 
-  /** Returns the serial number for the next execution, starting at 1. */
+  /** Returns a new serial number, starting at 1. Each run of a client operation gets its own. */
   nextSerial(): number {
     return ++this.#serial;
   }
@@ -93,7 +94,10 @@ export class GlobalLog {
     this.#executions.set(keyOf(index, term), executed);
   }
 
-  /** Records an operation that ran after the entry at `index` and changed nothing. */
+  /**
+   * Records an operation that changed nothing, and so has no log entry of its own. The operation is
+   * listed under the entry at (index, term), after which it ran.
+   */
   addExecution(index: Index, term: Term, execution: Execution): void {
     this.recordExecutions(index, term, [
       ...(this.#executions.get(keyOf(index, term)) ?? []),

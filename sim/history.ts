@@ -17,7 +17,10 @@ export interface Record {
   result: OpResult;
   /** The log index of a write, or the index of the state that a read saw. */
   index: number;
-  /** The serial number of the execution that produced a write's result; 0 for a read. */
+  /**
+   * A retried write may be executed several times, and each execution gets a serial number. This is
+   * the number of the execution whose result the client received. It is 0 for a read.
+   */
   serial: number;
 }
 

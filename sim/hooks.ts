@@ -1,6 +1,6 @@
 import type { Invariant } from './watch.ts';
 
-/** The invariants' handlers, grouped by event, so that an event calls only its own handlers. */
+/** For each kind of simulator event, the callbacks that check invariants when it occurs. */
 export type Hooks = {
   readonly [K in keyof Required<Omit<Invariant, 'id'>>]: readonly NonNullable<Invariant[K]>[];
 };

@@ -14,8 +14,9 @@ interface PendingSync {
 }
 
 /**
- * The data needed to undo a write. After a blocking call, a process's clock is ahead of global
- * time. If the process crashes before global time catches up, its later writes must be undone.
+ * The data needed to undo a write that is dated in the future. The simulator models a blocking call
+ * by moving the process's clock ahead of the simulation's clock, so the process's next writes carry
+ * a future time. If the process crashes before that time, those writes must be undone.
  */
 interface EarlyWrite {
   readonly at: number;
@@ -69,7 +70,10 @@ export class Inode {
     return this.#durable.slice(0, this.#durableSize);
   }
 
-  /** Writes at process time `when.at`, which may be ahead of global time `when.now`. */
+  /**
+   * Writes to the page cache. `when.now` is the simulation's current time. `when.at` is the time on
+   * the writing process's clock, which runs ahead after a blocking call.
+   */
   write(
     bytes: Uint8Array,
     position: number,
@@ -110,8 +114,8 @@ export class Inode {
   }
 
   /**
-   * Applies the syncs that have completed by `now`. Each covers all writes before its start,
-   * including those of an earlier sync that is still in progress.
+   * Applies the syncs that have completed by `now`. A sync makes all earlier writes durable, so
+   * when one completes, any older sync that is still in progress is applied too.
    */
   settle(now: number): void {
     const last = this.#syncs.findLastIndex(({ completesAt }) => completesAt <= now);

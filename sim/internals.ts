@@ -14,7 +14,7 @@ export function stateOf(raft: Raft): State {
   return lastState(() => raft.status());
 }
 
-/** Returns the private state of a chain core. */
+/** Returns the private state of a `Chain`, which runs chain replication on one node. */
 export function chainStateOf(chain: Chain): ChainState {
   return lastChainState(() => chain.role);
 }
@@ -29,9 +29,9 @@ const lastChainState = interceptGetter(ChainState.prototype, 'leadership');
 const lastExecution = interceptGetter(Execution.prototype, 'ready');
 
 /**
- * Gives the simulator access to private instances of a class, by intercepting the getter `name`.
- * The returned function runs a callback that reads the getter, and returns the instance on which it
- * was last read.
+ * Lets the simulator reach an object that is stored in a private field. Replaces the getter `name`
+ * of the object's class with one that records `this`. The returned function runs `ask`, which must
+ * cause the getter to be read, and returns the recorded object.
  *
  * The original getter is never restored, because each change of a prototype makes V8 recompile its
  * methods.
@@ -76,7 +76,7 @@ export function withProperty<Owner extends object, Name extends keyof Owner, Res
   }
 }
 
-/** Returns the leader state of a core; null if it is not the leader. */
+/** Returns the leader-specific part of a node's Raft state, or null if the node is not leader. */
 export function leaderOf({ role }: State): Leader | null {
   return role.kind === 'leader' ? role : null;
 }

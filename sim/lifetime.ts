@@ -1,11 +1,11 @@
 import type { Events } from './events.ts';
 
 /**
- * The lifetime of one process, from start to crash. Its timers, deliveries and disk completions are
- * cancelled when it ends.
+ * The lifetime of one simulated process, from start to crash. When the process ends, its pending
+ * events are cancelled: timers, incoming messages and disk callbacks.
  */
 export class Lifetime {
-  /** The number of the node that runs the process. */
+  /** The numeric id of the simulated node that runs the process. */
   readonly node: number;
   /** The process's id, which is unique within the simulation. */
   readonly serial: number;
@@ -28,7 +28,8 @@ export class Lifetime {
   }
 
   /**
-   * The process's current time. After a blocking call it is ahead of global time (`events.now`).
+   * The current time as this process sees it. A simulated blocking call advances only this time, so
+   * it can be ahead of the simulator's clock (`events.now`).
    */
   get time(): number {
     return Math.max(this.#events.now, this.busyUntil);

@@ -130,7 +130,10 @@ function textOf(result: OpResult): string {
   return result === null ? '' : String(result);
 }
 
-/** Links calls and returns in time order. An operation that never returned has only its call. */
+/**
+ * Builds a linked list of the operations' start and end events, in time order. An operation that
+ * never returned has only a start event.
+ */
 function link(records: readonly Record[]): Node {
   const events: { readonly time: number; readonly order: number; readonly node: Node }[] = [];
   records.forEach((record, number) => {

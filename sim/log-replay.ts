@@ -1,10 +1,10 @@
 /**
- * Checks client responses by replaying the committed log. Every response identifies the execution
- * or log index that it came from. Replaying the committed operations on the reference model must
- * produce the same responses, and log order must agree with real-time order.
+ * Checks the responses that clients received against the committed log. The logged operations are
+ * replayed on a reference model, which must produce the same responses. Their order in the log must
+ * also agree with their order in real time.
  *
- * This check is cheap and covers whole transactions. `linearizability.ts` is an independent check
- * that does not use the log.
+ * This check is cheap, because every response says where in the log it belongs.
+ * `linearizability.ts` is an independent check that does not use the log.
  */
 import type { Index } from '../src/raft/entry.ts';
 import type { GlobalLog } from './global-log.ts';
@@ -59,7 +59,10 @@ function requireResult(record: Record, index: Index, expected: OpResult): void {
   );
 }
 
-/** Checks that an operation that returned before another started precedes it in the log. */
+/**
+ * Checks real-time order: if operation A returned before operation B started, then B must not come
+ * before A in the log.
+ */
 function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
   const strong = answered.filter(({ level }) => level !== 'none' && level !== 'weak');
   const calls = [...strong].sort((left, right) => left.calledAt - right.calledAt);
@@ -76,8 +79,8 @@ function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
     // A write that changed nothing may have no entry of its own.
     const mustExceed = record.level === 'write' && record.result !== false;
     if (record.index > highest.index || (!mustExceed && record.index === highest.index)) continue;
-    // A read may lag behind by entries that contain no operation. For example, a chain member may
-    // serve reads before it has applied the empty entry that starts an epoch.
+    // A read may miss log entries that contain no client operation, because they do not change the
+    // data. An example is the empty entry written when a replication chain is reconfigured.
     let { index } = record;
     while (
       record.level !== 'write' &&

@@ -28,7 +28,10 @@ export interface SimulatedMachine extends Machine, VerifiableMachine {
    * null for a long-running command, which the caller must complete with `finish`.
    */
   run(op: Op, options: ExecuteOptions): Uint8Array | QuorliteError | null;
-  /** Runs one request of a multi-request transaction. Returns null if `finish` must complete it. */
+  /**
+   * Runs one request of a multi-request transaction. Returns null if the request is long-running.
+   * The caller must then complete it with `finish`.
+   */
   step(step: Step, deadline: number): Uint8Array | null;
   /** Reads the committed state asynchronously. Rejects with `corrupt` if the state is damaged. */
   ask(op: Op, settle: Settle<ReadResult>): void;

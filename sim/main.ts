@@ -1,4 +1,7 @@
-/** `npm run sim`: runs seeds, replays and shrinks failures, and runs mutation tests. */
+/**
+ * `npm run sim`: runs randomized cluster simulations. It can also replay a failed run, reduce it to
+ * a smaller one, and check that deliberately injected bugs are detected.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
@@ -66,7 +69,7 @@ function readPlan(file: string): Plan | null {
   return null;
 }
 
-/** Runs one plan twice and checks that both traces are identical. */
+/** Checks that the simulation is deterministic: two runs of `plan` must give identical traces. */
 function runTwice(plan: Plan, options: SimOptions): void {
   const choices = runOptionsOf(options);
   const report = run(plan, {

@@ -29,7 +29,7 @@ export function encodeModelEntry(entry: ModelEntry): Uint8Array {
   return encodeText(text.padEnd(paddingOf(Number(inserted.slice(2)))));
 }
 
-/** Decodes an entry. The result is cached, because all simulated nodes share the same array. */
+/** Decodes an entry. The result is cached, since every simulated node decodes the same `data`. */
 export function decodeModelEntry(data: Uint8Array): ModelEntry {
   const known = decoded.get(data);
   if (known !== undefined) return known;

@@ -1,13 +1,14 @@
 /**
- * The file format of the model state machine: a header line, then one line per page of cells. Each
- * line starts with its checksum, so corruption is reported only when that page is read.
+ * The file format of the simulator's model database, which stores key-value pairs called cells. The
+ * file has a header line, then one line per page of cells. Each line has its own checksum, so the
+ * other pages remain readable if one page is corrupted.
  */
 import { decodeText, encodeText } from '../src/base/bytes.ts';
 import type { Index } from '../src/raft/entry.ts';
 import { FIRST_DIGEST } from './model-entry.ts';
 import { fold, hashText } from './random.ts';
 
-/** The number of pages over which the cells are distributed. */
+/** The number of pages in the file. Each key is assigned to a page by its hash. */
 const PAGES = 8;
 
 const CHECKSUM_DIGITS = 8;
@@ -52,8 +53,8 @@ export function decodeState(bytes: Uint8Array | null): DecodedState {
   for (let page = 0; page < PAGES; page++) {
     const line = lines[page] ?? '';
     const found = contentOf(line, page) as [string, number][] | null;
-    // If the header is corrupted, discard the page too. Otherwise the next checkpoint would write
-    // it under a new header, and it would look valid again.
+    // If the header is corrupted, the log index that the pages belong to is unknown. Mark each page
+    // as damaged and erase it, so that it cannot look valid after a new header is written.
     if (header === null) damaged.set(page, '');
     else if (found === null) damaged.set(page, line);
     else for (const [cell, value] of found) cells.set(cell, value);
@@ -74,8 +75,8 @@ function contentOf(line: string, place: number): unknown {
 }
 
 /**
- * Returns the checksum of one line. It covers the page number too, because a flipped bit can create
- * a line break, which moves all later lines to the wrong page.
+ * Returns the checksum of a line and its page number, `place`. The file has one line per page, so
+ * corruption that adds a line break shifts all later pages. Including the page number detects this.
  */
 function checksumOf(text: string, place: number): string {
   return fold(hashText(text), place).toString(16).padStart(CHECKSUM_DIGITS, '0');

@@ -30,10 +30,10 @@ import { fold, hashText } from './random.ts';
 import { StateFile, writeFile } from './state-file.ts';
 import { isMultiRequest, type Step } from './work-encoding.ts';
 
-/** The number of recent digests, and of content hashes, that are kept for cluster verification. */
+/** How many recent hashes of its state a node keeps, for comparison with other nodes. */
 const REMEMBERED_MAX = 64;
 
-/** The correctness rules of the model state machine. A deliberate bug can disable one of them. */
+/** The rules that the model state machine follows. A test can inject a bug by disabling one. */
 export type MachineRule =
   | 'parts take effect together'
   | 'a new transaction ends an open one'
@@ -45,7 +45,10 @@ export type MachineRule =
   | 'entries build on the newest state'
   | 'an entry for another state is skipped';
 
-/** Creates the model state machine kind. `broken` is the rule that a deliberate bug breaks. */
+/**
+ * Returns a factory for model state machines. To inject a bug, set `broken` to the rule that the
+ * machines should violate.
+ */
 export function modelKind(broken: MachineRule | null): MachineKind {
   return {
     open: (environment, done) => {
@@ -233,7 +236,7 @@ class ModelMachine implements SimulatedMachine {
   ask(op: Op, settle: Settle<ReadResult>): void {
     const version = this.#applied;
     const view = this.#cells.view();
-    // Remember the corrupted pages now, because a snapshot may replace them during the read.
+    // The read must see the pages that are corrupted now, even if they are repaired before it ends.
     const damaged = this.#damaged;
     const isSafe =
       this.#keeps('readers see one version') && this.#keeps('readers see committed values');
@@ -394,7 +397,10 @@ class ModelMachine implements SimulatedMachine {
   }
 }
 
-/** Yields only BEGIN and COMMIT. The model runs the whole operation in the last request. */
+/**
+ * Yields the requests of a multi-request transaction. They are only BEGIN and COMMIT, because the
+ * model state machine does all of the transaction's work in the last request.
+ */
 function* emptySteps(): Steps {
   yield ['BEGIN'];
   yield ['COMMIT'];

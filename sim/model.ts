@@ -1,14 +1,15 @@
 /**
  * The reference model for client operations: a tiny database with registers, lists, a set of unique
- * numbers and bank accounts. All data is stored as named numbers, called cells. The model state
- * machine executes operations with this code, and the checkers use it to replay the committed log.
+ * numbers and bank accounts. All data is stored as named numbers, called cells. Simulated nodes can
+ * use this model in place of SQLite. The checkers also use it, to compute the expected results from
+ * the committed log.
  */
 import { fold } from './random.ts';
 
 /** A client operation. Keys are short strings; values are unique within a run. */
 export type Op =
   | { readonly kind: 'write'; readonly key: string; readonly value: number }
-  /** Writes `value` if the register holds `expect`. */
+  /** Compare-and-set: sets `key` to `value` if its current value is `expect`. */
   | { readonly kind: 'cas'; readonly key: string; readonly expect: number; readonly value: number }
   | { readonly kind: 'append'; readonly key: string; readonly value: number }
   | { readonly kind: 'insert'; readonly value: number }
@@ -26,7 +27,7 @@ export type Op =
 /** The result of an operation: a value, a list, or whether it took effect. */
 export type OpResult = number | boolean | null | readonly number[];
 
-/** The number of bank accounts. */
+/** The number of accounts in the simulated bank, between which clients transfer money. */
 export const ACCOUNTS = 5;
 /** The initial balance of each account. */
 export const BALANCE_AT_START = 100;

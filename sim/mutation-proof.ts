@@ -13,8 +13,8 @@ export interface Proof {
 }
 
 /**
- * Runs up to `seedsMax` seeds until one detects the bug. That seed must pass without the bug, or it
- * would prove nothing.
+ * Runs the simulation with a deliberate bug, trying up to `seedsMax` seeds until a run fails. To
+ * prove that the bug caused the failure, checks that the same seed passes without the bug.
  */
 export function findMutation(mutation: Mutation, seedsMax: number = mutation.seeds): Proof {
   for (let seed = 1; seed <= seedsMax; seed++) {
@@ -22,8 +22,8 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
     const protocol = mutation.setup?.chain === undefined ? 'raft' : 'chain';
     const plan = drawPlan(seed, { protocol, ...(nodes === undefined ? {} : { nodes }) });
     const setup = { ...plan.setup, ...mutation.setup };
-    // Drop faults scheduled after the fault injection phase. The leader must be stable by then, so
-    // they would fail the simulation even without the bug.
+    // After `safetyMs`, the simulation requires a stable leader. Drop faults scheduled for that
+    // period, because they would make the simulation fail even without the deliberate bug.
     const faults = [...plan.faults, ...(mutation.faults ?? [])]
       .filter(({ at }) => at < setup.safetyMs)
       .toSorted((l, r) => l.at - r.at);
@@ -44,7 +44,10 @@ export function findMutation(mutation: Mutation, seedsMax: number = mutation.see
   return { name: mutation.name, found: null, by: '' };
 }
 
-/** Tests all mutations, or those starting with `name`. Returns whether each was detected. */
+/**
+ * Runs the simulation with each deliberate bug (mutation) whose name starts with `name`, or with
+ * every bug if `name` is null. Returns true if all of them were detected.
+ */
 export function proveMutations(name: string | null): boolean {
   const chosen = MUTATIONS.filter((mutation) => mutation.name.startsWith(name ?? ''));
   let escaped = 0;

@@ -1,7 +1,7 @@
 /**
  * The simulated network. Processes have TCP-like connections with two ordered channels each. Links
  * lose, duplicate, delay, reorder or block packets according to `NetworkConditions`. Raft messages
- * may be duplicated and reordered; calls are never duplicated.
+ * may be duplicated and reordered. Remote procedure calls between nodes are never duplicated.
  */
 import type { Address, NodeId } from '../src/base/ids.ts';
 import { channelOf } from '../src/peer/codec.ts';
@@ -27,7 +27,7 @@ const FLUSH_MS = 0.02;
 /** The delay before a lost packet is retransmitted. */
 const RETRANSMISSION_MS = 250;
 
-/** One in this many packets is encoded and decoded with the real codec. */
+/** To test the real wire format, one in this many packets is encoded to bytes and decoded. */
 const CODEC_ONE_IN = 8;
 
 /** Callbacks through which the simulator observes network traffic. */
@@ -329,7 +329,8 @@ export class SimulatedTransport implements Transport {
     events.at(delivery.arrives, transport.lifetime, () => {
       if (!end.open || this.lifetime.endedAt < delivery.departs) return;
       if (conditions.isCut(this.lifetime.node, transport.lifetime.node)) {
-        // Retransmit until the connection closes. Only consensus messages may be dropped.
+        // The link is cut. Drop a consensus message, because the protocol tolerates its loss.
+        // Retransmit any other packet until it arrives or the connection closes.
         const arrives = events.now + RETRANSMISSION_MS;
         if (!isConsensusPacket(delivery.packet)) this.#deliver(end, { ...delivery, arrives });
         return;

@@ -87,8 +87,8 @@ export class SimulatedNode {
     this.id = `n${number + 1}`;
     this.address = addressOf(number);
     const hasWitness = setup.witness === true && setup.groups === 2 && setup.nodes >= 3;
-    // Faults corrupt only the disk of the last initial node. Make that node the witness, so that
-    // all nodes with data keep an intact copy.
+    // A witness votes but has no copy of the database. Give that role to the last of the initial
+    // nodes, the only one whose disk the simulator corrupts. All database copies then stay intact.
     this.role = hasWitness && number === setup.nodes - 1 ? 'witness' : 'voter';
     this.join = options.join;
     this.expect = options.expect;

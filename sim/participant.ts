@@ -13,14 +13,17 @@ import type { WatchedNode } from './watch.ts';
 export class Participant {
   readonly node: SimulatedNode;
   readonly group: SimulatedGroup;
-  /** The state that the invariants track. It survives process restarts. */
+  /** What the simulator's invariant checks know about this node. It survives process restarts. */
   readonly watched: WatchedNode;
   machine: SimulatedMachine | null = null;
-  /** The node's replica of the group. Null until the process has joined, and while unloaded. */
+  /** Null until the process has joined the group, and while the group is unloaded from memory. */
   replica: Replica | null = null;
   /** The client interface; null while the node cannot serve the group. */
   client: ClientPort | null = null;
-  /** Keeps the group loaded from now on; null until the process has joined the group. */
+  /**
+   * A function that prevents the group from being unloaded from memory when idle. Null until the
+   * process has joined the group.
+   */
   stayAwake: (() => void) | null = null;
 
   constructor(node: SimulatedNode, group: SimulatedGroup) {

@@ -4,8 +4,8 @@ import { type Randomness, type Draw, STREAM } from './random.ts';
 /** How faults of one kind are randomly generated. */
 interface Kind {
   /**
-   * The percentage of seeds that enable this kind of fault. Each seed enables only some kinds
-   * (swarm testing), because constant faults hide bugs that take time to develop.
+   * The percentage of simulation runs that enable this kind of fault. Each run enables only some
+   * kinds (swarm testing), because some bugs appear only after a long time without a certain fault.
    */
   readonly percent: number;
   /** The mean time between two faults of this kind, in milliseconds. */
@@ -133,7 +133,7 @@ const KINDS: readonly Kind[] = [
       at,
       node: draw.below(setup.nodes),
       forMs: draw.between(1000, 8000),
-      // Leases are safe only up to 5% clock drift. Without leases, any drift must be safe.
+      // Leases tolerate at most 5% clock drift, so larger drift is tested only without leases.
       percent:
         setup.leases || setup.chain !== undefined
           ? draw.between(98, 103)
@@ -304,7 +304,10 @@ function drawCorruption(draw: Draw, at: number, setup: Setup): Fault | null {
   return { kind: 'disk-lies', at, node: faultyNode(setup), how };
 }
 
-/** Corrupts a database page, sometimes on the leader and sometimes just before a restart. */
+/**
+ * Generates faults that corrupt a database page on one node. The node is sometimes made leader
+ * beforehand, and sometimes restarted afterwards.
+ */
 function drawDamage(draw: Draw, at: number, setup: Setup): readonly Fault[] | null {
   // A single node has no peer to recover from.
   if (setup.nodes < 2) return null;
@@ -327,8 +330,9 @@ function drawDamage(draw: Draw, at: number, setup: Setup): readonly Fault[] | nu
 }
 
 /**
- * The worst case for disk corruption: one follower is isolated, the other acknowledges entries and
- * then loses them, and only these two are left to elect a leader.
+ * Generates the worst case for disk corruption in a group of three. One follower is isolated and
+ * misses some entries. The other follower acknowledges those entries and then loses them. Then the
+ * leader becomes unavailable, which leaves only the two followers to hold an election.
  */
 function drawLostWrites(draw: Draw, at: number, setup: Setup): readonly Fault[] | null {
   if (setup.nodes !== 3) return null;

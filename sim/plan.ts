@@ -79,7 +79,7 @@ export type Fault = { readonly at: number } & (
       readonly how: 'bit-flip' | 'lost' | 'misdirected';
     }
   | { readonly kind: 'transfer'; readonly to: number | null }
-  /** An operator sets the order of the chain. If it is empty, the coordinator chooses. */
+  /** An operator reorders the nodes of the chain. An empty `order` lets the cluster choose. */
   | { readonly kind: 'chain-order'; readonly order: readonly number[] }
   | { readonly kind: 'add'; readonly node: number }
   | { readonly kind: 'remove'; readonly node: Target }
@@ -90,8 +90,8 @@ export type Fault = { readonly at: number } & (
   /** An operator compares the content of all nodes. */
   | { readonly kind: 'verify'; readonly node: Target; readonly forMs: number }
   /**
-   * Demotes `node` to a learner. Also promotes `other` if it is a learner, or demotes it if enough
-   * voters remain. Changing both nodes uses joint consensus.
+   * A membership change that demotes `node` from voter to learner. The same change also switches
+   * the role of `other`: a learner is promoted, and a voter is demoted if enough voters remain.
    */
   | { readonly kind: 'reconfigure'; readonly node: number; readonly other: number }
 );
@@ -130,7 +130,9 @@ export interface Setup {
   readonly machineMs: number;
   /** The mean time for which executing a command blocks the event loop. */
   readonly executeMs: number;
-  /** The percentage of commands that finish on a worker thread and produce several entries. */
+  /**
+   * The percentage of commands that are slow: each runs on a worker and writes several log entries.
+   */
   readonly longPercent: number;
   /** The size limit of one append message. A small value prevents batching. */
   readonly appendBytesMax: number;
@@ -145,9 +147,15 @@ export interface Setup {
   readonly delayMsMin: number;
   readonly delayMsMean: number;
   readonly leases: boolean;
-  /** If true, the last initial node is a witness: it votes in the second group but has no data. */
+  /**
+   * If true, the last of the initial nodes is a witness, which votes but stores no data. This
+   * applies only to the second replication group, in runs that have two.
+   */
   readonly witness?: boolean;
-  /** The idle time after which the second group is unloaded. By default it never is. */
+  /**
+   * In a run with two replication groups, nodes unload the second group from memory after it has
+   * been idle for this long. By default it stays loaded.
+   */
   readonly sleepAfterMs?: number;
   /**
    * Clients pause from this time until all faults have ended. This exposes nodes that catch up only
@@ -214,7 +222,7 @@ function drawSetup(draw: Draw, { protocol, ...overrides }: SetupOverrides): Setu
     ...(protocol === 'chain' ? { groups: 2, chain } : {}),
   };
   if (setup.machine === 'model') return setup;
-  // SQLite pages are larger than the model's cells, so scale up the size limits.
+  // SQLite writes more data than the simplified 'model' state machine, so raise the size limits.
   return {
     ...setup,
     compactBytes: setup.compactBytes * 2,

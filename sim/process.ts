@@ -47,7 +47,7 @@ export class NodeProcess {
   readonly #random: Draw;
   readonly #disk: Disk;
   readonly #storage: NodeStorage;
-  /** The tracker of executed operations for each group. */
+  /** For each replication group, a record of which operations produced each log entry. */
   readonly #executions = new Map<GroupId, Executions>();
   /** The client interface of each group that is currently loaded. */
   readonly #awake = new Map<GroupId, ClientPort>();
@@ -125,7 +125,7 @@ export class NodeProcess {
       trace(participant.number, 're', found.recovering);
     }
     group.watch.onRestart(watched, { found, pending: [...watched.pending] });
-    // Data that was only in the page cache becomes durable when recovery completes.
+    // Recovery syncs the data that it finds, so treat the whole recovered log as durable.
     group.watch.when(this.lifetime, () => {
       watched.pending.length = 0;
       watched.submitted.clear();
@@ -243,7 +243,8 @@ export class NodeProcess {
   }
 
   /**
-   * Joins the second replication group. With Raft, it starts with the cluster's initial members.
+   * Joins the replication group of `participant`, which the simulation runs in addition to the
+   * cluster's own group. If the group uses Raft, its initial members are those of the cluster.
    */
   #enter(participant: Participant, cluster: Replica): void {
     const { groups, chains, founders } = must(this.#host, () => 'The node has not started');
@@ -286,7 +287,10 @@ export class NodeProcess {
     };
   }
 
-  /** Attaches the invariant checks and a client port once the node is a member of a group. */
+  /**
+   * Called once the node is a member of group `id`. Connects the node's replica to the invariant
+   * checks, and creates the interface through which clients send it requests.
+   */
   #attachReplica(id: GroupId, replica: Replica): void {
     const { setup } = this.#environment;
     const participant = this.#node.participants.find((one) => one.group.id === id);
@@ -326,8 +330,8 @@ export class NodeProcess {
   }
 
   /**
-   * A node discards its log if its database header is corrupted. Detects that case, and exempts the
-   * node from the durability checks.
+   * Detects whether the node discarded its log, which it does when its database header is
+   * corrupted. Such a node has lost durable entries, so it is exempted from the durability checks.
    */
   #detectDiscardedLog({ watched, group }: Participant, { core }: Replica): void {
     const mark = this.#storage.restored(group.id)?.mark?.index ?? 0;

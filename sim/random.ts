@@ -1,7 +1,9 @@
 /**
- * Counter-based randomness. Each random number is a hash of the seed, a stream id and two keys,
- * instead of the next value of a shared generator. Removing one fault or client from a plan
- * therefore does not change any other random number. Minimizing a failing plan depends on this.
+ * Random numbers for the simulator. Each number is a hash of the seed and of ids that say what the
+ * number is for. There is no shared generator whose state advances with each call.
+ *
+ * Removing one fault or client from a scenario therefore does not change the random numbers of the
+ * others. This lets the simulator shrink a failing scenario and still reproduce the failure.
  */
 import type { Random } from '../src/base/prng.ts';
 
@@ -116,7 +118,7 @@ export function toExponential(roll: number, mean: number): number {
   return Math.min(10, -Math.log((roll + 1) / 4294967297)) * mean;
 }
 
-/** A 32-bit hash of text; for trace hashes and keys. */
+/** Returns a 32-bit hash of `text`. */
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) {

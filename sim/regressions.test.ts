@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Plan } from './plan.ts';
 import { run } from './run.ts';
 
-/** A plan that once violated an invariant, with a description of the bug. */
+/** A simulation scenario that once violated an invariant, with a description of the bug. */
 interface Regression {
   readonly story: string;
   readonly plan: Plan;

@@ -7,7 +7,10 @@ import { drawPlan, type Plan } from './plan.ts';
 import { run } from './run.ts';
 import { shrink } from './shrink.ts';
 
-/** A sample of mutations that the first seeds detect. `--mutations` runs all of them. */
+/**
+ * Mutations (deliberately injected bugs) that the simulator detects within a few random seeds. To
+ * test every mutation, run the simulator with `--mutations`.
+ */
 const QUICK = [
   'promise-before-durable',
   'lose-hard-state',

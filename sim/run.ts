@@ -1,7 +1,7 @@
 /**
- * Runs one plan in two phases. In the safety phase, faults are injected and no invariant may be
- * violated. In the liveness phase, all faults are healed, and the cluster must recover, serve all
- * clients and converge to identical state.
+ * Runs one simulation in two phases. In the safety phase, faults are injected and no invariant may
+ * be violated. In the liveness phase, all faults have ended. The cluster must then recover and
+ * serve all clients, and all nodes must reach the same state.
  */
 import { AssertionError } from '../src/base/assert.ts';
 import { Cluster } from './cluster.ts';
@@ -186,7 +186,10 @@ class Run {
     events.now = Math.max(events.now, time);
   }
 
-  /** Without this check, a node that corrupts its own database would be repaired unnoticed. */
+  /**
+   * Fails if a node found corruption that the simulator did not inject. The cluster repairs corrupt
+   * nodes automatically, so a bug that corrupts a database would otherwise go unnoticed.
+   */
   #requireCorruptionIsInjected(): void {
     if (this.#cluster.coverage.damagesFound === 0 || this.#cluster.hasCorruptDisk) return;
     // A failed sync can also lose data.

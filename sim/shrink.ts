@@ -1,7 +1,8 @@
 /**
- * Makes a failing plan small enough to read: fewer faults (ddmin, Zeller and Hildebrandt 2002), a
- * shorter run, fewer clients, no spare nodes. Removing one part does not change the random
- * decisions of the others. A smaller plan is accepted if it violates the same invariant.
+ * Shrinks the plan of a failed simulation until it is small enough to read. It tries fewer faults
+ * (ddmin, Zeller and Hildebrandt 2002), a shorter run, fewer clients, and no spare nodes. Removing
+ * a fault or a client does not change the random numbers that the rest of the simulation draws. A
+ * smaller plan is accepted if it violates the same invariant.
  */
 import type { Fault, Plan, Setup } from './plan.ts';
 import { type Report, run, type RunOptions } from './run.ts';
@@ -44,7 +45,7 @@ class Shrinker {
     return { plan: this.#plan, report: this.#report, runs: this.#runs };
   }
 
-  /** If the failure occurred while faults were being injected, ends that phase right after it. */
+  /** Tries to shorten the plan by ending fault injection right after the time of the failure. */
   #cutEnd(): void {
     const at = Math.ceil(this.#report.failure?.at ?? 0);
     const { setup, faults } = this.#plan;

@@ -1,4 +1,4 @@
-/** Handwritten plans for known bugs in snapshots and compaction (docs/known-bugs.md). */
+/** Simulation scenarios for known bugs in snapshots and log compaction (docs/known-bugs.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -35,7 +35,8 @@ test('S1: frequent snapshots combined with repeated failovers lose no data', () 
 test('S3: a snapshot that arrives while entries are being applied does not mix with them', () => {
   const plans = seeds(2, (seed) =>
     planOf(seed, { ...EAGER_COMPACTION, machineMs: 15, thinkMs: 20 }, (at) => [
-      // The node returns with many entries to apply, then falls behind the compacted log.
+      // After the first isolation, the node has many entries to apply. During the second, the
+      // leader compacts its log, so the node then needs a snapshot.
       { kind: 'isolate', at, node: (at / 1000) % 3, way: 'receive-only', forMs: 300 },
       { kind: 'isolate', at: at + 320, node: (at / 1000) % 3, way: 'both', forMs: 400 },
       { kind: 'compact', at: at + 700, node: 'leader' },

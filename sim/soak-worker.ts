@@ -1,4 +1,7 @@
-/** A soak test worker: runs seeds until the time limit, and reports each run to its parent. */
+/**
+ * A worker process of the soak test. It runs simulations with different random seeds until the time
+ * limit, and reports each result to the parent process.
+ */
 import { MUTATIONS } from './mutations.ts';
 import { drawPlan } from './plan.ts';
 import { run } from './run.ts';

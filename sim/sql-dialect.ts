@@ -48,10 +48,10 @@ const SQL: Record<Write['kind'], readonly string[]> = {
 /** A statement too large to run on the event loop. It forces the request onto a worker thread. */
 const LARGE = 'SELECT length(zeroblob(2000000))';
 
-/** Puts the execution's serial number into the result. */
+/** Echoes a serial number, so that the response shows which run of an operation produced it. */
 const SERIAL = 'SELECT ?1';
 
-/** Translates a write operation to SQL. `isLong` forces it onto a worker thread. */
+/** Translates a write operation to SQL. With `isLong`, the SQL has to run on a worker thread. */
 export function sqlOf(
   op: Op,
   { isLong, serial }: { readonly isLong: boolean; readonly serial: number },
@@ -66,7 +66,10 @@ export function sqlOf(
   return { statements: [first, ...statements], transaction: true, rows: true, format: 1 };
 }
 
-/** Extracts the execution's serial number from a result; null for a multi-request transaction. */
+/**
+ * Returns the serial number that `sqlOf` made the first statement echo. Returns null for a
+ * transaction that spans several requests, because it has no such statement.
+ */
 export function serialOfSql(body: Uint8Array): number | null {
   return resultsOf(body)[0]?.values?.[0]?.[0] ?? null;
 }

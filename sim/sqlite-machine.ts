@@ -35,22 +35,28 @@ import { beginRead } from './slow-reader.ts';
 import { answerOfSql, queryOf, resultOfSql, serialOfSql, sqlOf, stepsOf } from './sql-dialect.ts';
 import { isMultiRequest, type Step } from './work-encoding.ts';
 
-/** The default settings, with change recording enabled. */
+/** The default database settings, except that row changes are recorded (change data capture). */
 const LIMITS = { ...DEFAULT_SETTINGS, changes: true };
 
 /**
- * The memory limits for page versions; each database picks one at random. The smaller limit is only
- * 64 pages, so that most simulations exceed it.
+ * Limits on the memory that holds database pages; each database picks one at random. The smaller
+ * limit is only 64 pages, so that most simulations exceed it.
  */
 const MEMORY_BYTES = [262_144, 262_144, 4_194_304] as const;
 
-/** The entry size for long-running commands: so small that each changed page gets its own entry. */
+/**
+ * The size at which the changes of a long-running write are split into several log entries. It is
+ * so small here that each changed page gets its own entry.
+ */
 const ENTRY_BYTES = 10;
 
-/** Caches the digests of entries, because all simulated nodes share the same arrays. */
+/** Caches each log entry's digest. Simulated nodes share an entry's bytes, so it is hashed once. */
 const digests = new WeakMap<Uint8Array, string>();
 
-/** Creates the SQLite state machine kind. `patch` can inject a bug into its page versions. */
+/**
+ * Returns the functions through which the simulator uses the SQLite state machine. `patch` is
+ * called with each database's page store, so that a test can inject a bug into the store.
+ */
 export function sqliteKind(patch: (versions: PageVersions) => void): MachineKind {
   return {
     open: (environment, done) => {
@@ -78,9 +84,9 @@ export function sqliteKind(patch: (versions: PageVersions) => void): MachineKind
 class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   readonly #environment: MachineEnvironment;
   readonly #versions: PageVersions;
-  /** Pins the committed state and returns a function that reads it. */
+  /** Starts a read of the currently committed data. Returns a function that queries that data. */
   readonly #begin: () => ReturnType<typeof beginRead>;
-  /** The version seen by the last read through the production read path. */
+  /** The log index of the database state that the most recent `query` call read. */
   #seen = 0;
 
   constructor(
@@ -149,7 +155,7 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     const work = queryOf(op);
     this.#seen = this.#visible;
     if (this.#environment.draw.percent(50)) {
-      // Use the production path: read inline, or on a worker thread if the read is slow.
+      // Call `query`, as a real node does. It moves a slow read to a worker thread.
       this.query(
         { work, statementTimeoutMs: 0, timeoutMs: 10_000 },
         {
@@ -202,13 +208,13 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   }
 
   forgetPages(): void {
-    // Nothing to do: pages outside SQLite's own cache are always read from the disk.
+    // Nothing to drop: apart from SQLite's internal cache, pages read from disk are not cached.
   }
 
   /**
-   * The log index of the state that readers see. Either source can lag, so this takes the larger.
-   * The page version lags after entries that change no page. The applied index lags briefly while a
-   * snapshot is installed.
+   * The log index of the state that readers see. It is the larger of two indexes, because each can
+   * be out of date. `#versions.committed` does not advance for a log entry that changes no page.
+   * `applied` is briefly behind while a snapshot is installed.
    */
   get #visible(): Index {
     return Math.max(this.applied, this.#versions.committed);
@@ -281,7 +287,7 @@ function later({ events, lifetime, draw, setup }: MachineEnvironment, run: () =>
 
 let directory: string | null = null;
 
-/** Returns a directory for temporary files of SQLite and page versions. It is removed at exit. */
+/** Returns the directory for the databases' temporary files. It is removed at process exit. */
 function temporaryDirectory(): string {
   if (directory !== null) return directory;
   const made = mkdtempSync(`${tmpdir()}/quorlite-sim-`);

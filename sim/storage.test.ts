@@ -34,8 +34,9 @@ test('L9: lost and misdirected writes are detected and repaired from other nodes
 });
 
 /**
- * The worst case for disk corruption: one follower is isolated, the other acknowledges entries and
- * then loses them, and only these two are left to elect a leader.
+ * The worst case for disk corruption. One follower is isolated and misses some entries. The other
+ * follower acknowledges them, but its disk loses them. These two followers must then hold an
+ * election without the old leader.
  */
 function lostWrites(seed: number): Plan {
   const faults: readonly Fault[] = [2000, 10_000, 18_000].flatMap((at): Fault[] => [
@@ -78,7 +79,7 @@ test('L13: a cluster-wide power loss under load loses no acknowledged write', ()
 test('L14: a node with a wiped disk is rejected until it is removed and added again', () => {
   const wiped: Fault = { kind: 'wipe', at: 3000, node: FAULTY_NODE, downMs: 100 };
   const plan = (faults: readonly Fault[]): Plan => planOf(7, { nodes: 5, safetyMs: 9000 }, faults);
-  // A wiped node is rejected under its old id, so that it cannot vote twice.
+  // A wiped node has forgotten its votes and could vote twice in a term, so its peers reject it.
   const refused = run(plan([wiped]));
   assert.equal(refused.failure, null, refused.failure?.message);
   assert.equal(refused.coverage.refusedIdentities, 1);

@@ -26,8 +26,9 @@ export class Trace {
   }
 
   /**
-   * Records an event. A `detail` function is called only for display, so its text is not hashed.
-   * Pass a `key` to be hashed in its place.
+   * Records an event and adds it to the trace's hash. If `event.detail` is a function, the detail
+   * is left out of the hash. The caller can then summarize the detail in `key`, which is always
+   * hashed.
    */
   add(event: TraceEvent, key = 0): void {
     this.#hash = fold(this.#hash, Math.floor(event.at * 1000));

@@ -6,7 +6,10 @@ import type { Steps } from './machine-kind.ts';
 import type { Op } from './model.ts';
 import { type Step, workOfStep } from './work-encoding.ts';
 
-/** Sends the requests in `steps`, which implement `op`. `settle` receives the last response. */
+/**
+ * Runs the operation `op` as a transaction. `steps` yields the SQL of each request. `settle`
+ * receives the response to the last request, or the first error.
+ */
 export function runTransaction(
   writes: Writes,
   { steps, op }: { readonly steps: Steps; readonly op: Op },

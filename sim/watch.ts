@@ -1,6 +1,6 @@
 /**
- * The events and views that the invariants receive. Invariants only observe a run; the first
- * violation ends it.
+ * The simulation events and state that invariant checks can observe. The checks do not influence
+ * the simulation, except that the first failed check ends it.
  */
 import type { NodeId } from '../src/base/ids.ts';
 import type { Forward } from '../src/chain/message.ts';
@@ -36,7 +36,7 @@ export interface CoreView {
   readonly recovering: boolean;
 }
 
-/** The status fields of a core that are cheap to read. */
+/** The fields of a node's consensus status that are cheap to read. */
 export type CoreSummary = Pick<CoreView, 'role' | 'term' | 'commit' | 'config'>;
 
 /** The state of one node that the invariants track. It survives process restarts. */
@@ -51,7 +51,7 @@ export interface WatchedNode {
   readonly durable: LogMirror;
   /** Writes passed to the journal but not yet reported as durable. */
   readonly pending: Write[];
-  /** The core's status after the last event; null if it is not running. */
+  /** The node's consensus status after the last event; null if the node is not running. */
   core: CoreView | null;
   applied: Index;
   /** The serial number of the current process. */
@@ -92,7 +92,7 @@ export interface RecoveredState {
  */
 export interface Invariant {
   readonly id: string;
-  /** Called when a core passes a write to its journal, before it is added to `node.submitted`. */
+  /** Called when the node passes a write to its journal. `node.submitted` still lacks the write. */
   onWrite?(world: World, node: WatchedNode, journalWrite: JournalWrite): void;
   /** Called when the journal reports a write as durable. `node.durable` already includes it. */
   onDurable?(world: World, node: WatchedNode, write: Write): void;
@@ -105,7 +105,7 @@ export interface Invariant {
   onForward?(world: World, node: WatchedNode, message: Forward): void;
   /** Called when the node receives a Raft message. */
   onReceive?(world: World, node: WatchedNode, message: Message): void;
-  /** Called after each event loop turn that the node began as the leader. */
+  /** Called at the end of an event loop turn, if the node was the leader when the turn began. */
   onTurn?(world: World, node: WatchedNode, core: CoreSummary): void;
   /** Called when a starting process has recovered its state from disk. */
   onRestart?(world: World, node: WatchedNode, start: Restart): void;
@@ -157,7 +157,10 @@ export interface AppliedRange {
   readonly digest: string;
 }
 
-/** What a starting process found on disk, and the writes in progress when the last one ended. */
+/**
+ * The state that a restarted process found on disk (`found`), and the writes that were in progress
+ * when the previous process ended (`pending`).
+ */
 export interface Restart {
   readonly found: RecoveredState | null;
   readonly pending: readonly Write[];

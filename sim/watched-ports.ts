@@ -4,7 +4,7 @@ import type { Machine } from '../src/replica/machine.ts';
 import type { Executions, EntryPosition } from './executions.ts';
 import type { Participant } from './participant.ts';
 
-/** Wraps a journal to notify the invariants when a write is submitted and when it is durable. */
+/** Wraps a journal so that the invariant checkers see each write start and become durable. */
 export function watchJournal(
   participants: readonly Participant[],
   journal: NodeJournal,
@@ -22,7 +22,7 @@ export function watchJournal(
     append: (group, write, done) => {
       const participant = participants.find((one) => one.group.id === group);
       if (participant === undefined) {
-        // This group has no clients and is not observed.
+        // The simulator does not check this group, so pass the write straight to the journal.
         journal.append(group, write, done);
         return;
       }

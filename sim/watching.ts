@@ -81,9 +81,9 @@ export class Watch {
   }
 
   /**
-   * Calls `notify` when global time catches up with the process's clock, which runs ahead after a
-   * blocking disk call. If the process crashes before then, the observed event never happened, and
-   * `notify` is not called.
+   * Calls `notify` when the simulation's clock reaches the current time of a simulated process. The
+   * process's clock can be ahead, because a blocking disk call advances only that clock. If the
+   * process crashes in the meantime, `notify` is not called.
    */
   when(lifetime: Lifetime | null, notify: () => void): void {
     if (lifetime === null || lifetime.time <= this.#events.now) {
@@ -96,8 +96,9 @@ export class Watch {
   }
 
   /**
-   * Checks a node's status after its replica has passed all pending log changes to the journal. At
-   * any other time, the status could include entries that the invariants have not seen yet.
+   * Runs the invariant checks on a node's status. Called when the node has passed all new log
+   * entries to its journal. The checks learn of entries from the journal, so at any other time the
+   * status could refer to entries that they do not know.
    */
   onDrained(node: Participant): void {
     const { replica, watched } = node;
@@ -120,14 +121,15 @@ export class Watch {
   }
 
   /**
-   * A cheap test of whether the node's consensus status has changed. A change of only the last log
-   * index or the `recovering` flag is noticed some calls later.
+   * Cheaply tests whether the node's consensus status may have changed. Only some fields are
+   * compared. To catch changes in the other fields, it also returns true at regular intervals.
    */
   #mayHaveChanged({ core, number }: WatchedNode, { core: raft, leadership }: Replica): boolean {
     this.#drainCounts[number] = ((this.#drainCounts[number] ?? 0) + 1) % FULL_STATUS_EVERY;
     return (
       core === null ||
-      // Always check a chain member. An idle one is not called again, so a change would be missed.
+      // With chain replication, always report a possible change. If the node now becomes idle, this
+      // method is not called again, so a change missed here would never be noticed.
       raft.protocol === 'chain' ||
       this.#drainCounts[number] === 0 ||
       raft.commit !== core.commit ||

@@ -143,7 +143,8 @@ export class Workload {
       if (port === null || end()) lose();
     });
     port?.ask(request, (answer) => {
-      // A process that blocked on its disk may crash before the response is sent.
+      // The simulated process may still be blocked in a disk call. Deliver the response when that
+      // call ends, unless the process crashes first.
       watch.when(lifetime, () => {
         if (!end()) return;
         // A failed retry does not prove that the earlier attempts had no effect.

@@ -6,7 +6,7 @@ import { Cap } from './cap.ts';
 
 /**
  * Simulates 10 seconds at a limit of 1000 messages/s, with senders that pause after each message.
- * Returns the client messages handled, the peer messages handled and the idle milliseconds.
+ * Returns [number of client messages handled, number of peer messages handled, idle milliseconds].
  */
 function load(pausesMs: Partial<Record<'client' | 'peer', number>>, senders: number) {
   const clock = new ManualClock();

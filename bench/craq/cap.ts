@@ -1,19 +1,21 @@
 import type { Clock } from '../../src/base/clock.ts';
 
 /**
- * The number of messages that a node may handle in a burst after it has fallen behind its allowed
- * rate, for example because it waited for a CPU.
+ * A node that runs below its rate limit, for example while it waits for a CPU, saves up the unused
+ * allowance for a later burst. This is the most that it can save, in messages.
  */
 const CREDIT = 100;
 /** Peer messages are delayed only once the node is this many messages over its rate limit. */
 const PEER_EXCESS_MAX = 150;
 
 /**
- * Limits the messages that a node handles per second. Client and peer messages count equally.
+ * Limits the number of messages that a node handles per second. Messages from clients and from
+ * peers share the limit, but those from peers have priority.
  *
- * A node within its limit handles all waiting requests at once, as a busy event loop does. Peer
- * messages have priority. Both rules favor protocols that need a round trip per batch of reads. The
- * queues need no size limit, because each client has only one request outstanding.
+ * When the limit allows it, all waiting requests are handled as one batch, as in a busy event loop.
+ * The queues need no size limit, because each client has only one request outstanding.
+ *
+ * The batching and the priority both favor protocols that contact peers once per batch of reads.
  */
 export class Cap {
   readonly #clock: Pick<Clock, 'now' | 'after'>;

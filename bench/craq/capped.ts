@@ -17,7 +17,7 @@ export const ROWS: readonly Pick<Run, 'length' | 'writePercent'>[] = WRITE_PERCE
   (writePercent) => LENGTHS.map((length) => ({ length, writePercent })),
 );
 
-/** Measures read throughput by chain length and mode, on rate-limited nodes. */
+/** Measures read throughput on rate-limited nodes, for each chain length and read protocol. */
 export const reads: Part = {
   runs: ROWS.flatMap((row) => MODES.map((mode) => ({ ...row, mode, isCapped: true }))),
   report(results) {

@@ -7,15 +7,18 @@ import type { Usage } from './node-process.ts';
 import { type Rate, type Run, type Sample, sum } from './run.ts';
 import { ask, itemAt, type Testbed } from './testbed.ts';
 
-/** Clients per node. The CRAQ paper keeps the same number of requests outstanding per client. */
+/**
+ * The number of clients per node. Each sends one request at a time, so 50 requests are in flight.
+ * The CRAQ paper's benchmark also uses 50 outstanding requests.
+ */
 const CLIENTS = 50;
 const DIRTYING_WRITERS = 8;
 const WARM_UP_MS = 400;
 /** The fraction of its rate limit that a node must use to count as saturated. */
 const BUSY_MIN = 0.98;
 /**
- * Above this write percentage, clients mostly wait for their writes at the head of the chain. The
- * other nodes are then not expected to reach their rate limit.
+ * If more than this percentage of requests are writes, the head of the chain is the bottleneck,
+ * because it receives all writes. The other nodes are then not expected to be saturated.
  */
 const READ_BOUND_PERCENT = 5;
 const HUB_FACTOR = 5;
@@ -101,8 +104,9 @@ export class Tally {
   }
 
   /**
-   * Returns the throughput and latencies. Responses arrive in batches, so a plain count would
-   * depend on where the period starts and ends. The throughput is a least-squares fit instead.
+   * Returns the throughput and latencies. The throughput is the slope of a line fitted to the
+   * number of responses over time. Dividing the total by the duration would be less accurate,
+   * because responses arrive in bursts, and a burst may fall just outside the measurement.
    */
   rate(): Rate {
     const times = this.#timesMs;
@@ -117,8 +121,9 @@ export class Tally {
 }
 
 function reachedCap({ writePercent }: Run, nodes: Sample['nodes']): boolean {
-  // If control messages saturate one node, the other nodes wait for it and cannot reach their own
-  // rate limits. That is a valid result, not a sign of a slow machine.
+  // A node can use up its rate limit on control messages from other nodes, such as version queries.
+  // Those nodes then wait for its answers and stay below their own limits. The protocol causes this
+  // bottleneck, so the measurement is valid.
   const isHub = ({ busy, messages }: Usage): boolean =>
     busy >= BUSY_MIN && messages.control > HUB_FACTOR * messages.read;
   if (nodes.some(isHub)) return true;

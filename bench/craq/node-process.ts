@@ -56,7 +56,8 @@ TcpTransport.prototype.start = function (events) {
 console.log = () => {};
 process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 process.on('message', (command: NodeCommand) => {
-  // No reply is needed to the start command: the node notifies the parent once it listens.
+  // A command with `args` starts the node. It needs no reply here, because the node itself notifies
+  // the parent process when it is listening.
   if ('args' in command) void run(command.args).then((code) => process.exit(code));
   else process.send?.(endPeriod(command.cap));
 });

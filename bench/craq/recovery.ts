@@ -11,18 +11,25 @@ import type { Section } from './run.ts';
 import { type Context, itemAt, Testbed } from './testbed.ts';
 
 /**
- * The rate limit of each node, in messages per second. `--cap` is ignored here, because it also
- * scales the timeouts, and outages must be measured with the default timeouts.
+ * The rate limit of each node, in messages per second. This benchmark ignores the `--cap` option,
+ * which normally sets the limit. That option also changes the nodes' timeouts, which would distort
+ * the measured outages.
  */
 const CAP = 400;
 const WARM_UP_REQUESTS = 20;
 const BEFORE_MS = 1000;
 const AFTER_MS = 2000;
 const STEP_MS = 100;
-/** Readers per node. With few readers, a batch of reads is much shorter than one plot interval. */
+/**
+ * The number of reading clients per node. Responses arrive in batches, and with many clients each
+ * batch would take so long that the plot would be uneven.
+ */
 const READERS = 4;
 const PAUSE_MS = 10;
-/** Fewer writes than this in the second before the kill mean that the machine was overloaded. */
+/**
+ * The minimum number of writes expected in the second before a node is killed. With fewer, the
+ * machine is assumed to be overloaded, and the measurement is marked as unreliable.
+ */
 const WRITES_BEFORE_MIN = 20;
 
 /**

@@ -11,8 +11,11 @@ export interface Run {
   readonly length: number;
   readonly mode: (typeof MODES)[number];
   /**
-   * `many`: 50 clients per reading node. `one`: one client at the head. `test-and-set`: like `one`,
-   * with conditional writes. `dirty`: one reader at the head, plus write-only clients.
+   * The clients that generate the load:
+   * - `many`: 50 clients for each node that serves reads.
+   * - `one`: a single client, connected to the head of the chain.
+   * - `test-and-set`: like `one`, but the writes are conditional.
+   * - `dirty`: one client reads at the head while other clients write.
    */
   readonly clients: 'many' | 'one' | 'test-and-set' | 'dirty';
   readonly writePercent: number;
@@ -32,7 +35,7 @@ export interface Sample {
   readonly reads: Rate;
   readonly writes: Rate;
   readonly seconds: number;
-  /** The usage of each node, starting with the head or leader. */
+  /** Each node's CPU time and message counts. The chain's head or the Raft leader is first. */
   readonly nodes: readonly (Usage & { readonly isReader: boolean })[];
   readonly dirtyShare: number;
   readonly queriesPerRead: number;

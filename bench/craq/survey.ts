@@ -14,8 +14,8 @@ const REPEATS_MAX = 2;
 export async function survey(wanted: readonly Partial<Run>[], context: Context): Promise<Results> {
   const runs = [...new Map(wanted.map((run) => [keyOf(run), complete(run)])).values()];
   const samples = new Map<string, Sample>();
-  // Measurements with slow disks share one cluster for all chain lengths. They measure only
-  // latency, so the unused nodes do not matter.
+  // Measurements with slow disks share one cluster, whatever the length of the replication chain. A
+  // short chain leaves some nodes idle. That does no harm, because only latency is measured.
   const clusters = Map.groupBy(runs, ({ length, syncDelayMs }) =>
     syncDelayMs > 0 ? `disks that are ${syncDelayMs} ms slower` : `${length} nodes`,
   );
@@ -35,8 +35,9 @@ async function* onCluster(runs: readonly Run[], context: Context): AsyncGenerato
   const { syncDelayMs } = itemAt(runs, 0);
   await using testbed = await Testbed.make({ size, syncDelayMs }, context);
   await testbed.start();
-  // Make the chain's coordinator the head. In two modes, only the tail or the Raft leader serves
-  // reads, and the coordinator's messages must not use up that node's rate limit.
+  // The coordinator, the node that manages the chain's members, handles extra messages that count
+  // against its rate limit. Put it first in the chain, because some measurements send all reads to
+  // the last node, which then needs its whole rate limit for them.
   let nodes = await testbed.coordinatorFirst();
   await testbed.useChain(nodes);
   const arrange = async (run: Run): Promise<readonly NodeSpec[]> => {

@@ -24,7 +24,7 @@ export interface LoadResult {
   readonly acknowledged: number;
   /** CPU time per response for each process in the job's `pids`, or null if unavailable. */
   readonly cpuMicroseconds: readonly (number | null)[];
-  /** CPU time per response of the load generator itself. */
+  /** CPU time that the load generator itself used, per response. */
   readonly loadMicroseconds: number;
 }
 

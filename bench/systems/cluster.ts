@@ -75,7 +75,10 @@ async function askRoles(nodes: readonly ServerNode[]): Promise<Roles | null> {
   return { leader, followers: nodes.filter((node) => node !== leader) };
 }
 
-/** Returns the leader's URL, or null unless `node` is ready and sees all `count` members. */
+/**
+ * Asks `node` for the leader's URL. Returns null if `node` is not ready, or cannot reach all
+ * `count` members.
+ */
 async function askLeader(node: ServerNode, count: number): Promise<string | null> {
   const get = async (path: string): Promise<Response> =>
     fetch(`${urlOf(node)}${path}`, { signal: AbortSignal.timeout(ASK_MS) });

@@ -18,7 +18,7 @@ export type LibraryQuestion =
 /** The operations that can be measured. */
 export type LibraryOperation = 'insert' | 'transaction';
 
-/** The result of a measurement over all callers. `cpuMicroseconds` is the CPU time per call. */
+/** The combined result of all concurrent callers. `cpuMicroseconds` is the CPU time per call. */
 export interface LibraryResult {
   readonly calls: number;
   readonly elapsedMs: number;

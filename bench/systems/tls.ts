@@ -3,7 +3,10 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { Authority, CertificateFolder } from '../../src/tls/certificates.suite.ts';
 import type { BenchCertificate } from './quorlite.ts';
 
-/** Creates and trusts one certificate for all nodes. Disposing `resources` removes its files. */
+/**
+ * Creates one certificate that all nodes share, and makes this process trust it. The certificate
+ * files are removed when `resources` is disposed.
+ */
 export function makeCertificate(resources: AsyncDisposableStack): BenchCertificate {
   const folder = resources.use(new CertificateFolder());
   const authority = new Authority('benchmark');

@@ -65,7 +65,10 @@ export class TransactionComparison implements AsyncDisposable {
     }
   }
 
-  /** Compares the counters with the number of commits. Returns a message for each mismatch. */
+  /**
+   * Checks that no update was lost. Each transaction increments a counter in the database, so the
+   * counters must add up to the number of commits. Returns a message for each mismatch.
+   */
   async compareCounters(): Promise<readonly string[]> {
     const sums = {
       ours: await sumOf(await HranaClient.open(this.#applications.http)),

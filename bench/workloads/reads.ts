@@ -12,9 +12,11 @@ const LINEARIZABLE_RATIO_MIN: Readonly<Record<number, number>> = { 64: 9 };
 const SCAN_RATIO_MIN = 4;
 
 /**
- * Workloads that read one row by primary key. The levels `none` and `weak` are measured on the
- * leader. `linearizable` is measured on a follower, where it costs most. rqlite 8.26 treats
- * `linearizable` as `weak`, so rqlite gets `strong` instead, which does give linearizable reads.
+ * Workloads that read one row by primary key. The consistency levels `none` and `weak` are measured
+ * on the leader. `linearizable` is measured on a follower, where such reads are slowest.
+ *
+ * rqlite 8.26 treats `linearizable` as `weak`. For a fair comparison, the `linearizable` workloads
+ * use rqlite's level `strong`, which does give linearizable reads.
  */
 export const POINT_READS: readonly Workload[] = (['none', 'weak', 'linearizable'] as const).flatMap(
   (level) =>

@@ -18,7 +18,7 @@ export interface Requests {
   readonly expected: Buffer;
 }
 
-/** The number of distinct insert requests. More would only fill the load generator's cache. */
+/** The number of distinct insert requests that are encoded in advance and then reused. */
 const DIFFERENT_INSERTS = 1000;
 const DIFFERENT_TRANSACTIONS = 8;
 

@@ -20,7 +20,7 @@ export const SELECT_ITEMS = 'SELECT id, name, age FROM item';
 export const COUNT_ROWS = 'SELECT (SELECT count(*) FROM person), (SELECT count(*) FROM batch)';
 export const SELECT_BEACONS = 'SELECT id FROM beacon';
 
-/** Returns the SQL of a point read with the key as a literal. */
+/** Returns SQL that selects one item, with `id` written into the text instead of bound. */
 export function selectItemText(id: number): string {
   return SELECT_ITEM.replace('?', String(id));
 }

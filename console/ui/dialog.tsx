@@ -55,8 +55,8 @@ export function Dialog({
     if (running === null) close();
     else running.abort();
   };
-  // If Escape is pressed twice, the browser closes the dialog even though we prevented the `cancel`
-  // event. The parent component must still be told.
+  // If the user presses Escape twice, the browser closes the dialog, and `preventDefault()` cannot
+  // stop it. Tell the parent component that the dialog has closed.
   const onForcedClose = (): void => {
     if (element.current !== null) onClose();
   };

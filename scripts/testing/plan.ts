@@ -10,22 +10,23 @@ export interface Plan {
   readonly flags: readonly string[];
 }
 
-/** The smallest machine that runs the tests has two cores. */
+/** The number of processes that run unit tests: one per core of our smallest test machine. */
 export const PROCESSES = 2;
 
-/** Folders whose tests `npm test` runs when it is given none. */
+/** The folders that `npm test` searches for tests if the command line names no paths. */
 const FOLDERS: readonly string[] = ['src', 'sim', 'scripts', 'test/cluster', 'test/library'];
 
-/** Selects the tests in all other folders of `test/`. Most of them start many processes. */
+/** This flag selects the tests under `test/` that are not in `FOLDERS`. */
 const LONG = '--long';
 
 /** Matches the test files that need much CPU time, but pass however slowly they run. */
 const SIMULATED = /^(sim\/|src\/storage\/journal-)/;
 
 /**
- * Turns command line arguments into a plan: paths are files or folders, the rest are flags.
+ * Builds a test plan from command-line arguments. Arguments that start with `-` are flags. All
+ * others name test files or folders.
  *
- * @param list the files at or under a path; none when it does not exist
+ * @param list returns the files at or under a path, or an empty array if the path does not exist
  */
 export function planTests(
   args: readonly string[],

@@ -4,7 +4,7 @@ import type { TestEvent } from 'node:test/reporters';
 
 import report from './reporter.ts';
 
-/** Returns the reporter's output for events that have only the fields it reads. */
+/** Returns the reporter's output for `events`. They may omit fields that the reporter ignores. */
 async function print(events: readonly object[]): Promise<string> {
   let text = '';
   async function* source(): AsyncGenerator<TestEvent> {

@@ -30,8 +30,8 @@ const LONGEST: readonly string[] = [
 ];
 
 /**
- * Returns the jobs of a plan in start order. Unit tests and mostly idle tests run with one more job
- * than there are cores. The others start many processes, so they get one core per job.
+ * Returns the jobs of a plan in start order. Unit tests and tests that mostly wait run `PROCESSES +
+ * 1` at a time. The remaining tests need more CPU, so they run `PROCESSES` at a time.
  */
 export function jobsOf({ units, integration }: Plan): readonly Job[] {
   const longest = LONGEST.filter((file) => integration.includes(file));

@@ -31,8 +31,8 @@ export const CHECKS: Readonly<Record<string, Check>> = {
 };
 
 /**
- * Matches a comment that suppresses a finding on its own line or the next: `// tidy-allow <check>:
- * reason`.
+ * Matches a suppression comment: `// tidy-allow <check>: reason`. The comment suppresses a finding
+ * on the same line or on the next line.
  */
 const ALLOW = /tidy-allow ([a-z]+)(?:: (\S.*))?/g;
 

@@ -4,7 +4,10 @@ import { test } from 'node:test';
 import { checkBugs } from './bugs.ts';
 import { makeRepository } from './repository.ts';
 
-/** Runs the check on a test title that cites `cited` and a known-bugs.md that lists E1 and L13. */
+/**
+ * Runs `checkBugs` on a fake repository. Its known-bugs.md lists the bug ids E1 and L13. Its only
+ * test has the bug ids `cited` in its title.
+ */
 function findings(cited: string): string[] {
   const repository = makeRepository({
     'docs/known-bugs.md': '| | what |\n| --- | --- |\n| E1 | one |\n| L13 | another |\n',

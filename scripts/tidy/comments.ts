@@ -27,7 +27,7 @@ function checkFile(file: SourceFile): Finding[] {
   });
 }
 
-/** Whether a doc comment precedes the line. Tool directives may come in between. */
+/** Whether a doc comment precedes line `index`, ignoring any `//` comments in between. */
 function hasDocAbove(comments: readonly string[], index: number): boolean {
   let i = index - 1;
   while (comments[i]?.startsWith('//')) i--;

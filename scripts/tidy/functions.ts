@@ -3,13 +3,16 @@ import { type Finding, type Repository, type SourceFile, lineAt } from './reposi
 /** The maximum number of lines in a function, including its braces. */
 export const FUNCTION_LINES_MAX = 70;
 
-/** A function with a long `switch` is exempt if it has at most this many lines outside it. */
+/** A function may exceed the length limit if all but this many lines are in one `switch`. */
 const AROUND_SWITCH_LINES_MAX = 15;
 
-/** Keywords that show that the parenthesis after them does not start a parameter list. */
+/** Matches keywords such as `if`, so that `if (…) {` is not mistaken for a function. */
 const STATEMENTS = /\b(?:if|for|while|switch|catch|with|await)\s*$/;
 
-/** Limits the length of functions. A single `switch` or a `describe` block may be longer. */
+/**
+ * Reports functions that are too long. Two kinds are exempt: `describe` callbacks, and functions
+ * that consist mostly of one `switch`.
+ */
 export function checkFunctions(repository: Repository): Finding[] {
   return repository.sources.flatMap((file) =>
     findBodies(file.code)
@@ -32,7 +35,7 @@ interface Body {
   readonly close: number;
 }
 
-/** Finds all function bodies. Comments and literals in `code` must be blanked out by `mask`. */
+/** Finds all function bodies. The caller must first blank out comments and literals in `code`. */
 export function findBodies(code: string): Body[] {
   const pairs = matchBrackets(code);
   const opens = new Set<number>();
@@ -69,9 +72,9 @@ function matchBrackets(code: string): Map<number, number> {
 }
 
 /**
- * Returns the offset of the brace that opens a function body after the return type at `from`, if
- * any. A brace after an operator starts a type literal; a brace after a complete type opens the
- * body.
+ * Skips the return type that starts at offset `from`. Returns the offset of the `{` that opens the
+ * function body, or undefined if no body follows. A `{` right after `:`, `|`, `&`, `<` or `,` is
+ * part of the type.
  */
 function skipType(
   code: string,

@@ -7,7 +7,7 @@ import {
   resolveFrom,
 } from './repository.ts';
 
-/** Checks imports against the table of layers. */
+/** Checks that each file in src/ imports only what scripts/layers.ts allows for its folder. */
 export function checkImports(repository: Repository): Finding[] {
   return repository.sources.filter((file) => file.path.startsWith('src/')).flatMap(checkFile);
 }

@@ -78,7 +78,10 @@ function inManifest(repository: Repository, key: string, instruction: string): F
   return { file: 'package.json', line: Math.max(line, 1), message: `${key}: ${instruction}` };
 }
 
-/** Removes duplicate findings, which occur when `types` and `default` have the same source. */
+/**
+ * Removes duplicate findings. A missing file can be reported twice, because the `types` and
+ * `default` paths of an export in package.json are built from the same source file.
+ */
 function unique(findings: readonly Finding[]): Finding[] {
   return [...new Map(findings.map((finding) => [finding.message, finding])).values()];
 }

@@ -7,7 +7,8 @@ import { makeRepository } from './repository.ts';
 const count = (text: string, path = 'README.md'): number =>
   checkPlaces(makeRepository({ [path]: text })).length;
 
-// The `|` in each string is removed at run time, so that this file passes the check itself.
+// Paths and URLs that `checkPlaces` must reject. It also scans this file, so each string is
+// disguised with a `|` that is removed at run time.
 const REFUSED = [
   'see /|work/main/src',
   '/|root/.npmrc',

@@ -48,8 +48,9 @@ export class SimulatedCatalog {
   }
 
   /**
-   * Gives a process's `chains` access to this catalog. They save layouts through `replica`, the
-   * process's replica of the main group, and are notified whenever it applies entries.
+   * Connects one node's `chains` object to this catalog. `chains` saves a chain layout by appending
+   * an entry to the log of `replica`. Whenever `replica` applies entries, `chains` receives the
+   * latest layout.
    */
   attach(chains: Chains, replica: Replica, clock: Clock): void {
     const save: ChainCatalog['save'] = (layouts, done) => {

@@ -22,8 +22,8 @@ function durablePrefix(catalog: SimulatedCatalog): Invariant {
     onForward: (world, node, { epoch, durable }) => {
       if (node.submitted.termAt(durable) !== epoch) return;
       const order = catalog.ofEpoch(epoch)?.order ?? [];
-      // Skip nodes that are already in a later epoch. They may have replaced this entry if it was
-      // not committed.
+      // Do not check nodes that have log entries from a later epoch (a newer chain membership).
+      // They are allowed to have overwritten the reported entry if it was not committed.
       const before = order
         .slice(0, idsOf(order).indexOf(node.id) + 1)
         .filter(
@@ -40,8 +40,8 @@ function durablePrefix(catalog: SimulatedCatalog): Invariant {
 }
 
 /**
- * I20: an entry is committed only if the chain has its minimum number of members, and every member
- * of that epoch has the entry on disk.
+ * I20: an entry is committed only if the chain has at least its minimum number of members, and all
+ * members have the entry on disk. The check uses the membership under which the entry was written.
  */
 function onAllDisks(catalog: SimulatedCatalog): Invariant {
   let checked: Index = 0;
@@ -63,8 +63,8 @@ function onAllDisks(catalog: SimulatedCatalog): Invariant {
 }
 
 /**
- * I21: at all times, a node that would answer a strong read has every committed entry, and at most
- * one such node is a tail that answers version queries.
+ * I21: a node that would answer a strongly consistent read has every committed entry. Also, at most
+ * one of those nodes acts as the tail of the chain at any time.
  */
 function fenced(group: { readonly participants: readonly Participant[] }): Invariant {
   return {
@@ -81,8 +81,9 @@ function fenced(group: { readonly participants: readonly Participant[] }): Invar
             `${participant.id} would answer a read without entry ${commit}`,
           );
         }
-        // Ignore a tail whose commit index is above the global one. Its process is blocked on the
-        // disk, so its state belongs to a time that the simulation has not reached yet.
+        // A simulated blocking disk call moves a node's clock ahead of the simulation's clock. A
+        // node whose commit index is above the global one is ahead in this way. Its state lies in
+        // the future, so do not count it as a current tail.
         const isTail = core.config.voters.at(-1) === participant.id && core.commit <= commit;
         if (isTail && core.report().hasBegun) tails.push(participant.id);
       }

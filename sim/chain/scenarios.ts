@@ -1,6 +1,6 @@
 import type { Fault, Setup, Target } from '../plan.ts';
 
-/** The setup of a cluster with a chain, and the faults to inject. */
+/** A test scenario for chain replication: the cluster's setup and the faults to inject. */
 export interface Scenario {
   readonly setup: Partial<Setup>;
   readonly faults: readonly Fault[];

@@ -10,8 +10,8 @@ import { type Invariant, Violation, type WatchedNode, type World } from '../watc
  */
 export function committedIsDurable(): Invariant {
   /**
-   * The highest index whose durability has been checked. The length of the global log cannot be
-   * used for this, because the I5 check also adds entries to it.
+   * The highest index whose durability has been checked. `world.globalLog` may hold committed
+   * entries beyond this index, because another invariant (I5) also records entries there.
    */
   let durable: Index = 0;
   return {
@@ -45,14 +45,14 @@ function requireDurable(
 ): void {
   const { index, term, configs } = what;
   const holders = new Set<NodeId>(
-    // Also count a node whose disk was wiped or corrupted. It may have lost the entry after
-    // acknowledging it.
+    // A `tainted` node is one whose disk the simulator wiped or corrupted. Count it as having the
+    // entry, because it may have stored and acknowledged the entry before the damage.
     world.nodes
       .filter(({ durable, tainted }) => tainted || durable.holds(index, term))
       .map(({ id }) => id),
   );
-  // In one turn, a leader may commit an entry and then append a new configuration, so accept a
-  // majority of either configuration.
+  // A leader may commit an entry and change the configuration in a single step. `configs` holds the
+  // configurations from before and after that step. A majority in either one is enough.
   if (configs.some((config) => hasMajority(config, holders))) return;
   throw new Violation(
     'I6',

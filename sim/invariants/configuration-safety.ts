@@ -3,12 +3,13 @@ import type { Index } from '../../src/raft/entry.ts';
 import { type CoreSummary, type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I9: a leader appends a configuration only after it has committed both the previous configuration
- * and an entry of its own term. Any two majorities of consecutive configurations overlap (Raft
- * thesis 4.1, 4.3).
+ * Invariant I9: a leader appends a new cluster configuration only after it has committed both the
+ * previous configuration and an entry of its own term. Also, every majority of the new
+ * configuration overlaps every majority of the previous one (Raft thesis 4.1, 4.3).
  *
- * Without the entry of its own term, two leaders could derive different configurations from the
- * same one, with majorities that do not overlap (Ongaro, raft-dev 2015).
+ * If leaders did not first commit an entry of their own term, two successive leaders could each
+ * make a different change to the same configuration. The majorities of the two resulting
+ * configurations might not overlap (Ongaro, raft-dev 2015).
  */
 export function configurationSafety(): Invariant {
   const lastConfigAt = new Map<number, { readonly lifetime: number; readonly index: Index }>();

@@ -18,12 +18,12 @@ export interface Leadership {
 }
 
 /**
- * I12: after all faults have ended, the group has a leader, all members have applied the whole log
- * and have the same content, and no request is pending. Returns null if this holds, and otherwise
- * describes the unmet condition.
+ * Checks that the group has recovered after all faults have ended (invariant I12 in
+ * docs/TESTING.md). It must have a leader and no pending requests. All members must have applied
+ * the whole log and have the same content. Returns null on success, or else the unmet condition.
  *
- * If `isFinal` is true, an unmet condition throws. The exception is a group with too few intact
- * disks to recover, for which the result is `unavailable`.
+ * If `isFinal` is true, the function throws instead of returning the condition. However, it returns
+ * `unavailable` if the group has too few intact disks to recover.
  */
 export function requireConvergence(clients: Workload, isFinal: boolean): string | null {
   const { group } = clients;
@@ -46,8 +46,9 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 }
 
 /**
- * Part of I12: checks that the leader has not changed since `before` was recorded. The exception is
- * a membership change that was already in progress, because it may demote the leader.
+ * Checks that the leader has not changed since `before` was recorded (invariant I12 in
+ * docs/TESTING.md). The check is skipped if the Raft membership has changed since then, because a
+ * membership change may demote the leader.
  */
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);
@@ -60,7 +61,10 @@ export function requireStability(group: SimulatedGroup, before: Leadership | nul
   );
 }
 
-/** Part of I12: checks that at least one write sent to a member since time `since` succeeded. */
+/**
+ * Checks that at least one write succeeded among those sent to the group's members since the time
+ * `since` (invariant I12 in docs/TESTING.md).
+ */
 export function requireProgress({ group, history }: Workload, since: number): void {
   const members = new Set(leadershipOf(group)?.config.members.map(({ id }) => id));
   const writes = history.records.filter(

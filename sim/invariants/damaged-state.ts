@@ -1,8 +1,8 @@
 import { type Invariant, Violation } from '../watch.ts';
 
 /**
- * I15: a node that has detected corruption neither reads nor executes commands until a snapshot has
- * replaced its database. `Watch.onReplaced` checks that the snapshot is recent enough.
+ * Invariant I15: a node that has detected corruption serves no reads and executes no commands until
+ * a snapshot has replaced its database.
  */
 export function damagedState(): Invariant {
   return {

@@ -4,14 +4,14 @@ import { type CoreSummary, type Invariant, Violation } from '../watch.ts';
 
 /**
  * How many election timeouts a node may stay leader without hearing from a quorum. A leader checks
- * once per timeout, so it can take two timeouts to notice. A clock at half speed doubles that, and
- * one more allows for a late check.
+ * for a quorum once per timeout, so it can take two timeouts to notice the loss. Its simulated
+ * clock may run at half speed, which makes four. The fifth is a margin for a check that runs late.
  */
 const TIMEOUTS_MAX = 5;
 
 /**
- * A stalled leader cannot step down. A pause between two of its event loop turns therefore counts
- * as at most this fraction of an election timeout.
+ * A leader cannot step down while its process is paused. When measuring how long a leader has gone
+ * without a quorum, each pause therefore counts as at most this fraction of an election timeout.
  */
 const STALL_SHARE = 0.2;
 
@@ -28,9 +28,9 @@ interface Leadership {
 }
 
 /**
- * I17: a leader that loses contact with a quorum steps down (check-quorum, thesis 6.2), so that it
- * does not block clients or elections. The check observes the responses directly, without relying
- * on the core's bookkeeping.
+ * Invariant I17: a leader that loses contact with a quorum steps down, so that it does not block
+ * clients or elections (check-quorum, Raft thesis 6.2). This check tracks the followers' replies
+ * itself, instead of trusting the Raft code under test.
  */
 export function heardByQuorum(): Invariant {
   const leaderships = new Map<number, Leadership>();

@@ -4,7 +4,7 @@ import { type ExecutedLog, requireMatchesLog } from '../log-replay.ts';
 import type { Model } from '../model.ts';
 import { Violation } from '../watch.ts';
 
-/** The combined result of the two history checkers. */
+/** The result of checking client operations against the committed log and for linearizability. */
 export interface HistoryCheck {
   readonly model: Model;
   /** The number of keys for which the linearizability search gave up at its step limit. */
@@ -13,8 +13,8 @@ export interface HistoryCheck {
 }
 
 /**
- * I10: every response matches some committed state. Writes, and reads at the levels `linearizable`
- * and `strong`, must also be linearizable.
+ * Checks invariant I10: every response matches some committed state. In addition, all writes must
+ * be linearizable, and so must reads with the consistency level `linearizable` or `strong`.
  */
 export function requireLinearizable(history: History, log: ExecutedLog): HistoryCheck {
   const model = requireMatchesLog(history, log);

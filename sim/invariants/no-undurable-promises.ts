@@ -4,8 +4,8 @@ import type { RecoveredState } from '../watch.ts';
 import { type Invariant, type Restart, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I8: no message depends on state that a crash could lose, and every write that the journal
- * reported as durable survives a crash. The second part is checked against the real recovery code.
+ * Invariant I8: a node sends a vote or an acknowledgement only after the state that it promises is
+ * on disk. Also, every write that the journal reported as durable must be present after a crash.
  */
 export function noUndurablePromises(): Invariant {
   return {
@@ -62,7 +62,8 @@ function isEntryDurable(
   reply: { readonly index: number; readonly term: number },
 ): boolean {
   if (durable.last < reply.index) return false;
-  // A later leader may have replaced the entry since the reply was created.
+  // If the term has changed since the reply was created, a new leader may have legitimately
+  // replaced the entry. Skip the comparison in that case.
   if (submitted.hardState.term !== reply.term) return true;
   const term = submitted.termAt(reply.index);
   return term === null || durable.holds(reply.index, term);

@@ -2,9 +2,9 @@ import type { Index, Term } from '../../src/raft/entry.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
 /**
- * I18: a leader executes commands and answers weak reads only once the first entry of its term is
- * applied. Before that its state may lack entries that are committed: a command would run on
- * outdated state, and a read would miss writes acknowledged by the previous leader.
+ * Invariant I18: a leader must apply the first entry of its term before it executes commands or
+ * answers reads at level `weak`. Until then, it may not have applied all committed entries. A
+ * command would run on outdated state, and a read could miss acknowledged writes.
  */
 export function readyLeader(): Invariant {
   /** The global commit index at the time each term's leader was elected. */

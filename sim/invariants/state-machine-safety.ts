@@ -3,9 +3,9 @@ import { hashEntry } from '../mirror.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
 /**
- * I5, State Machine Safety (Raft figure 3): all nodes apply the same entry at each index, in order,
- * and reach the same state. An entry must be committed, and must be applied to the same database
- * state on which the leader created it.
+ * Invariant I5, State Machine Safety (Raft figure 3): all nodes apply the same entries in the same
+ * order, and reach the same state. A node applies only committed entries. Just before it applies an
+ * entry, its database must equal the one that the leader had when it created the entry.
  */
 export function stateMachineSafety(kind: Pick<MachineKind, 'baseOf' | 'digestOf'>): Invariant {
   return {

@@ -8,7 +8,10 @@ export class Comparisons {
   readonly #digests = new Map<Index, string>();
   readonly #contents = new Map<Index, string>();
 
-  /** Checks a verification result. `silent` lists the nodes that cannot have responded. */
+  /**
+   * Throws if the nodes report different database hashes for the same log index. Also throws if
+   * there is a hash for a node in `silent`, the set of nodes that were unavailable.
+   */
   require({ index, nodes }: Verified, full: boolean, silent: ReadonlySet<NodeId>): void {
     const known = full ? this.#contents : this.#digests;
     for (const { id, hash, error } of nodes) {

@@ -113,8 +113,8 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
     what: 'a new member answers reads before it has the first entry of its epoch',
     ...JOINS,
     ...onCore((core, state) => {
-      // Let the node join before it has caught up. That alone is safe; the bug is that it also
-      // serves reads.
+      // Let the node join the chain before it has caught up. Joining early is safe by itself. The
+      // injected bug is that the node also serves reads while it is still behind.
       const report = core.report.bind(core);
       core.report = () => ({ ...report(), isCaughtUp: true });
       before(core, 'setLayout', (_layout, _cluster, now) => core.confirmLayout(now - 10));
@@ -259,7 +259,10 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
   },
 ];
 
-/** Bugs of chain replication; most are known from other implementations (docs/known-bugs.md). */
+/**
+ * Bugs that are injected into chain replication to check that the simulator detects them. Most have
+ * occurred in other implementations (docs/known-bugs.md).
+ */
 export const chainMutations: readonly Mutation[] = BUGS.map((bug) => ({ ...bug, seeds: 60 }));
 
 function onCore(patch: (core: Chain, state: ChainState) => void): Pick<Mutation, 'second'> {

@@ -4,7 +4,7 @@ import type { Mutation } from '../mutations.ts';
 import { patchEffects } from './messages.ts';
 import { deposedLeaders, leaderCrashes, QUICK } from './triggers.ts';
 
-/** Isolated leaders, with many clients reading and writing a single key. */
+/** A scenario that cuts leaders off from the other nodes while many clients use a single key. */
 const CUT_OFF = {
   setup: { nodes: 3, clients: 8, thinkMs: 20, keys: 1, longPercent: 0, executeMs: 0 },
   faults: deposedLeaders(),

@@ -1,13 +1,16 @@
 import type { Mutation } from '../mutations.ts';
 import { leaderCrashes, QUICK } from './triggers.ts';
 
-/** Multi-entry transactions, and leaders that crash before replicating the last entry. */
+/**
+ * A scenario in which transactions span several log entries, and leaders crash before they have
+ * replicated all entries of a transaction.
+ */
 const PARTS = {
   setup: { nodes: 3, clients: 5, thinkMs: 50, longPercent: 60, uncommittedBytesMax: 1, ...QUICK },
   faults: leaderCrashes(300),
 } as const;
 
-/** Bugs in the model state machine's versions, checkpoints and readers. */
+/** Deliberate bugs in the simplified state machine that the simulator uses in place of SQLite. */
 export const machineMutations: readonly Mutation[] = [
   {
     name: 'publish-parts',

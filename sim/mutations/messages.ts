@@ -134,7 +134,7 @@ export const messageMutations: readonly Mutation[] = [
   },
 ];
 
-/** Intercepts and modifies the effects that a core emits. */
+/** Passes the output of `raft`, such as its messages and disk writes, through `change`. */
 export function patchEffects(raft: Raft, change: (effects: Effects) => Effects): void {
   const take = raft.takeEffects.bind(raft);
   raft.takeEffects = () => {
@@ -143,7 +143,7 @@ export function patchEffects(raft: Raft, change: (effects: Effects) => Effects):
   };
 }
 
-/** Modifies or drops the messages that a core sends. */
+/** Passes each message that `raft` sends through `change`, which returns null to drop it. */
 function patchMessages(raft: Raft, change: (message: Message) => Message | null): void {
   patchEffects(raft, (effects) => ({
     ...effects,

@@ -1,7 +1,7 @@
 import type { Mutation } from '../mutations.ts';
 import { deposedLeaders, leaderCrashes, QUICK, restarts } from './triggers.ts';
 
-/** SQLite under load, with a checkpoint every few entries and slow readers. */
+/** Simulation settings for a busy SQLite database with slow readers and frequent checkpoints. */
 const BUSY = {
   machine: 'sqlite',
   nodes: 3,
@@ -13,14 +13,14 @@ const BUSY = {
   ...QUICK,
 } as const;
 
-/** Bugs in the page versions of the SQLite state machine. */
+/** Deliberate bugs in the handling of database pages. The simulator must detect each of them. */
 export const pageMutations: readonly Mutation[] = [
   {
     name: 'overwrite-read-pages',
     what: 'a checkpoint overwrites pages that older readers still need',
     seeds: 40,
-    // The bug affects only pages that are read from disk. Pages written since the process started
-    // stay in memory, so the nodes must restart.
+    // The bug affects only pages that are read from disk, but a node keeps the pages that it has
+    // written in memory. The simulation therefore restarts nodes to make them read from disk.
     setup: { ...BUSY, clients: 8, machineMs: 300, longPercent: 0 },
     faults: restarts(),
     pages: (versions) => {

@@ -97,7 +97,8 @@ export const ruleMutations: readonly Mutation[] = [
       const state = stateOf(raft);
       const step = raft.step.bind(raft);
       const take = raft.takeEffects.bind(raft);
-      // Send one entry per append, so that an old entry can reach a majority on its own.
+      // Send one entry per message. An entry of an earlier term can then reach a majority before
+      // any entry of the current term does.
       raft.takeEffects = () =>
         withProperty(state.settings, 'appendBytesMax', { value: 1, act: take });
       raft.step = (message, now) => {
@@ -172,8 +173,8 @@ export const ruleMutations: readonly Mutation[] = [
     seeds: 60,
     // Avoid writes, or the isolated node's log would be too short to win an election.
     setup: { ...LEASES, clients: 1, thinkMs: 5000 },
-    // One follower loses the leader and requests a vote from the other follower. That follower
-    // restarts, and by then it cannot reach the leader either.
+    // Node 2 is cut off from the leader, node 0, and keeps asking node 1 for its vote. Later, node
+    // 1 is cut off from the leader too, and restarts immediately.
     faults: [2000, 6000].flatMap((at): Fault[] => [
       { kind: 'transfer', at, to: 0 },
       {

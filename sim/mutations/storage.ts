@@ -5,7 +5,7 @@ import type { Mutation } from '../mutations.ts';
 import type { RecoveredState } from '../watch.ts';
 import { lostWrites, failedSyncs, QUICK } from './triggers.ts';
 
-/** Bugs in the storage layer, between the core and the disk. */
+/** Deliberate bugs in the storage layer, which writes Raft's state to disk. */
 export const storageMutations: readonly Mutation[] = [
   {
     name: 'acknowledge-before-sync',

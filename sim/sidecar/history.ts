@@ -24,9 +24,11 @@ const SCHEMA = `
 
 /**
  * Runs the simulation for a seed and returns how often each kind of fault occurred. Throws unless
- * all files end up equal, including one that is added at the end. In runs without clock skew, each
- * row of the table `plain` must also have the value written last. In runs with one shard and no
- * table copies, rows written together to the table `pair` must always become visible together.
+ * all database files end up equal, including the file of a sidecar that joins at the end.
+ *
+ * Some runs check more. If clocks are accurate, each row of the table `plain` must end with the
+ * value written last. If there is only one shard and its change history is never discarded, rows
+ * that one statement writes to the table `pair` must become visible together.
  */
 export async function runHistory(seed: number): Promise<ReadonlyMap<string, number>> {
   await using world = await World.start(seed % 3 === 0 ? 3 : 1);
@@ -35,7 +37,10 @@ export async function runHistory(seed: number): Promise<ReadonlyMap<string, numb
   return history.counts;
 }
 
-/** Asserts that every row with a live version is either in its table or waiting for a retry. */
+/**
+ * Asserts that no row is lost. Each row that exists according to the sidecar's metadata must be in
+ * the application's table, or in the `WAITING` table of rows to be applied later.
+ */
 function requireNoRowMissing({ sidecar: { isReady, replica } }: Site): void {
   if (!isReady || !replica.checkSchema() || replica.log.backlog.rows > 0) return;
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
@@ -156,8 +161,8 @@ class History {
       `CREATE TABLE ${name} (id PRIMARY KEY); INSERT INTO ${name} VALUES (1)`,
     ];
     for (const old of added.map(String)) {
-      // Never drop a renamed column (its name ends in "r"). The sidecar does not support dropping a
-      // column before it has noticed the rename.
+      // Never drop a renamed column (its name ends in "r"). The sidecar cannot handle a column that
+      // is renamed and then dropped before the sidecar has noticed the rename.
       choices.push(
         old.endsWith('r') || this.#below(2) === 0
           ? `${alter} RENAME ${old} TO ${name}r`
@@ -178,7 +183,8 @@ class History {
     const unknown = new QuorliteError('unknown-outcome', INJECTED);
     shards.execute = async (request) => {
       if (happens('late requests')) {
-        // Do not delay schema proposals: a late one can stop a table until it is resumed manually.
+        // Deliver the request later, unless it is a schema change (only those use `json_each`). A
+        // late schema change can stop the replication of a table until an operator resumes it.
         if (!Buffer.from(request.work).includes('json_each'))
           this.#late.push(() => real.execute(request));
         throw unknown;

@@ -122,7 +122,8 @@ export class World implements AsyncDisposable {
   }
 
   /**
-   * Runs the sidecars until idle, then asserts that no table is stopped and all files are equal.
+   * Runs the sidecars until they are idle. Then asserts that every table is still being replicated
+   * and that all sites have the same data.
    */
   async converge(): Promise<void> {
     await this.settle();

@@ -5,8 +5,8 @@ import type { DatabaseGrant, Grants } from './user.ts';
 /** The permissions of a request: those of its user plus those granted to all clients. */
 export interface Access {
   /**
-   * Whether the request has `permission` on `database`. Permission to query or change a single
-   * table is enough; `rightsOn` lists the tables.
+   * Whether the request has `permission` on `database`. For `query` and `execute`, this is true
+   * even if the permission covers only some tables. `rightsOn` lists those tables.
    */
   permits(permission: Permission, database: string): boolean;
   /**
@@ -27,8 +27,8 @@ export const FULL_ACCESS: Access = {
 const NOTHING: DatabaseGrant = { perms: [], tables: {} };
 
 /**
- * The access that every client has until the node has loaded the cluster's users. Before that, the
- * node cannot tell whether authentication is required.
+ * The limited access that clients get while the node is still loading the user accounts. Until they
+ * are loaded, the node cannot tell whether authentication is required.
  */
 export const PENDING_ACCESS: Access = {
   ...accessOf([{ perms: ['status', 'ready'], databases: {} }]),

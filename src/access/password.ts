@@ -12,7 +12,7 @@ const MEMORY_BYTES_MAX = 268_435_456;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
-/** A shorter hash could match a wrong password by chance. An empty one would match all. */
+/** The shortest hash accepted. A shorter one could match a wrong password by chance. */
 const HASH_BYTES_MIN = 16;
 
 /** Matches `$scrypt$ln=15,r=8,p=1$SALT$HASH`, where SALT and HASH are base64 without padding. */

@@ -10,7 +10,7 @@ import {
 /** What a user may do with one database. */
 export interface DatabaseGrant {
   readonly perms: readonly Permission[];
-  /** Additional permissions on individual tables, by table name. */
+  /** Permissions on individual tables, by table name. They apply in addition to `perms`. */
   readonly tables: Readonly<Record<string, readonly Permission[]>>;
 }
 

@@ -80,7 +80,8 @@ test('isPassword() takes equally long for a plain, hashed or missing password', 
     return Math.min(...times);
   };
   const [hashed, plain, nobody] = [await took(hash), await took('x'), await took(null)];
-  // A check that skipped key derivation would be more than 100 times faster.
+  // All three cases must take about equally long, so that timing reveals nothing about a user. A
+  // tolerance of 10x is enough, because skipping the password hash would be over 100x faster.
   for (const time of [plain, nobody]) assert.ok(time > hashed / 10 && time < hashed * 10);
 });
 
@@ -115,7 +116,7 @@ test('Users caches a password check until the user changes', async () => {
   assert.ok((await users.accessFor(basic('ann:a'))).permits('status', 'main'));
   const late = users.accessFor(basic('ann:b'));
   users.follow([{ ...ann, password: 'b' }]);
-  // A check that started before the change must not be reused for later requests.
+  // `late` is still being checked against the old password. A new login must not reuse that check.
   const next = users.accessFor(basic('ann:b'));
   await assert.rejects(async () => late, { code: 'unauthorized' });
   assert.ok((await next).permits('query', 'main'));
@@ -171,6 +172,6 @@ test('Users throws not-ready until the users of the cluster are loaded', async (
 
 test('accessFor() rejects a header with many spaces in linear time', () => {
   const users = new Users([parseUser({ username: 'ann', password: 'secret' })]);
-  // In quadratic time, this would take many minutes.
+  // If parsing took quadratic time, this header would take many minutes.
   assert.throws(() => users.accessFor(`a${' '.repeat(2_000_000)}b c`), /Basic or Bearer/);
 });

@@ -56,8 +56,8 @@ export class Users {
   }
 
   /**
-   * Announces that the cluster's users will be loaded. Until `follow` delivers them, access is
-   * restricted, even if this node has no local users.
+   * Marks the cluster's users as not loaded yet. Until they are passed to `follow`, clients do not
+   * get the full access that a node without users normally grants.
    */
   expect(): void {
     this.#isPending = true;
@@ -77,11 +77,12 @@ export class Users {
   }
 
   /**
-   * Returns the access for an `Authorization` header (null if absent). Returns a promise when a
-   * password must be checked.
+   * Returns a client's permissions. `authorization` is its `Authorization` header, or null if it
+   * sent none. The result is a promise if a password must be checked.
    *
-   * @throws {QuorliteError} `unauthorized` for wrong credentials; `not-ready` if they may be valid
-   * once the cluster's users are loaded; `overloaded`
+   * @throws {QuorliteError} `unauthorized` for wrong credentials; `not-ready` for unknown
+   * credentials while the cluster's users are still loading; `overloaded` if too many password
+   * checks are waiting
    */
   accessFor(authorization: string | null): Access | Promise<Access> {
     if (authorization === null || !this.isAuthenticationEnabled) return this.#anonymous;

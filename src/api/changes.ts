@@ -73,8 +73,8 @@ const TRANSIENT: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Yields the transactions that change a database, in order, until `signal` is aborted. `closed`
- * signals that the port was closed, after which failed requests are not retried.
+ * Yields the transactions that change a database, in order, until `signal` is aborted. The caller
+ * aborts `closed` when the database client is closed. Failed requests are then no longer retried.
  */
 export async function* follow(
   port: Pick<Port, 'changes'>,

@@ -42,8 +42,9 @@ export class IdempotencyKeys {
         return await send({ client, number, received, since, digest: '' });
       } catch (error) {
         if (!(error instanceof QuorliteError && error.code === 'forgotten')) throw error;
-        // The session has expired and the request did not run, so retry it in a new session. The
-        // new session needs a recent log index, by which nodes tell it apart from expired ones.
+        // The session has expired and the request did not run, so retry it in a new session. Nodes
+        // judge the age of a session by the log index at which it began. Fetch a recent index, so
+        // that they do not treat the new session as expired too.
         const index = await this.#newestIndex();
         if (session === this.#session) this.#session = newSession(index);
       } finally {

@@ -96,7 +96,8 @@ export class OpenTransaction {
     mayStayOpen: boolean,
   ): SqlRequest {
     const question = sqlRequestOf(statements, options, this.#defaults);
-    // Never abort the request, because the next request needs the token in its response.
+    // Ignore the caller's abort signal. The response to this request carries the transaction token,
+    // which the next request needs.
     return { ...question, signal: null, transaction: this.#token, mayStayOpen };
   }
 

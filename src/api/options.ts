@@ -17,10 +17,10 @@ export interface CallOptions {
   /** How integers are returned. Default: the value that the database was opened with. */
   readonly integers?: Integers;
   /**
-   * Selects when a write is acknowledged under chain replication. With `tail` (default), that is
-   * after the commit. With `head`, it is as soon as the first node of the chain has the write on
-   * disk. Reads may not see such a write yet, and it is lost if that node fails before passing it
-   * on.
+   * When to acknowledge a write under chain replication. `tail` (default) waits for the commit.
+   * `head` waits only until the first node of the chain has the write on disk. With `head`, reads
+   * may not see an acknowledged write yet, and the write is lost if the first node fails before
+   * forwarding it.
    */
   readonly acknowledge?: 'head' | 'tail';
 }

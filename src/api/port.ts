@@ -48,7 +48,10 @@ export type Outcome =
   /** `code` is SQLite's error name, or null if the error did not come from SQLite. */
   | { readonly kind: 'error'; readonly message: string; readonly code: string | null };
 
-/** The result of a statement that was skipped because its condition was false. */
+/**
+ * The result of a skipped statement. A statement can carry a condition, such as the success of an
+ * earlier statement, and is skipped if the condition is false.
+ */
 export const SKIPPED: Outcome = {
   kind: 'done',
   columns: [],
@@ -87,7 +90,7 @@ export interface Port {
    * few chunks are in memory at a time.
    */
   stream(question: SqlRequest): AsyncIterable<Outcome>;
-  /** Starts a backup. Its stream fails if the request is aborted later. */
+  /** Starts a backup and returns its data as a stream. Aborting the request fails that stream. */
   backup(question: BackupQuestion): Promise<BackupAnswer>;
   /** Waits for the next row changes and returns them. The result is empty after a timeout. */
   changes(question: ChangesQuestion): Promise<HistoryPart>;

@@ -10,7 +10,7 @@ export interface QueryCall {
   readonly options: ReadOptions;
 }
 
-/** Takes the arguments of a query method and runs their statement. Rejects on any error. */
+/** Runs the statement that was passed to `execute`, `query` or `get`. Rejects on any error. */
 export type RunQuery = (how: QueryCall['how'], given: QueryArguments) => Promise<Result>;
 
 /** Arguments of a query method: a tagged template, an `sql` value, or SQL text with parameters. */

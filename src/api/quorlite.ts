@@ -52,14 +52,14 @@ export class Quorlite extends Queries implements AsyncDisposable {
   /** Null until the first live query starts. */
   #live: LiveQueries<Bindings> | null = null;
   readonly #closing = new AbortController();
-  /** Aborted by `close`. A handle from `database()` uses the signal of the original handle. */
+  /** Aborted by `close`. An instance created by `db.database()` shares this signal with `db`. */
   #closed = this.#closing.signal;
 
   static {
     partsOf = (db) => ({ port: db.#port, defaults: db.#defaults });
   }
 
-  /** Applications call `open` or `connect` instead. */
+  /** For internal use. Applications get an instance from `open` or `connect`. */
   constructor(port: Port, defaults: Defaults) {
     super(async (how, given) => {
       const { statement, options } = parseQueryCall(how, given);

@@ -86,7 +86,10 @@ function refuseQuoted(strings: readonly string[]): void {
   }
 }
 
-/** Returns a fragment's values. Named ones are rejected, as two fragments could use one name. */
+/**
+ * Returns the positional parameters of a nested SQL fragment. Throws if the fragment has named
+ * parameters, because their names could clash with those of another fragment.
+ */
 function positionalOf({ positional, named }: Sql): Sql['positional'] {
   if (named.length === 0) return positional;
   const text = 'Cannot nest an SQL fragment that has named parameters';

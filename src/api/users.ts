@@ -44,8 +44,8 @@ export interface Users {
   /**
    * Creates a user.
    *
-   * @throws {QuorliteError} `name-taken`; `invalid-request` if a field is invalid or no user would
-   *   be able to manage users
+   * @throws {QuorliteError} `name-taken` if the user exists; `invalid-request` if a field is
+   *   invalid, or if afterwards nobody could log in with permission to manage users
    *
    * @example
    * await db.users.add('app', { databases: { shop: ['query', 'execute'] } });
@@ -56,7 +56,8 @@ export interface Users {
   /**
    * Updates the given fields, effective from the next request, and returns the updated user.
    *
-   * @throws {QuorliteError} `invalid-request`, for example if no user administrator would remain
+   * @throws {QuorliteError} `invalid-request`, for example if afterwards nobody could log in with
+   *   permission to manage users
    *
    * @example
    * await db.users.add('ann', { password: 'correct horse', perms: ['query'] });
@@ -68,7 +69,8 @@ export interface Users {
   /**
    * Removes a user and revokes the user's tokens.
    *
-   * @throws {QuorliteError} `invalid-request`, for example if no user administrator would remain
+   * @throws {QuorliteError} `invalid-request`, for example if afterwards nobody could log in with
+   *   permission to manage users
    *
    * @example
    * await db.users.add('bob', { password: 'correct horse' });
@@ -77,9 +79,8 @@ export interface Users {
   remove(name: string): Promise<void>;
 
   /**
-   * Creates an access token that the user `name` can use instead of a password. The argument
-   * `token` is a name for the new token. Returns the secret token itself, which cannot be retrieved
-   * later.
+   * Creates an access token that the user `name` can use instead of a password. `token` is a label
+   * for it, such as 'monthly'. Returns the token's secret value, which cannot be retrieved later.
    *
    * @throws {QuorliteError} `name-taken` if the user already has a token with this name
    *
@@ -94,7 +95,8 @@ export interface Users {
   /**
    * Revokes the token with the given name.
    *
-   * @throws {QuorliteError} `invalid-request`, for example if no user administrator would remain
+   * @throws {QuorliteError} `invalid-request`, for example if afterwards nobody could log in with
+   *   permission to manage users
    *
    * @example
    * await db.users.add('shop', { perms: ['query'] });

@@ -20,8 +20,8 @@ export interface ArchiveOptions {
 /** Runs a node's automatic backups, and the automatic restore that initializes a new cluster. */
 export class Archive {
   /**
-   * Provides the backup from which a new cluster is initialized. Pass it in the options that open
-   * the node. Null if no restore is configured.
+   * Provides the backup from which a new cluster is initialized; null if no restore is configured.
+   * The caller must pass it as an option when opening the node.
    */
   readonly initialFile: InitialFile | null;
   readonly #stopping = new AbortController();
@@ -58,8 +58,9 @@ export class Archive {
   /**
    * Makes backups until the node has stopped, and resolves when the last backup has ended.
    *
-   * A restore that is in progress is aborted only after the node has stopped. A running node could
-   * mistake the abort for a failed download, and continue with an empty database.
+   * When the node has stopped, any download for an automatic restore is aborted too. It must not be
+   * aborted earlier: the node could take that for a failed download, and start with an empty
+   * database.
    */
   async run(node: RunningNode): Promise<void> {
     const { signal } = this.#stopping;

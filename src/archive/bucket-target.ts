@@ -19,7 +19,7 @@ const REQUEST_MS = 300_000;
 /** Timeout of the request that aborts a failed multipart upload. */
 const ABORT_MS = 5000;
 
-/** How often a request is retried when the service responds with status 429 or 5xx. */
+/** How many times a request is retried when the service responds with status 429 or 5xx. */
 const RETRIES = 3;
 
 interface Request {
@@ -131,7 +131,8 @@ export class BucketTarget implements Target {
     const { method, query = '', body = '' } = request;
     const path = name.split('/').map(encodeURIComponent).join('/');
     const bytes = typeof body === 'string' ? Buffer.from(body) : body;
-    // S3 uses this hash to verify the request body. `crypto.subtle` does not block the main thread.
+    // S3 uses this hash to verify the request body. The hash is computed asynchronously, so that a
+    // large body does not block the main thread.
     const hash = Buffer.from(await crypto.subtle.digest('SHA-256', bytes)).toString('hex');
     // A download is streamed and may be large, so it has no request timeout.
     const limits = method === 'GET' ? [signal] : [signal, AbortSignal.timeout(REQUEST_MS)];

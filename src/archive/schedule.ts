@@ -42,7 +42,7 @@ export interface ScheduleOptions {
 
 /** The backup state of one database. */
 interface Job {
-  /** The database's status when this node last caught up with its log; null until then. */
+  /** The database's status, saved when this node last caught up with the log. Initially null. */
   status: DatabaseStatus | null;
   newest: BackupRecord | null;
   failures: number;

@@ -13,7 +13,7 @@ export interface Target {
   has(name: string, signal: AbortSignal): Promise<boolean>;
   /** Stores a file as an object, atomically replacing any previous version. */
   put(name: string, file: string, signal: AbortSignal): Promise<void>;
-  /** Removes the leftovers of interrupted `put` calls for backups with this name. */
+  /** Removes the partial data that interrupted `put` calls left behind for the backup `name`. */
   clean(name: string, signal: AbortSignal): Promise<void>;
 }
 

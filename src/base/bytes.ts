@@ -10,7 +10,8 @@ const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const TWO_32 = 4294967296;
 
 /**
- * Up to this length, copying in a loop is faster than `Uint8Array.set` (measured: 40 to 60 bytes).
+ * Up to this many bytes, copying in a loop is faster than `Uint8Array.set`. The measured break-even
+ * point is between 40 and 60 bytes.
  */
 export const LOOP_BYTES_MAX = 48;
 

@@ -25,9 +25,10 @@ export interface ChainPolicy {
    */
   readonly minimum: number;
   /**
-   * Allows a chain to restart after its last members were removed from the cluster. If the chain
-   * stopped in this epoch, it restarts from the node with the newest log, which may lose
-   * acknowledged writes. 0 allows no such restart.
+   * Forces a restart of a chain whose up-to-date members have all been removed from the cluster. To
+   * request the restart, set this to the chain's current epoch (its membership version). The chain
+   * then restarts from the node with the newest log, which may lose acknowledged writes. 0 requests
+   * no restart.
    */
   readonly restartEpoch: number;
 }
@@ -42,7 +43,10 @@ export interface ChainView {
   readonly joining: readonly NodeId[];
   /** With fewer members than this, the chain refuses writes. */
   readonly minimum: number;
-  /** The node that repairs the chain, which is the catalog's leader. Null during an election. */
+  /**
+   * The node that removes failed members from the chain and adds new ones. This is always the Raft
+   * leader of the cluster. Null during an election.
+   */
   readonly coordinator: NodeId | null;
 }
 
@@ -87,7 +91,7 @@ function refusal(reason: string): QuorliteError {
   return new QuorliteError('invalid-request', `Cannot change the settings: ${reason}`);
 }
 
-/** Error handler for `caughtUp()`. Ignores the error that says this node is not in the chain. */
+/** Rethrows `error`, unless it only reports that this node is not a member of the chain. */
 export function ignoreNotInChain(error: unknown): void {
   if (!(error instanceof QuorliteError && error.code === 'no-data')) throw error;
 }

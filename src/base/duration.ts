@@ -16,7 +16,10 @@ const NANOSECONDS_MAX = 2 ** 63;
 /** Maximum length of a duration string. No meaningful duration is longer. */
 const LENGTH_MAX = 64;
 
-/** Each number must match in only one way. Otherwise malformed input takes exponential time. */
+/**
+ * Matches a whole duration. The pattern must have only one way to match each number. Otherwise,
+ * backtracking on malformed input would take exponential time.
+ */
 const SHAPE = /^[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
 const PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
 

@@ -1,6 +1,6 @@
 /**
- * The codes of all expected runtime errors. Each protocol in `serve` maps them to its own statuses
- * with a `Record<ErrorCode, …>`, so a new code does not compile until every protocol handles it.
+ * The codes of all expected runtime errors. Each client protocol in `src/serve` maps them to its
+ * own status codes. If you add an error code, compilation fails until every mapping includes it.
  */
 export type ErrorCode =
   /** The request itself is malformed: nothing was done. */
@@ -50,7 +50,10 @@ export type ErrorCode =
   | 'not-member'
   /** The remote node or the data directory belongs to a different cluster. */
   | 'wrong-cluster'
-  /** A peer or a file associates this node's id with a different data directory. */
+  /**
+   * A peer or a file shows that this node's id belongs to another data directory, for example
+   * because the node's disk was replaced.
+   */
   | 'wrong-incarnation'
   /** A file or peer has a format or version this build does not read. */
   | 'wrong-version'

@@ -1,14 +1,14 @@
 /**
- * Upper bounds of the histogram buckets, in milliseconds. The lowest is about the time to read one
- * row, and the highest is the default request timeout.
+ * Upper bounds of the histogram buckets, in milliseconds. The lowest bound is roughly how long it
+ * takes to read one row. The highest bound is the default request timeout.
  */
 export const BOUNDS_MS: readonly number[] = [
   0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000,
 ];
 
 /**
- * A histogram of durations. Recording a value takes a few nanoseconds, compared with about 500 in
- * prom-client, so it can be done for every request.
+ * A histogram of durations that is cheap enough to update on every request. Recording a value takes
+ * a few nanoseconds, whereas the prom-client library takes about 500 ns.
  */
 export class Histogram {
   /** The count of each bucket. The last element counts values above the highest bound. */

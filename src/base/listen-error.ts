@@ -11,7 +11,7 @@ const ADVICE: Readonly<Record<string, string>> = {
     'or choose another address',
   EADDRNOTAVAIL:
     'this machine has no such address; listen on a local address, or on 0.0.0.0, ' +
-    'and advertise the address that other machines use to reach it',
+    'and advertise the address that other machines use to reach this node',
   EACCES: 'ports below 1024 need privileges; choose a higher one',
   ENOTFOUND: 'the host name cannot be resolved; use an IP address or fix the name',
 };
@@ -25,5 +25,5 @@ export function listenError(callers: Callers, address: Address, cause: unknown):
 
 /** Creates the error for a listen address that cannot be parsed. */
 export function malformedAddress(callers: Callers, address: Address): QuorliteError {
-  return listenError(callers, address, 'it is not of the form host:port or [ipv6]:port');
+  return listenError(callers, address, 'the address is not of the form host:port or [ipv6]:port');
 }

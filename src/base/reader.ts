@@ -1,13 +1,13 @@
 /** A client that is waiting for a response. */
 export interface Reader {
   /**
-   * Calls `left` when the client stops waiting, or immediately if it already has. The call may also
-   * come after the response was sent.
+   * Registers the callback `left`, which runs when the client stops waiting. If the client has
+   * already stopped, `left` runs immediately. `left` may run even after the response was sent.
    */
   onDisconnect(left: () => void): void;
 }
 
-/** A client that waits for one response at a time, until `leave` is called. */
+/** A `Reader` that keeps only the latest disconnect callback. `leave()` signals the disconnect. */
 export class WaitingReader implements Reader {
   #isGone = false;
   #left = (): void => undefined;

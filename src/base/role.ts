@@ -11,7 +11,7 @@ export const ROLES = ['voter', 'replica', 'standby', 'witness'] as const;
 export type Role = (typeof ROLES)[number];
 
 /**
- * A member's configured role, or `leaving` while the member is being removed. It is removed from
- * each database first, and then from the cluster.
+ * A member's configured role, or `leaving` while the member is being removed. A leaving member is
+ * removed first from each database's replication group, and then from the cluster.
  */
 export type MemberRole = Role | 'leaving';

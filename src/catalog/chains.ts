@@ -35,7 +35,10 @@ export async function readChains(
   );
 }
 
-/** Stores each chain layout only if its revision directly follows the stored revision. */
+/**
+ * Stores chain layouts in the catalog. To prevent outdated updates, a layout replaces the stored
+ * one only if its revision number is exactly one higher.
+ */
 export async function saveLayouts(
   table: CatalogTable,
   layouts: ReadonlyMap<GroupId, Layout>,
@@ -63,7 +66,7 @@ export function checkNames(
   for (const id of order) checkName('node', id, idsOf(nodes));
   for (const zone of zones) checkName('zone', parseZone(zone).name, known);
   if (restartEpoch !== 0 && restartEpoch !== layout?.epoch)
-    throw refusal(`its current epoch is ${layout?.epoch ?? 0}, not ${restartEpoch}`);
+    throw refusal(`restartEpoch must be the chain's current epoch, which is ${layout?.epoch ?? 0}`);
 }
 
 /** @throws {QuorliteError} `invalid-request` if the chain could not reach its minimum length */
@@ -76,7 +79,7 @@ export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Memb
   const widest = isChosen ? { ...policy, zoneCount: nodes.length } : policy;
   const { length } = place(widest, { key: '', nodes, healthy: nodes, members: [] });
   if (length < policy.minimum)
-    throw refusal(`it needs at least ${policy.minimum} members, but can have only ${length}`);
+    throw refusal(`the chain needs ${policy.minimum} members, but can have only ${length}`);
 }
 
 function checkName(kind: string, name: string, names: readonly string[]): void {

@@ -13,7 +13,7 @@ const CHECK_INTERVAL_MS = 3000;
 export class Cleaning {
   readonly #parts: MakingParts;
   readonly #logger: Logger;
-  /** The databases that appeared abandoned at the previous check. */
+  /** The half-created databases that no node seemed to be working on at the previous check. */
   #abandoned = new Set<GroupId>();
   #timer: NodeJS.Timeout | null = null;
   #isStopped = false;
@@ -23,7 +23,7 @@ export class Cleaning {
     this.#logger = logger;
   }
 
-  /** Schedules a check if the catalog has unfinished databases. */
+  /** Schedules a check for abandoned creations, if any database is only partly created. */
   look(): void {
     if (this.#isStopped || this.#parts.followed.unfinished.length === 0) return;
     this.#timer ??= setTimeout(() => {

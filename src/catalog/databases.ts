@@ -37,8 +37,9 @@ const RETRY_MS = 500;
 const RETRY_MS_MAX = 30_000;
 
 /**
- * When a database is replaced, the new log starts this far above the old log's index. A client may
- * still ask to read at an index of the old database, and would otherwise wait for it in vain.
+ * When an upload replaces a database, the new log starts this far above the old log's last index. A
+ * client can ask that its read wait for a log index that it saw in the old database. The gap
+ * ensures that the new log is already past that index, so that the read does not hang.
  */
 const INDEX_GAP = 1_000_000_000;
 
@@ -119,8 +120,8 @@ export class NodeDatabases implements Databases {
     follow();
     const begin = (): void => {
       if (this.#parts !== parts) return;
-      // Retry until this node has caught up with the catalog, because a new node accepts no clients
-      // before that. A restarted node can serve reads of its local data in the meantime.
+      // Retry until this node's copy of the catalog is up to date. Until then, a node that has just
+      // joined the cluster cannot accept clients.
       this.#catchUp(FIND_MS, parts).catch(() => this.#clock.after(RETRY_MS, begin));
     };
     begin();
@@ -206,13 +207,14 @@ export class NodeDatabases implements Databases {
                  WHERE id = ?2 OR replaces = ?2 RETURNING id, settings`;
     const changed = await this.#entered.table.change([[sql, settings, BigInt(id)]], timeoutMs);
     if (changed.rowsAffected === 0)
-      throw new QuorliteError('moved', 'the database was replaced: try again');
+      throw new QuorliteError('moved', 'the database was replaced during this request: try again');
     return this.#describeChanged(name, changed, timeoutMs);
   }
 
   /**
-   * Describes a database after a catalog change that returned its id and settings. The change is
-   * committed, so this succeeds even if the local catalog cannot catch up.
+   * Returns the description of a database that was just created or reconfigured. If this node
+   * cannot read the updated catalog, the description is built from `values`: the id and the
+   * settings that the SQL statement returned when it changed the catalog.
    */
   async #describeChanged(
     name: string,
@@ -239,8 +241,9 @@ export class NodeDatabases implements Databases {
     await this.#catchUp(timeoutMs);
     this.#get(name);
     this.#keepFree(to);
-    // Copy the data to a new replication group and close the old one. If only the name changed, a
-    // node with an outdated catalog could still write under the old name.
+    // Copy the data to a new replication group and close the old group. Changing the name in the
+    // catalog would not be enough: a node that has not seen the change yet would still accept
+    // writes under the old name.
     await this.#move(name, to, '{}');
   }
 
@@ -299,7 +302,7 @@ export class NodeDatabases implements Databases {
     }
   }
 
-  /** @throws {QuorliteError} `no-data` when this node is a witness, which cannot lead a database */
+  /** @throws {QuorliteError} `no-data` if this node is a witness (it votes but stores no data) */
   #needData(): void {
     if (this.#entered.node.isWitness) throw noData(this.main.leader());
   }
@@ -352,7 +355,8 @@ export class NodeDatabases implements Databases {
       const chains = await readChains(table, records);
       const wasMember = this.#hadCatalog && records.databases.some(({ id }) => node.had(id));
       this.#knowsUsers ||= isCurrent || wasMember;
-      // Load the users before making any database available, so that no request bypasses them.
+      // Load the users before making any database available, so that no request can escape
+      // authentication.
       if (this.#knowsUsers && this.users.follow(users)) await this.#persist(table, RETRY_MS);
       this.#chains = chains;
       node.followChains({ records: chains, index, save: this.#saving(table) });
@@ -369,8 +373,9 @@ export class NodeDatabases implements Databases {
   }
 
   /**
-   * Writes a checkpoint of the catalog, and retries in the background if that fails. Without it, a
-   * node that restarts while its peers are down could accept a user who has been removed.
+   * Saves the catalog, which includes the users, to disk. Retries in the background on failure. A
+   * node that restarts while its peers are down relies on the saved catalog. If that catalog were
+   * outdated, a removed user could log in.
    */
   async #persist(table: CatalogTable, retryMs: number): Promise<void> {
     if ((await table.persist()) || this.#parts === null) return;

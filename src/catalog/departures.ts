@@ -1,8 +1,11 @@
-// A node may leave the cluster only when no database has it as a member (M14). It is not enough for
-// the leader to check the databases that it knows. Its view of the catalog may lag, and a delayed
-// request can still create a database with the node as an initial member. So the leader first
-// records the departure in the catalog, and then reads the catalog. The read shows every database
-// created before that record, and databases created after it exclude the node.
+// A node may leave the cluster only when it is no longer a member of any database (M14 in
+// docs/known-bugs.md). The leader checks this in the catalog, which lists all databases. But the
+// leader's copy of the catalog may be out of date. Also, a delayed request could create a database
+// on the node after the check.
+//
+// The leader therefore first records in the catalog that the node is leaving. Databases created
+// after that do not use the node. The leader then brings its copy of the catalog up to date, so
+// that the check covers all databases created earlier.
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Incarnation, NodeId } from '../base/ids.ts';
@@ -14,8 +17,9 @@ import type { MakingParts } from './making.ts';
 const STEP_MS = 10_000;
 
 /**
- * The number of rows kept in the table of departed nodes. Old rows can be deleted, because a row
- * matters only while requests that were sent before the node left can still arrive.
+ * The number of rows kept in the table of departed nodes. A row prevents delayed requests from
+ * creating a database on a node that has left. Requests are not delayed for long, so old rows can
+ * be deleted.
  */
 const NOTES_MAX = 1000;
 
@@ -41,8 +45,8 @@ export class Departures {
   }
 
   /**
-   * Whether the catalog records that node `id` is leaving, and this node has caught up with the
-   * catalog since then. If not, starts recording the departure.
+   * Returns true once the departure of node `id` has been written to the catalog and applied to
+   * this node's copy of the catalog. Starts that write if necessary.
    */
   isNoted(id: NodeId): boolean {
     this.look();
@@ -50,7 +54,7 @@ export class Departures {
     return member !== undefined && this.#stages.get(member.incarnation) === 'noted';
   }
 
-  /** Starts recording new departures, and retries failed attempts. */
+  /** Starts a catalog write for each leaving node whose departure is not recorded yet. */
   look(): void {
     const leaving = new Set(this.#parts.node.leaving.map(({ incarnation }) => incarnation));
     for (const known of this.#stages.keys()) if (!leaving.has(known)) this.#stages.delete(known);
@@ -68,8 +72,9 @@ export class Departures {
     const { table, catchUp } = this.#parts;
     const note: Change = ['INSERT INTO departures(incarnation) VALUES (?)', incarnation];
     await table.change([note, [PRUNE]], STEP_MS).catch((error: unknown) => {
-      // Continue without the record if the disk is full, so that a full node can still be replaced.
-      // The record only matters for new databases, and none can be created on a full disk.
+      // Ignore a full disk, or a node with a full disk could never leave. This is safe: the row
+      // only keeps new databases off the leaving node, and a full disk also prevents their
+      // creation.
       if (!(error instanceof QuorliteError && error.code === 'disk-full')) throw error;
     });
     await catchUp(STEP_MS);

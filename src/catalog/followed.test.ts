@@ -62,7 +62,8 @@ test('follow() finishes removing groups whose removal was interrupted by a resta
   followed.follow(node, recordsOf({ 1: 'main', 4: 'shop' }, 5), false);
   assert.deepEqual([...groups], [4, 9, 1]);
   followed.follow(node, recordsOf({ 1: 'main' }, 5), true);
-  // A database that is newer than this copy of the catalog is not removed.
+  // Group 9 is kept. This copy of the catalog only knows ids up to 5, so group 9 may belong to a
+  // database that was created later.
   assert.deepEqual([...groups], [9, 1]);
 });
 
@@ -72,7 +73,7 @@ test('follow() routes requests to the right database after a rename', async () =
   const group = (name: string): Promise<number> | undefined => followed.named(name)?.gate.copy('');
   followed.follow(node, recordsOf({ 1: 'main', 2: 'a' }, 2), true);
   assert.equal(await group('a'), 2);
-  // Since the last call, `a` was renamed and a new `a` was created.
+  // In the next version of the catalog, `a` has been renamed to `b`, and a new `a` exists.
   followed.follow(node, recordsOf({ 1: 'main', 3: 'b', 4: 'a' }, 4), true);
   assert.deepEqual([await group('a'), await group('b')], [4, 3]);
   followed.follow(node, recordsOf({ 1: 'main', 3: 'a' }, 4), true);

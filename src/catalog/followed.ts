@@ -57,21 +57,22 @@ export class FollowedDatabases {
   }
 
   /**
-   * Adds new groups, updates names and removes dropped groups. A group that this node does not have
-   * is added only if `isCurrent`, because an outdated catalog could re-create a dropped database.
+   * Applies the catalog to this node: adds, renames and removes databases. `isCurrent` says whether
+   * the catalog is known to be up to date. An outdated catalog may still list a dropped database,
+   * so a database that is new to this node is added only if `isCurrent` is true.
    */
   follow(node: DatabaseNode, { databases, newestId }: Records, isCurrent: boolean): void {
     for (const record of databases) {
       if (!isCurrent && !this.#byId.has(record.id) && !node.had(record.id)) continue;
       const group = this.#byId.get(record.id)?.group ?? this.#add(node, record);
       this.#byId.set(record.id, { record, group });
-      // A chain-replicated database is always kept open, except while this node may still be
-      // writing its initial copy. That is possible if this node is the creator (`maker`), or if the
-      // creation was aborted, which sets `maker` to ''.
+      // Keep a chain-replicated database open, unless this node may still be writing the database's
+      // initial copy. `maker` identifies the node that writes the copy. Aborting the creation sets
+      // `maker` to '', so the writer is then unknown and could be this node.
       const mayBeMine = record.maker === node.incarnation || record.maker === '';
       if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
-      // A database that is still being created uses the default limits, so that stricter configured
-      // limits cannot interrupt its integrity check.
+      // A database has no name while it is being created. Creation includes an integrity check,
+      // which the configured limits might interrupt, so use the default limits until it is done.
       node.limit(record.id, record.name === null ? DEFAULT_SETTINGS : record.settings);
     }
     this.#nameAll(node, databases);

@@ -16,7 +16,7 @@ const RENAME: Source = {
   isForeign: false,
 };
 
-/** A stub node and catalog. By default, the new database never reaches the other nodes. */
+/** A stub node and catalog for creating a database. By default, replication never finishes. */
 class Fixture {
   isOldClosed = false;
   /** The number of catalog transactions so far. */
@@ -56,7 +56,7 @@ class Fixture {
     isStopped: () => false,
   };
 
-  /** Makes catching up with the catalog time out from the second catalog transaction onwards. */
+  /** Simulates a lost leader: `catchUp` times out once two catalog transactions have run. */
   loseLeader(): void {
     const timeout = new QuorliteError('timeout', 'the leader did not respond');
     this.parts.catchUp = () => (this.changes < 2 ? Promise.resolve() : Promise.reject(timeout));

@@ -12,15 +12,15 @@ import { type CatalogTable, FORKED_SETTINGS, SETTINGS } from './records.ts';
 /** Timeout for one short step, such as a catalog change. */
 const STEP_MS = 10_000;
 
-/** Timeout for closing the old database, which must wait for an open transaction to end. */
+/** Timeout for closing a database. It includes the wait for any open transaction to end. */
 const CLOSE_MS = 90_000;
 
 /** Timeout for checking a new database and replicating it to the other nodes. */
 const CHECK_MS = 3_600_000;
 
 /**
- * Timeout for replicating a database that is being renamed or converted. It is short because the
- * database rejects all requests in the meantime.
+ * Timeout for replicating the copy that is made when a database is renamed or changes its
+ * replication protocol. The timeout is short because the database is unavailable in the meantime.
  */
 const MOVE_MS = 60_000;
 
@@ -34,8 +34,9 @@ const CHECK_INTERVAL_MS = 20;
 const OTHERS_MS = 5000;
 
 /**
- * SQL that starts the creation of a database. Only one replacement of a database may be in
- * progress, because aborting a replacement reopens the old database.
+ * SQL that inserts the catalog row of a new database. ?3 is the database to replace, if any.
+ * Nothing is inserted if another operation is already replacing ?3. Otherwise, aborting one of the
+ * two operations would reopen ?3 while the other still needs it closed.
  */
 const BEGIN = `INSERT INTO databases(maker, replaces, settings)
   SELECT ?2, ?3, json_patch(iif(?3 IS NULL, ${FORKED_SETTINGS}, ${SETTINGS}), ?4)
@@ -52,7 +53,7 @@ export interface MakingParts {
   readonly logger: Logger;
   /** The ids of the databases that this process is creating. */
   readonly making: Set<GroupId>;
-  /** Catches up with the catalog's leader and applies the catalog locally. */
+  /** Waits until this node has applied all changes committed to the catalog so far. */
   readonly catchUp: (timeoutMs: number) => Promise<void>;
   /** Whether this node is shutting down. */
   readonly isStopped: () => boolean;
@@ -80,9 +81,9 @@ export interface Source {
 }
 
 /**
- * Creates a database from a database file that `source` writes. The database starts on this node
- * without a name, and gets its name once a majority has the data. Until then clients cannot see it,
- * and a failure changes nothing.
+ * Creates a database from the file that `source.write` produces. The database has no name at first,
+ * so clients cannot see it. It gets its name once a majority of the nodes has the data. If a step
+ * fails before then, the creation is undone.
  *
  * @throws {QuorliteError} `name-taken`, `invalid-request`, `disk-full`, and others
  */
@@ -104,13 +105,14 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
     const made = followed.get(id);
     if (made?.record.maker !== node.incarnation) throw givenUp();
     const { group } = made;
-    // The new database's group is not open yet. These requests open it as a side effect.
+    // There is no need to open the new database explicitly. The first request to it opens it.
     await Promise.all([whenReplicated(parts, made, limits), isForeign ? check(group) : null]);
     // If the source database was marked as closed, the copy inherited that mark. Clear it.
     if (!isForeign) await group.reopen(null, STEP_MS);
     throwIfCancelled();
     const wasOpen = await closeOld(parts, id, replaces);
-    // The old database was reopened in the meantime, so the copy may lack writes.
+    // With `isMove`, the old database was closed before it was copied. If it has been reopened
+    // since, it may have accepted writes that the copy lacks.
     if (isMove && wasOpen) throw givenUp();
     const sql = 'UPDATE databases SET name = ?, maker = NULL, replaces = NULL WHERE id = ?';
     return [sql, name, BigInt(id)];
@@ -126,10 +128,14 @@ export async function dropDatabase(parts: MakingParts, old: GroupId): Promise<vo
 }
 
 /**
- * Creates, replaces or drops a database in two steps. First it inserts a placeholder row into the
- * catalog and calls `run`. Then it commits the statement that `run` returns, and removes the old
- * database (`replaces`) in the same transaction. `run` must close the old database with an entry in
- * that database's log, so that nodes with an outdated catalog cannot keep using it.
+ * Creates, replaces or drops a database:
+ *
+ * 1. Inserts a placeholder row into the catalog.
+ * 2. Calls `run`, which returns the SQL statement that completes the operation.
+ * 3. In one transaction, executes that statement and deletes the old database's row, if any.
+ *
+ * `run` must mark the old database (`replaces`) as closed in that database's own log. Otherwise,
+ * nodes that have not yet seen the catalog change could keep using the old database.
  */
 async function prepare(
   parts: MakingParts,
@@ -152,7 +158,8 @@ async function prepare(
   try {
     await catchUp(STEP_MS);
     const begin = await run(id);
-    // These statements have no effect if another node has aborted the operation.
+    // Another node can abort this operation by clearing the `maker` column. Both statements below
+    // therefore take effect only if `maker` still identifies this node.
     const isMine = 'EXISTS (SELECT 1 FROM databases WHERE id = ? AND maker = ?)';
     const remove = `DELETE FROM databases WHERE id = ? AND ${isMine}`;
     const [sql, ...values] = begin;
@@ -170,7 +177,8 @@ async function prepare(
     });
     return id;
   } catch (error) {
-    // If this cleanup fails, a background task retries it. The client needs the original error.
+    // Only log a failed cleanup, so that the client receives the original error. A background task
+    // will retry the cleanup.
     await giveUp(parts, { id, replaces }).catch((failure: unknown) => {
       logger.warn?.('Cannot clean up an unfinished database', { reason: messageOf(failure) });
     });
@@ -185,10 +193,11 @@ export async function giveUp(
   { table, followed, catchUp }: MakingParts,
   { id, replaces }: { readonly id: GroupId; readonly replaces: GroupId | null },
 ): Promise<void> {
-  // Clear the `maker` column. The creating node can finish only while that column names it.
+  // The `maker` column identifies the node that is creating the database. Clearing the column
+  // prevents that node from completing the creation.
   await table.change([[`UPDATE databases SET maker = '' ${UNFINISHED}`, BigInt(id)]], STEP_MS);
   await catchUp(STEP_MS);
-  // The creation may have succeeded, with only its response lost.
+  // A database gets its name when its creation completes. If it has one, there is nothing to abort.
   if ((followed.get(id)?.record.name ?? null) !== null) return;
   if (replaces !== null) await followed.get(replaces)?.group.reopen(id, STEP_MS);
   await table.change([[`DELETE FROM databases ${UNFINISHED}`, BigInt(id)]], STEP_MS);
@@ -211,11 +220,14 @@ async function closeOld(
 function givenUp(): QuorliteError {
   return new QuorliteError(
     'moved',
-    'the operation was aborted while this node was unreachable: try again',
+    'the cluster lost contact with this node and aborted the operation: try again',
   );
 }
 
-/** Waits until a new database is replicated, keeping its leadership on this node. */
+/**
+ * Waits until a new database is replicated. If another node becomes the database's leader in the
+ * meantime, transfers leadership back to this node.
+ */
 async function whenReplicated(
   { node, followed }: MakingParts,
   { record: { id }, group }: Followed,

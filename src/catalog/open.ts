@@ -7,12 +7,12 @@ import { NodeDatabases } from './databases.ts';
 
 /**
  * Starts a node: opens its data directory, listens for peers, and resumes or joins a cluster.
- * Resolves when the databases are usable, or earlier if the node must wait for other nodes; the
- * databases then answer `not-ready` until it has joined.
+ * Normally resolves when the databases are usable. If the node must wait for other nodes, the
+ * promise resolves early, and requests fail with `not-ready` until the node has joined.
  *
- * Pass `databases` if a server needs that object before the node is open.
+ * The caller can create `databases` in advance, for example to start an HTTP server first.
  *
- * @throws {QuorliteError} as `DatabaseNode.open`
+ * @throws {QuorliteError} the same errors as `DatabaseNode.open`
  */
 export async function openNode(
   options: NodeOptions,
@@ -55,7 +55,10 @@ export async function openNode(
   };
 }
 
-/** Creates the `NodeDatabases` for a node that is not open yet. It keeps `users` up to date. */
+/**
+ * Creates a node's `NodeDatabases` before the node is opened. The returned object updates `users`
+ * whenever the cluster's user accounts change.
+ */
 export function makeDatabases({
   logger,
   users,

@@ -21,11 +21,11 @@ export interface DatabaseRecord {
   /** The group's initial members; empty if a single node creates the group. */
   readonly founders: readonly Member[];
   /**
-   * The incarnation (data directory id) of the node that is creating the database. It is null once
-   * the database is complete, and '' if the creation was aborted.
+   * Identifies the node that is creating the database, by the id of that node's data directory. The
+   * value is null once the database has been created, and '' if the creation was aborted.
    */
   readonly maker: string | null;
-  /** The id of the database that this one will replace when it is complete, or null. */
+  /** The id of an existing database to replace once this one has been created; null if none. */
   readonly replaces: number | null;
   readonly settings: DatabaseSettings;
   /** When the last automatic `PRAGMA optimize` started, in Unix milliseconds; null if unknown. */
@@ -61,7 +61,7 @@ export const INITIAL_DATABASE: DatabaseRecord = {
   vacuumedMs: null,
 };
 
-/** The implied content of a catalog that has never been written to. */
+/** The list of databases to assume while the catalog is still empty: only `main` exists. */
 const MAIN_ONLY: Records = {
   databases: [INITIAL_DATABASE],
   newestId: 1,
@@ -99,7 +99,10 @@ type Row = [
   newestId: number,
 ];
 
-/** SQL for a new database's settings: a copy from the database with id ?1, or the defaults. */
+/**
+ * An SQL expression for the settings of a new database. It copies the settings of the database
+ * whose id is the parameter ?1. If there is no such database, it yields '{}' (all defaults).
+ */
 export const SETTINGS = `ifnull(
   (SELECT json_remove(settings, '$.chain.restartEpoch') FROM databases WHERE id = ?1), '{}')`;
 
@@ -122,7 +125,10 @@ export class CatalogTable {
     this.#random = random;
   }
 
-  /** The index of the last catalog log entry applied on this node. Later reads include it. */
+  /**
+   * The index of the last catalog log entry applied on this node. A read that starts now sees at
+   * least the changes up to this index.
+   */
   get index(): number {
     return this.#catalog.status().appliedIndex;
   }
@@ -139,7 +145,10 @@ export class CatalogTable {
     return recordsIn(body);
   }
 
-  /** Runs a two-column query locally. Returns an empty map if the table does not exist. */
+  /**
+   * Runs a two-column query on the local catalog, and returns a map from the first column to the
+   * second. The map is empty if the queried table does not exist.
+   */
   async readPairs(sql: string): Promise<ReadonlyMap<string, string>> {
     const { body } = await this.#catalog.query({
       ...NO_BOUNDS,
@@ -164,8 +173,9 @@ export class CatalogTable {
   }
 
   /**
-   * Makes the local catalog durable, so that it is available after a restart without peers. Returns
-   * false if that failed, for example because the disk is full or another checkpoint is running.
+   * Saves the local catalog to disk with a checkpoint. After a restart, this node can then read the
+   * catalog even if no other node is reachable. Returns false on failure, for example if the disk
+   * is full or another checkpoint is running.
    */
   async persist(): Promise<boolean> {
     const { changedIndex } = this.#catalog.status();
@@ -223,11 +233,11 @@ function recordsOf(values: readonly unknown[]): Records {
     databases.push({
       id,
       name,
-      // Records written by older versions have no role.
+      // Older versions of quorlite did not store a role for each member, so supply a default.
       founders: (JSON.parse(founders) as Member[]).map((one) => ({ ...PLAIN_ROLE, ...one })),
       maker,
       replaces,
-      // Not validated, because a newer version may have stored additional settings.
+      // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
       settings: settingsOf(JSON.parse(settings) as Partial<DatabaseSettings>),
       optimizedMs,
       vacuumedMs,
@@ -236,7 +246,10 @@ function recordsOf(values: readonly unknown[]): Records {
   return { databases, newestId: Number(values[COLUMNS - 1] ?? 1) };
 }
 
-/** Fills in the defaults, and enables change recording if the database has sinks. */
+/**
+ * Fills in the default settings. If any sinks (destinations for changed rows) are configured, also
+ * turns on `changes`, the setting that records changed rows.
+ */
 export function settingsOf(given: Partial<DatabaseSettings>): DatabaseSettings {
   const settings = { ...DEFAULT_SETTINGS, ...given };
   const changes = settings.changes || Object.keys(settings.sinks).length > 0;

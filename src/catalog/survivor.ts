@@ -12,13 +12,13 @@ import { READ_MS, READ_RECORDS, recordsIn } from './records.ts';
 
 export type { KeptDatabase, Survivor } from '../host/survivor.ts';
 
-/** Minimal limits, since recovery runs no write requests. */
+/** Settings for opening databases during recovery. Recovery only reads, so minimal ones suffice. */
 const LIMITS = { readWorkers: 1, writeTimeoutMs: READ_MS, limits: () => DEFAULT_SETTINGS };
 
 /**
  * Opens the data directory of a stopped node whose cluster has lost its majority.
- * @throws {QuorliteError} `configuration` if it holds no cluster data; `locked`, `corrupt`,
- * `wrong-version`, `disk`, `disk-full`
+ * @throws {QuorliteError} `configuration` if the directory holds no cluster data. Other possible
+ * codes are `locked`, `corrupt`, `wrong-version`, `disk` and `disk-full`.
  */
 export function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
   const shared = { sqlite: new SharedSqlite(), slots: new ThreadSlots(1) };

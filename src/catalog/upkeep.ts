@@ -13,7 +13,7 @@ import type { MakingParts } from './making.ts';
  */
 const CHECK_INTERVAL_MS = 3000;
 
-/** If the time of a database's last maintenance is unknown, it runs this long after startup. */
+/** Delay from startup to the first maintenance of a database that has no recorded maintenance. */
 const FIRST_MS = 3_600_000;
 
 const STEP_MS = 10_000;
@@ -24,7 +24,10 @@ const WORK_MS = 60_000;
 /** Updates the statistics of all heavily changed tables, not only those this connection used. */
 const OPTIMIZE = 'PRAGMA optimize(0x10002)';
 
-/** Size limit for automatic VACUUM, which sends every used page through the log. */
+/**
+ * A database with more data than this is not vacuumed automatically. VACUUM rewrites all of the
+ * data, and every rewritten page must be replicated.
+ */
 const VACUUM_BYTES_MAX = 268_435_456;
 const FREE_SPACE = `SELECT CASE
     WHEN free * 10 < pages THEN 'little'
@@ -38,8 +41,8 @@ const FREE_SPACE = `SELECT CASE
 type Column = 'optimized' | 'vacuumed';
 
 /**
- * Optimizes and vacuums the databases that this node leads, at their configured intervals and only
- * while they get no writes. Sleeping databases are skipped.
+ * Periodically optimizes and vacuums the databases for which this node is the leader. A database is
+ * skipped while it is receiving writes, or while it is sleeping (closed because it is unused).
  */
 export class Upkeep {
   readonly #parts: MakingParts;
@@ -97,12 +100,16 @@ export class Upkeep {
         if (this.#timer === null) return;
         const problem = await this.#keepUp(followed, column).catch(messageOf);
         const about = { database: record.name, reason: problem };
-        if (problem !== null) this.#logger.warn?.(`A database could not be ${column}`, about);
+        const task = column === 'vacuumed' ? 'VACUUM' : 'PRAGMA optimize';
+        if (problem !== null) this.#logger.warn?.(`Automatic ${task} failed`, about);
       }
     }
   }
 
-  /** Reopens a database that was closed in order to be replaced, if the replacement was aborted. */
+  /**
+   * A database is closed to writes while it is being replaced. This method reopens the database if
+   * the replacement was aborted.
+   */
   async #reopen({ record, group }: Followed): Promise<void> {
     const { followed, catchUp } = this.#parts;
     const by = group.closedBy;
@@ -140,6 +147,7 @@ export class Upkeep {
     const free = await ask(group, FREE_SPACE, STEP_MS);
     if (free === 'little') return null;
     if (free === 'much') return run(group, 'VACUUM', WORK_MS);
-    return `the database is ${free}: make a backup with --vacuum and load it instead`;
+    if (free !== 'too large') return `cannot measure the free space in the database: ${free}`;
+    return 'the database is too large for automatic VACUUM: load a backup made with --vacuum';
   }
 }

@@ -25,7 +25,7 @@ type Row = readonly [name: string, document: string];
 /** The catalog operations that `CatalogUsers` uses. */
 export interface UsersParts {
   readonly table: CatalogTable;
-  /** Catches up with the catalog's leader and applies the catalog locally. */
+  /** Waits until this node's copy of the catalog is up to date, and reloads the users from it. */
   readonly catchUp: (timeoutMs: number) => Promise<void>;
 }
 
@@ -153,9 +153,11 @@ export class CatalogUsers implements UserDirectory {
 }
 
 /**
- * Builds the SQL statement that adds, changes or removes a user. It has no effect if the user's row
- * has changed since it was read. A change or removal also requires that the row of the remaining
- * administrator (`manager`), if given, is unchanged.
+ * Builds the SQL statement that adds, changes or removes a user. The statement has no effect if the
+ * user's row has changed since it was read.
+ *
+ * `manager`, if given, is the row of another user who is an administrator. A change or removal also
+ * has no effect if that row has changed. This ensures that at least one administrator remains.
  */
 function updateOf({
   username,

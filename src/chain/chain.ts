@@ -21,9 +21,12 @@ import { step } from './step.ts';
 export type ChainRefusal = 'not-leader' | 'transferring' | 'overloaded' | 'short-chain';
 
 /**
- * Chain replication with apportioned queries (CRAQ) on one node. It is a synchronous state machine
- * with the same effects as `Raft`, so one driver runs both. See `Raft` for the methods that have no
- * comment here. The head acts as the leader, and the epoch as the term. See docs/craq.md.
+ * Implements chain replication with apportioned queries (CRAQ) on one node; see docs/craq.md.
+ *
+ * Like `Raft`, this class does no I/O itself, but tells its caller what to store and send. The same
+ * calling code works with both classes. The first node of the chain (the head) corresponds to the
+ * Raft leader, and the chain's epoch to the Raft term. Methods without a comment are documented in
+ * `Raft`.
  */
 export class Chain {
   readonly protocol = 'chain';
@@ -34,7 +37,7 @@ export class Chain {
     this.#state = new ChainState(settings, restored, { random, now });
   }
 
-  /** Applies a layout from the local catalog. `cluster` provides the nodes' addresses. */
+  /** Sets the layout, which lists the chain's nodes in order. `cluster` has their addresses. */
   setLayout(layout: Layout, cluster: readonly Member[], now: number): void {
     const state = this.#state;
     const known = state.layout?.revision ?? 0;
@@ -50,8 +53,9 @@ export class Chain {
   }
 
   /**
-   * Renews this node's read lease, counting from `sinceMs`. Every layout that the catalog stored
-   * before that time must already have been passed to `setLayout`.
+   * Renews this node's read lease, starting at time `sinceMs`. The caller guarantees that the
+   * chain's layout was up to date at that time: every earlier change of the layout must already
+   * have been passed to `setLayout`.
    */
   confirmLayout(sinceMs: number): void {
     this.#state.confirmedMs = Math.max(this.#state.confirmedMs, sinceMs);
@@ -67,7 +71,10 @@ export class Chain {
     return layout !== null && !includes(layout.order, settings);
   }
 
-  /** Whether this node's log has every entry that is committed at `now`. */
+  /**
+   * Whether this node may serve reads at time `now`. It must be a member of the chain, and its read
+   * lease must not have expired.
+   */
   isReadable(now: number): boolean {
     return isReadable(this.#state, now);
   }
@@ -90,8 +97,9 @@ export class Chain {
     const { current, layout, fitness, log, commit, settings } = this.#state;
     if (current?.predecessor !== null || layout === null) return 'not-leader';
     if (isShort(layout)) return 'short-chain';
-    // This head is unfit to lead, or its successor does not respond. In both cases the coordinator
-    // is about to change the chain, or has already removed this node.
+    // Refuse writes if this node's data is wrong or missing (`unfit`), or if the next node in the
+    // chain does not respond. Report a leadership transfer, because in both cases the chain is
+    // about to be rearranged or has already dropped this node.
     if (fitness === 'unfit' || isBlocked(this.#state)) return 'transferring';
     return log.bytes(commit, log.last) > settings.uncommittedBytesMax ? 'overloaded' : null;
   }
@@ -108,8 +116,9 @@ export class Chain {
   }
 
   /**
-   * Requests a read index. The lease is checked against the time of the last tick, so call `tick`
-   * after the reads arrive and before this method.
+   * Requests the log index that must be applied before the reads with id `context` may run. Call
+   * `tick` between the arrival of the reads and this call, because the time of the last tick
+   * decides whether this node's read lease has expired.
    */
   readIndex(context: number): void {
     registerRead(this.#state, context);
@@ -169,8 +178,8 @@ export class Chain {
   }
 
   /**
-   * Milliseconds since the catalog last confirmed the layout. A chain has no heartbeats, so this
-   * stands in for the time since the last contact with the leader.
+   * Returns the milliseconds since this node last confirmed that its layout of the chain is up to
+   * date. Raft returns the time since the leader was last heard, but a chain has no heartbeats.
    */
   leaderContactAge(now: number): number {
     return now - this.#state.confirmedMs;

@@ -11,9 +11,9 @@ import type { ChainState, Place } from './state.ts';
 const NOTHING = noEffects<ChainMessage>();
 
 /**
- * Returns the I/O resulting from the inputs since the last call, or null if there is none. Unlike
- * in Raft, no message has to wait for a disk write, because messages report entries as durable only
- * after they have been synced.
+ * Returns the work that has accumulated since the last call, such as messages to send and log
+ * entries to write. Returns null if there is none. The caller may send the messages before the
+ * write finishes, because they report only already synced entries as durable.
  */
 export function takeEffects(state: ChainState): Effects<ChainMessage> | null {
   if (state.place !== null) drive(state, state.place);
@@ -42,8 +42,9 @@ function drive(state: ChainState, place: Place): void {
     const durable = Math.min(place.durableBefore, stored);
     if (state.isTail) commit(state, place, durable);
     for (const link of place.links.values()) link.drive(state, durable);
-    // Leave recovering mode only after the catalog has confirmed the layout. An outdated layout
-    // would not prove that the chain can do without the entries that this node lost.
+    // A node that lost log entries has recovered once it has stored an entry of the current epoch.
+    // But the epoch that it read from disk at startup may be outdated. So also wait until the
+    // cluster has confirmed the epoch, which sets `confirmedMs`.
     if (state.isOfEpoch(stored) && Number.isFinite(state.confirmedMs)) state.recovering = false;
   }
   acknowledge(state, place);

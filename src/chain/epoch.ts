@@ -1,7 +1,7 @@
-// A restarted node may not be a chain member again until a new epoch begins. The reason is that a
-// restart loses state: members forward entries before syncing them, and the tail keeps its commit
-// index in memory. If they continued in the same epoch, a restarted head could reuse a log index,
-// and a restarted tail could report a stale commit index.
+// A node that restarts may rejoin its chain only in a new epoch (the equivalent of a Raft term),
+// because a restart loses state. The head forwards entries before syncing them, so it could forget
+// an entry and use its log index again. The tail keeps its commit index only in memory, so it could
+// report one that is too low.
 
 import { must } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
@@ -16,10 +16,10 @@ import type { ChainState, Place } from './state.ts';
  */
 const FENCE_LEASES = 1.1;
 
-/** Applies a layout from the catalog. */
+/** Updates this node's state to match `layout`, which lists the chain's members in order. */
 export function adoptLayout(state: ChainState, layout: Layout): void {
   state.layout = layout;
-  // Just after a restart, the local catalog may still have a layout from a past epoch.
+  // Ignore an outdated layout. A node can read one from its own disk just after a restart.
   if (layout.epoch < state.epoch) return;
   if (layout.epoch > state.epoch) enterEpoch(state, layout.epoch);
   const { settings } = state;
@@ -62,13 +62,16 @@ export function enterEpoch(state: ChainState, epoch: Term): void {
   for (const read of state.reads) read.query = null;
 }
 
-/** On the head, appends the no-op entry that starts the epoch, once the epoch number is durable. */
+/**
+ * Starts the epoch by appending a no-op entry. Does nothing unless this node is the head of the
+ * chain and has stored the epoch number on disk.
+ */
 export function beginEpoch(state: ChainState, place: Place): void {
   if (place.predecessor !== null || state.current !== null) return;
   if (state.writes.done >= state.writes.hardStateTicket) append(state, place, 'noop', NO_BYTES);
 }
 
-/** Appends an entry on the head. */
+/** Appends a new entry to the log. Only the head (first node) of the chain calls this. */
 export function append(
   { log, writes, epoch }: ChainState,
   place: Place,

@@ -2,10 +2,16 @@ import type { NodeId } from '../base/ids.ts';
 import type { Member } from '../raft/config.ts';
 import type { Term } from '../raft/entry.ts';
 
-/** Identifies a node by its id and data directory. A wiped node counts as a different node. */
+/**
+ * Identifies a node by its id and the id of its data directory (`incarnation`). A node that
+ * restarts with an empty data directory counts as a different node.
+ */
 export type ChainNode = Pick<Member, 'id' | 'incarnation'>;
 
-/** Which nodes form a chain. The coordinator stores it in the catalog (docs/formats.md). */
+/**
+ * Describes which nodes form a replication chain. Layouts are stored in the catalog, the internal
+ * database that lists all databases (docs/formats.md).
+ */
 export interface Layout {
   /**
    * The layout's version number, which increases with every change. The catalog accepts a change
@@ -13,8 +19,8 @@ export interface Layout {
    */
   readonly revision: number;
   /**
-   * Increases when `order` or `minimum` changes or a member restarts. Used as the term of log
-   * entries.
+   * The chain's equivalent of a Raft term. It increases when a member restarts, when the ordered
+   * list of members changes, and when the minimum number of members changes.
    */
   readonly epoch: Term;
   /** The members, from head to tail. Never empty. */

@@ -11,13 +11,14 @@ import type { ChainState } from './state.ts';
 type Stage = 'probe' | 'replicate' | 'snapshot';
 
 /**
- * How many acknowledgements the sender requests while it sends one flow-control window of data.
- * Requesting several frees space in the window before the sender has to pause.
+ * The sender pauses when its unacknowledged data reaches a size limit, called the window. To avoid
+ * such pauses, it requests an acknowledgement this many times per window of data sent.
  */
 const REPLIES_PER_WINDOW = 8;
 
 /**
- * Replicates the log to one other node in one epoch. Sends nothing while that node is up to date.
+ * Replicates the log to one other node, and sends nothing while that node is up to date. A link
+ * lasts for one epoch, that is, until the chain is reconfigured.
  */
 export class Link {
   readonly to: NodeId;
@@ -29,8 +30,8 @@ export class Link {
   /** Index of the last entry sent, or null while the other node's log position is unknown. */
   sent: Index | null = null;
   /**
-   * The progress last announced to the other node. For a member this is the durable index, and for
-   * a joining node the commit index.
+   * The log index last announced to the other node. A chain member is told up to which index the
+   * nodes before it have stored the log. A node that is still joining is told the commit index.
    */
   #told: Index = 0;
   #bytesSinceRequest = 0;
@@ -47,8 +48,8 @@ export class Link {
   }
 
   /**
-   * Probes the other node's log again after its connection opened or closed. Messages may have been
-   * lost, or the node may have restarted.
+   * Forgets which entries the other node has, so that the link asks again. Called when the
+   * connection opens or closes, because messages may have been lost or the node may have restarted.
    */
   reset(): void {
     if (this.stage === 'snapshot') return;
@@ -61,7 +62,8 @@ export class Link {
     this.unanswered = 0;
     if (this.stage === 'snapshot') return;
     if (hasGap) {
-      // After a lost message, every later reply reports the same gap. Start only one probe for it.
+      // The other node missed a message, and reports this in every later reply. Go back to its last
+      // received entry, unless an earlier reply has already made us do so.
       if (this.stage !== 'probe' || this.sent !== received) this.#probe(received);
       this.received = received;
       return;
@@ -80,7 +82,10 @@ export class Link {
     this.retryAtMs = retryAtMs;
   }
 
-  /** Sends pending messages. `durable` is the index stored by all nodes from the head to here. */
+  /**
+   * Sends pending messages. `durable` is the highest log index that is on disk on this node and on
+   * every node before it in the chain.
+   */
   drive(state: ChainState, durable: Index): void {
     const { log, settings, now } = state;
     const isRetry = this.retryAtMs !== null && this.retryAtMs <= now;
@@ -122,8 +127,9 @@ export class Link {
   ): void {
     if (this.stage === 'snapshot') return;
     const { log, settings, commit } = state;
-    // If the other node's position is unknown, guess our commit index. Do not store the guess in
-    // `sent`. If the log were later compacted past it, we would send a needless snapshot.
+    // If we do not know where the other node's log ends, guess that it ends at our commit index.
+    // Guess afresh each time. A stored guess could refer to an entry that compaction has since
+    // removed from our log, and we would then send a snapshot that may not be needed.
     const isGuess = this.sent === null;
     const index = this.sent ?? commit;
     const term = log.term(index);

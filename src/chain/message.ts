@@ -4,14 +4,20 @@ import type { Entry, Index, Position, Term } from '../raft/entry.ts';
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's epoch. The receiver processes the message only while it is in the same epoch. */
+  /**
+   * The sender's epoch, which is the version number of the chain's member list. The message is
+   * processed only if the receiver has the same epoch.
+   */
   readonly epoch: Term;
 }
 
 /** The messages between the nodes of a chain. They may be lost, repeated and reordered. */
 export type ChainMessage = Forward | Acknowledge | VersionQuery | VersionReply | Fenced;
 
-/** Carries zero or more entries to the successor, or from the tail to a joining node. */
+/**
+ * Carries zero or more log entries to the next node in the chain. The last node (the tail) sends
+ * this message to nodes that are joining the chain.
+ */
 export interface Forward extends Envelope {
   readonly kind: 'forward';
   readonly previous: Position;
@@ -28,7 +34,10 @@ export interface Forward extends Envelope {
 /** Reports a node's progress to its predecessor. */
 export interface Acknowledge extends Envelope {
   readonly kind: 'acknowledge';
-  /** The last index at which the sender's log matches the head's. It may not be durable yet. */
+  /**
+   * The sender's log matches the log of the chain's head up to this index. The sender may not have
+   * written these entries to disk yet.
+   */
   readonly received: Index;
   readonly commit: Index;
   /**

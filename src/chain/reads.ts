@@ -1,14 +1,18 @@
-// Any member that holds a lease may serve reads, because its log has every committed entry. While
-// it is in the chain, entries commit only after it has stored them. If it is removed, the chain
-// commits nothing until its lease has ended.
+// Reads under chain replication. Any member with an unexpired lease may serve reads, because its
+// log has every committed entry. Two rules guarantee this. An entry commits only after all members
+// have stored it. After a member is removed, nothing commits until that member's lease has expired.
 //
-// If the member knows that all its entries are committed, it answers at once (a clean read).
-// Otherwise it first asks the tail for the commit index (a dirty read).
+// If a member knows that all its entries are committed, it answers at once (a clean read).
+// Otherwise it first asks the tail, the last node of the chain, for the commit index (a dirty
+// read).
 
 import type { VersionReply } from './message.ts';
 import type { ChainState, PendingRead } from './state.ts';
 
-/** Whether this node's log had every committed entry at time `atMs` (now or earlier). */
+/**
+ * Whether this node may serve a read that arrived at `atMs`. The node must be a member of the
+ * chain, and its read lease must not have expired by that time.
+ */
 export function isReadable(state: ChainState, atMs: number): boolean {
   const leaseMs = state.layout?.leaseMs ?? 0;
   return state.current?.isMember === true && atMs < state.confirmedMs + leaseMs;
@@ -25,8 +29,8 @@ export function registerRead(state: ChainState, context: number): void {
 }
 
 /**
- * Confirms the reads that this node can answer alone. For the remaining reads, sends a single query
- * to the tail for its commit index.
+ * Lets pending reads proceed if this node is known to be up to date for them. If other reads
+ * remain, asks the tail of the chain for its commit index, with one message for all of them.
  */
 export function driveReads(state: ChainState): void {
   const place = state.current;
@@ -34,8 +38,8 @@ export function driveReads(state: ChainState): void {
   const isClean = (state.isTail && state.hasBegun) || !hasDirtyVersion(state);
   const query = { id: state.lastQueryId + 1, last: state.log.last };
   confirm(state, (read) => {
-    // There is no need to wait for the tail's reply if all entries that this node had when it sent
-    // the query have been committed since.
+    // This read is waiting for the tail to report its commit index. It can stop waiting once the
+    // log is committed through `query.last`, which was this node's last entry when it asked.
     if (read.query !== null) return read.query.last <= state.commit;
     if (!isReadable(state, read.sinceMs)) return false;
     if (!isClean && !state.isTail) read.query = query;
@@ -47,8 +51,9 @@ export function driveReads(state: ChainState): void {
 }
 
 /**
- * Handles the tail's reply to a version query, which also answers all earlier queries.
- * `state.commit` must already include the tail's commit index.
+ * Handles a reply in which the tail of the chain reports its commit index. Releases the reads that
+ * were waiting for this reply or for an earlier one. The caller must first advance `state.commit`
+ * to the reported index.
  */
 export function onVersionReply(state: ChainState, { queryId }: VersionReply): void {
   if (!state.reads.some(({ query }) => query?.id === queryId)) return;
@@ -63,7 +68,10 @@ function confirm(state: ChainState, isAnswered: (read: PendingRead) => boolean):
   });
 }
 
-/** Whether the log has uncommitted writes. The no-op that starts an epoch does not count. */
+/**
+ * Whether the log has uncommitted writes. The no-op entry that is appended after each
+ * reconfiguration of the chain does not count as a write.
+ */
 function hasDirtyVersion({ log, commit, hasBegun }: ChainState): boolean {
   if (hasBegun) return log.last > commit;
   return log.entries(commit, log.last).some(({ kind }) => kind === 'normal');

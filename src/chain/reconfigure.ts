@@ -1,7 +1,9 @@
-// Decides how the coordinator changes a chain. Two rules keep this safe even if reports are stale
-// or a healthy node is believed to be down. First, the head is always a node with every committed
-// entry (`Layout.complete`). Second, a former member stays in `Layout.removed` until the chain has
-// committed an entry without it, so that commits wait for its read lease to end.
+// Decides how the coordinator changes the members of a replication chain. The coordinator may have
+// stale information, or believe that a healthy node is down. Two rules keep the changes safe:
+//
+// 1. The head is always a node that has every committed entry (`Layout.complete`).
+// 2. A removed member may serve reads until its lease ends, so the next commit must wait for that.
+//    `Layout.removed` lists such members until the new chain has committed an entry.
 
 import type { ChainPolicy } from '../base/chain-policy.ts';
 import type { Incarnation } from '../base/ids.ts';
@@ -11,8 +13,8 @@ import { holdsData, place } from './placement.ts';
 import type { ChainReport } from './report.ts';
 
 /**
- * The epoch of a new chain. Epochs serve as log terms, and term 1 is taken by the initial state of
- * a database that is created from a copy.
+ * The epoch of a new chain. A chain uses its epoch as the term of its log entries. Term 1 is
+ * reserved for the initial content of a database that is created from existing data.
  */
 const FIRST_EPOCH = 2;
 
@@ -21,7 +23,7 @@ const MINIMUM = 2;
 
 /** The inputs from which the coordinator computes a chain's next layout. */
 export interface Situation {
-  /** The hash key that spreads different chains over different nodes. */
+  /** Identifies the chain. It is hashed to choose nodes, so that chains are spread evenly. */
   readonly key: string;
   readonly policy: ChainPolicy;
   readonly cluster: readonly Member[];
@@ -30,8 +32,8 @@ export interface Situation {
   /** Nodes that recently failed to respond to their predecessor in the chain. */
   readonly suspects: readonly ChainNode[];
   /**
-   * The node that is creating the database from a copy, or null if none is. That node stays in the
-   * chain until the database has been created.
+   * If the database is being created from existing data, the node that has this data; otherwise
+   * null. That node stays in the chain until the database has been created.
    */
   readonly maker: Incarnation | null;
   /** The lease duration for a new chain. */
@@ -64,8 +66,8 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
     epoch: isNew ? Math.max(before.epoch, ...all.map(({ epoch }) => epoch)) + 1 : before.epoch,
     order,
     joining: wanted.filter(isOutside),
-    // Former members normally stop being complete, because they miss new commits. They stay
-    // complete if the chain is too short to commit anything.
+    // `complete` lists the nodes that have every committed entry. Remove former members from it,
+    // because they will miss new commits. Keep them if the chain is too short to commit anything.
     complete: before.complete.filter((node) => isShort({ order, minimum }) || !isOutside(node)),
     removed: [...before.removed, ...before.order].filter(isOutside),
     minimum,
@@ -74,9 +76,9 @@ export function nextLayout(stored: Layout | null, situation: Situation): Layout 
 }
 
 /**
- * Returns a layout without members, from which a new chain's first layout is derived. Any node may
- * become the head of an empty database. If the database is created from a copy, only the node with
- * that copy may.
+ * Returns a layout without members, from which a new chain's first layout is derived. If the new
+ * database is empty, any node may become the head of the chain. If it is created from existing
+ * data, the head must be the node that has this data.
  */
 function emptyLayout(situation: Situation): Layout {
   const { maker, leaseMs } = situation;
@@ -87,8 +89,11 @@ function emptyLayout(situation: Situation): Layout {
 }
 
 /**
- * Updates the layout's `complete` and `removed` lists from the nodes' reports. If an operator
- * forced a restart and no complete node is usable, the node with the newest log counts as complete.
+ * Updates the layout from the nodes' reports. Once the chain has committed an entry in the current
+ * epoch, all its members are `complete`: they have every committed entry.
+ *
+ * An operator can force a restart when no complete node is usable. The node with the newest log is
+ * then treated as complete.
  */
 function withProgress(layout: Layout, situation: Situation): Layout {
   const { reports, policy } = situation;

@@ -16,7 +16,10 @@ export interface ChainReport {
    * because it is stopping.
    */
   readonly shouldLeave: boolean;
-  /** Whether the node restarted during this epoch. If so, it needs a new epoch to be a member. */
+  /**
+   * Whether the node restarted during this epoch (version of the chain's membership). If so, it
+   * cannot act as a chain member until the coordinator starts a new epoch.
+   */
   readonly needsEpoch: boolean;
   /** Whether the node knows that an entry of its current epoch has been committed. */
   readonly hasBegun: boolean;

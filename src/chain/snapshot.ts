@@ -16,7 +16,8 @@ export function markAt({ log }: ChainState, index: Index): SnapshotMark | null {
 /** Handles a received snapshot. Returns whether the state machine must load it. */
 export function receiveSnapshot(state: ChainState, mark: SnapshotMark): boolean {
   const { index, term } = mark;
-  // Adopt the snapshot's epoch. A node's epoch must never be lower than that of its last entry.
+  // In a chain, `term` holds the epoch (the version of the chain's membership). Adopt a newer
+  // epoch, because a node's epoch must never be lower than the epoch of its last log entry.
   if (term > state.epoch) enterEpoch(state, term);
   if (index <= state.commit) return false;
   const isNew = !state.log.matches(mark);
@@ -32,7 +33,10 @@ export function receiveSnapshot(state: ChainState, mark: SnapshotMark): boolean 
   return isNew;
 }
 
-/** Removes the log entries up to `index`, which must be durable in the state machine. */
+/**
+ * Removes the log entries up to `index`. The state machine must already have applied these entries
+ * and saved the result to disk.
+ */
 export function compact(state: ChainState, index: Index): void {
   const mark = markAt(state, index);
   if (mark === null || index <= state.log.start.index || index > state.commit) return;

@@ -15,7 +15,7 @@ import type { ChainMessage } from './message.ts';
 /** The settings for chain replication of one group on one node. */
 export interface ChainSettings extends ChainNode {
   readonly group: GroupId;
-  /** Time to wait for the successor's reply before requesting it again. */
+  /** If the next node in the chain has not replied after this long, it is asked again. */
   readonly retryMs: number;
   /** A successor that does not respond for this long is reported to the coordinator. */
   readonly patienceMs: number;
@@ -34,9 +34,12 @@ export interface Place {
   /** The node that sends entries to this one, or null if this node is the head. */
   readonly predecessor: NodeId | null;
   readonly tail: NodeId;
-  /** The link to the successor or, on the tail, the links to the joining nodes. */
+  /**
+   * The nodes to which this node forwards log entries. Normally that is only the next node in the
+   * chain. The last node (the tail) forwards to the nodes that are joining.
+   */
   readonly links: Map<NodeId, Link>;
-  /** The last index at which this node's log is known to match the head's. */
+  /** This node's log is known to match the log of the chain's first node up to this index. */
   verified: Index;
   /** The last log index that is durable on all members before this node. */
   durableBefore: Index;
@@ -45,7 +48,10 @@ export interface Place {
   /** The commit index that this node last reported to its predecessor. */
   acknowledged: Index;
   replyDue: 'gap' | 'received' | null;
-  /** Removed nodes that may still serve reads. The tail commits nothing until this set is empty. */
+  /**
+   * Nodes that were removed from the chain but may not know it yet, and so may still serve reads.
+   * To keep those reads from being stale, nothing is committed until this set is empty.
+   */
   readonly unfenced: Set<Incarnation>;
   /** The time by which the read leases of all removed nodes will have expired. */
   readonly fencedAtMs: number;
@@ -54,7 +60,7 @@ export interface Place {
 /** A batch of reads that arrived in the same event loop turn. */
 export interface PendingRead {
   readonly context: number;
-  /** The time when the reads were registered, at or after their arrival. */
+  /** The time when this batch was created. All of its reads had arrived by then. */
   readonly sinceMs: number;
   /**
    * The query sent to the tail for these reads, or null if none was sent in this epoch. `last` is
@@ -69,11 +75,14 @@ export class ChainState {
   readonly log: Log;
   readonly writes: Writes;
   readonly outbox: Outbox<ChainMessage> = new Outbox();
-  /** The epoch restored from disk. After a restart, a node is a member only in later epochs. */
+  /**
+   * The epoch (the number of the chain's configuration) that was read from disk at startup. A
+   * restarted node does not act as a chain member until a higher epoch begins.
+   */
   readonly restoredEpoch: Term;
 
   epoch: Term;
-  /** The latest layout from the catalog; null until the chain has one. */
+  /** The latest known list of the chain's nodes, in order. Null until the first list arrives. */
   layout: Layout | null = null;
   /** This node's position in the chain, or null if it has none in this epoch. */
   place: Place | null = null;
@@ -90,12 +99,15 @@ export class ChainState {
   applied: Index;
 
   now: number;
-  /** Start of the lease: the latest time at which `layout` is known to have been current. */
+  /**
+   * The latest time at which this node's list of chain members was known to be up to date. The
+   * node's read lease counts from this time.
+   */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
   reads: PendingRead[] = [];
   /**
-   * Id of the last version query. Ids start at a random number, so that a late reply to a query
-   * from before a restart does not match a new query.
+   * Id of the last query that this node sent to the chain's tail to learn what is committed. Ids
+   * start at a random number, so that a late reply from before a restart matches no new query.
    */
   lastQueryId: number;
 
@@ -103,15 +115,15 @@ export class ChainState {
   /** Whether this node may have lost entries that it had reported as durable. */
   recovering: boolean;
 
-  /** The values last reported to the replica, used to detect changes. */
+  /** The values that were last reported to the caller. Each is reported again when it changes. */
   readonly told: { leadership: Leadership; recovering: boolean };
 
   constructor(settings: ChainSettings, restored: Restored, start: { random: Random; now: number }) {
     const { mark, entries, hardState, recovering } = restored;
     this.settings = settings;
     this.commit = Math.max(restored.commit, mark.index, recovering ? 0 : restored.applied);
-    // If entries were lost, keep only those known to be committed. The rest could be stale entries
-    // that the lost ones had replaced.
+    // If part of the log was lost (`recovering`), keep only the entries known to be committed. An
+    // uncommitted entry may be obsolete, because the lost part may have contained its replacement.
     const kept = recovering ? entries.slice(0, this.commit - mark.index) : entries;
     this.log = new Log({ index: mark.index, term: mark.term }, kept);
     this.writes = new Writes(this.log.last);
@@ -127,9 +139,9 @@ export class ChainState {
   }
 
   /**
-   * This node's position in the chain, or null until its log has the first entry of the epoch. With
-   * that entry, the node also has every earlier entry that is or may become committed, regardless
-   * of where in the chain it joined.
+   * This node's position in the chain. Null until the node's log contains the first entry of the
+   * current epoch. Entries arrive in order, so from then on the node also has all the entries that
+   * the chain kept from earlier epochs.
    */
   get current(): Place | null {
     const { place } = this;
@@ -141,14 +153,14 @@ export class ChainState {
   }
 
   /**
-   * Whether an entry of this epoch is committed. If so, all members have every committed entry, and
-   * removed nodes no longer serve reads.
+   * Whether a log entry that was created in the current epoch has been committed. From then on, all
+   * members of the chain have every committed entry, and removed nodes no longer serve reads.
    */
   get hasBegun(): boolean {
     return this.place !== null && this.isOfEpoch(this.commit);
   }
 
-  /** The node's role in Raft terms. The head counts as the leader, because it executes writes. */
+  /** The equivalent Raft role. The chain's first node executes writes, so it counts as leader. */
   get leadership(): Leadership {
     const { epoch: term, place, layout, settings } = this;
     if (this.current?.predecessor === null) return { term, role: 'leader', leader: settings.id };

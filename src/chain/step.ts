@@ -10,8 +10,9 @@ const EARLY_MAX = 32;
 /** Handles a message from another node. Never throws, even for invalid content. */
 export function step(state: ChainState, message: ChainMessage): void {
   if (message.epoch > state.epoch) {
-    // Buffer the message until the catalog announces its epoch. There is no need to buffer entries.
-    // A sender starts each epoch with an empty `forward` message, and resends whatever is missing.
+    // The sender uses a newer chain configuration (epoch). Buffer the message until this node
+    // learns of that epoch. Messages with log entries are dropped instead, because the sender will
+    // find out which entries this node lacks and send them again.
     if (message.kind === 'forward' && message.entries.length > 0) return;
     if (state.early.push(message) > EARLY_MAX) state.early.shift();
     return;
@@ -26,8 +27,9 @@ export function step(state: ChainState, message: ChainMessage): void {
       onAcknowledge(state, place, message);
       return;
     case 'version-query': {
-      // A new tail's commit index may be behind the previous tail's until it has committed an entry
-      // of this epoch. Do not answer before then.
+      // Only the tail (the last node of the chain) reports its commit index. After the chain is
+      // reconfigured, a new tail may not know all that the previous tail committed. So it does not
+      // answer until it has committed an entry in the new configuration.
       if (!state.isTail || !state.hasBegun) return;
       const reply = { queryId: message.queryId, commit: state.commit };
       state.outbox.send({ kind: 'version-reply', ...state.envelope(message.from), ...reply });
@@ -72,7 +74,10 @@ function onForward(state: ChainState, place: Place, message: Forward): void {
   if (message.wantsReply) place.replyDue ??= 'received';
 }
 
-/** Whether a position conflicts with the verified part of the local log. */
+/**
+ * Whether the local entry at `index` has a term other than `term`. Only entries up to
+ * `place.verified` are compared, because only those are known to be correct.
+ */
 function differs({ log }: ChainState, place: Place, { index, term }: Forward['previous']): boolean {
   return index <= place.verified && (log.term(index) ?? term) !== term;
 }
@@ -80,15 +85,18 @@ function differs({ log }: ChainState, place: Place, { index, term }: Forward['pr
 function onAcknowledge(state: ChainState, place: Place, message: Acknowledge): void {
   const link = place.links.get(message.from);
   if (link === undefined || state.current === null) return;
-  // The successor can have more entries than this node, if this node restarted before it had synced
-  // the current epoch. Ignore acknowledgements beyond our own verified log.
+  // If this node restarted and lost unsynced entries, the next node in the chain may acknowledge
+  // entries that this node lacks. Cap the index at the last local entry known to be correct.
   const received = Math.min(message.received, place.verified);
   const commit = Math.min(message.commit, received);
   if (!state.isTail) state.commit = Math.max(state.commit, commit);
   link.onAcknowledge({ ...message, received, commit });
 }
 
-/** Adopts the tail's commit index. Returns false if it is beyond the verified local log. */
+/**
+ * Advances the local commit index to `commit`, as reported by the last node of the chain. Returns
+ * false if this node is not known to have the correct entries up to that index.
+ */
 function learnCommit(
   state: ChainState,
   place: Place,

@@ -1,6 +1,6 @@
 /**
  * The history of row changes is stored in files named `changes-INDEX.log`. Each file is a sequence
- * of blocks with this layout (little endian):
+ * of blocks with this layout (little endian; u53 is a JavaScript safe integer in eight bytes):
  *
  *     u32    magic            "QLC1"
  *     u32    payload bytes
@@ -84,8 +84,8 @@ export class HistoryFiles {
   }
 
   /**
-   * Finds the first block that ends after log entry `index`, and reads its records after that
-   * entry. The list can be empty. Returns null if the block is damaged or does not exist.
+   * Returns the next change records after log index `index`, reading only one block. The list of
+   * records can be empty. Returns null if that block is damaged or does not exist.
    */
   readAfter(index: Index): HistoryPart | null {
     const block = this.#blocks.find(({ through }) => through > index);
@@ -111,7 +111,7 @@ export class HistoryFiles {
     const clockMs = records.at(-1)?.clockMs ?? last?.clockMs ?? 0;
     const header = new ByteWriter(HEADER_BYTES).u32(MAGIC).u32(length);
     header.u53(after).u53(through).u53(clockMs).u32(crc).u32(checksum(header.view()));
-    // An existing file with this name was left by a crash or a full disk.
+    // If the new file already exists, it is left over from a write that failed, so remove it.
     if (isNew && disk.exists(path)) disk.remove(path);
     const file = disk.open(path, isNew ? 'create' : 'existing');
     try {

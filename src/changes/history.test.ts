@@ -110,7 +110,8 @@ test('a history restarts after an unrecorded change', () => {
   history.add([recordOf(4)], 4);
   assert.deepEqual([indexesAfter(history, 2), indexesAfter(history, 3)], [null, [4]]);
   save(history);
-  // A history that ends before the database's index has a gap, so it is discarded on opening.
+  // The saved history ends at index 4. It is kept if the database is also at index 4. If the
+  // database is at index 9, changes 5 to 9 are missing, so the history starts afresh after 9.
   assert.deepEqual([open(disk, 4).after, open(disk, 9).after], [3, 9]);
 });
 

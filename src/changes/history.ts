@@ -20,11 +20,11 @@ export interface HistoryLimits {
 }
 
 /**
- * The row changes of recent log entries, oldest first. Changes since the database's last checkpoint
- * are held in memory (and in the log); a checkpoint writes them to files.
+ * The row changes of recent log entries, oldest first. New changes are held in memory until the
+ * database's next checkpoint writes them to files.
  *
- * Invariant: the history has no gaps. If an entry changes the database without recording its rows,
- * the history restarts after that entry.
+ * Invariant: the history has no gaps. If the row changes of an entry were not recorded, all earlier
+ * history is discarded, and the history begins again with the next entry.
  */
 export class ChangeHistory {
   readonly #files: HistoryFiles;
@@ -32,7 +32,7 @@ export class ChangeHistory {
   #recent: ChangeRecord[] = [];
   #saved: Index;
   #through: Index;
-  /** Incremented each time the history restarts. */
+  /** Incremented each time all recorded changes are discarded. */
   #restarts = 0;
 
   /**
@@ -44,8 +44,8 @@ export class ChangeHistory {
     this.#files = new HistoryFiles(place);
     const found = this.#files.through ?? 0;
     if (found < index) this.#files.clear();
-    // The history files may be ahead of the database file. The entries in between will be applied
-    // again, and `add` will skip them.
+    // The history files may already cover log entries after `index`. The database will apply those
+    // entries again, but the `add` method will not record their changes a second time.
     this.#saved = Math.max(found, index);
     this.#through = this.#saved;
   }
@@ -62,7 +62,7 @@ export class ChangeHistory {
     this.#through = through;
   }
 
-  /** Discards the history and restarts it after log entry `index`. */
+  /** Discards all recorded changes. Recording continues with the log entry that follows `index`. */
   begin(index: Index): void {
     this.#restarts++;
     if (this.#recent.length > 0) this.#recent = [];
@@ -82,13 +82,13 @@ export class ChangeHistory {
     return this.#recentFrom(this.#firstAfter(index));
   }
 
-  /** Writes the changes in memory durably to disk, and removes files beyond the limits. */
+  /** Saves the unsaved changes to disk, then deletes old files to meet the size and age limits. */
   *save({ isKept, maxBytes, sinceMs }: HistoryLimits): Task<void> {
     const restarts = this.#restarts;
     const through = this.#through;
     const isEmpty = this.#recent.length === 0 && this.#files.after === null;
-    // Write a block even if no rows changed. At startup, history files that end before the
-    // database's checkpoint are discarded as incomplete.
+    // Append to the history files even if no rows changed, to record which log entries they cover.
+    // Otherwise, the files would seem incomplete at the next startup and would be discarded.
     while (this.#saved < through && !(isEmpty && !isKept)) {
       const part = this.#recentFrom(0);
       const isLast = part.through >= through;

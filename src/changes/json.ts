@@ -28,7 +28,10 @@ function changeJson(change: Change): string {
   return `{${parts.join()}}`;
 }
 
-/** Encodes a row as a JSON object. `blobs` selects `{"base64":"…"}` or a plain base64 string. */
+/**
+ * Encodes a row as a JSON object. A blob becomes `{"base64":"…"}` if `blobs` is 'object', and a
+ * plain base64 string if `blobs` is 'text'.
+ */
 export function rowJson(
   { columns }: ChangedTable,
   { values }: ChangedRow,
@@ -40,7 +43,10 @@ export function rowJson(
   return `{${fields.join()}}`;
 }
 
-/** Encodes a value as JSON. `blobs` selects `{"base64":"…"}` or a plain base64 string. */
+/**
+ * Encodes a value as JSON. A blob becomes `{"base64":"…"}` if `blobs` is 'object', and a plain
+ * base64 string if `blobs` is 'text'.
+ */
 export function valueJson(value: TypedValue, blobs: 'object' | 'text'): string {
   if (value instanceof Uint8Array) {
     const text = `"${Buffer.from(value).toString('base64')}"`;

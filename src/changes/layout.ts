@@ -3,12 +3,13 @@
  *
  *     u8     version           currently 1; readers reject newer versions
  *     u8     flags             bit 0 is set if a `schema` item may follow; other bits are reserved
- *     varint number of tables, each: varint length in bytes; newer versions may append fields
+ *     varint number of tables, followed by this description of each table:
+ *       varint length of the description in bytes, so that readers can skip unknown fields
  *       text   name
- *       varint number of columns, each: text name, varint 2 * K + G
+ *       varint number of columns, followed for each column by: text name, varint 2 * K + G
  *         K is the column's 1-based position in the primary key, or 0 if it is not in the key
  *         G is 1 for a generated column, whose values readers omit, and otherwise 0
- *     items, each: u8 KIND, then
+ *     a list of items. Each starts with its type (u8, see `KIND`), followed by:
  *       insert: varint table, rowid after, a value for each column
  *       delete: varint table, rowid before, a value for each column
  *       update: varint table, rowid before, a value for each column, rowid after,
@@ -20,7 +21,7 @@
  * several log entries, only the last entry has its `end` item.
  */
 
-/** The version of the row change encoding that this build writes. It rejects newer versions. */
+/** The encoding version that this build writes for row changes, and the newest that it can read. */
 export const CHANGES_VERSION = 1;
 
 /** The bits of the `flags` byte of encoded row changes. */

@@ -31,9 +31,11 @@ const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
   JOIN sqlite_schema AS s ON s.name = u.name WHERE u.schema = 'main'`;
 
 /**
- * Lists the tables that a statement reads and whose changes are not recorded. SQLite's bytecode
- * identifies a virtual table by its memory address, not by its name. To find the name, this query
- * compiles a SELECT for each virtual table and compares the addresses.
+ * Lists the virtual tables and SQLite-internal tables that a statement reads. Changes to such
+ * tables are not recorded, so a live query cannot watch them.
+ *
+ * The statement's bytecode gives only the memory address of a virtual table. To find the name, this
+ * query compiles a SELECT for each virtual table and compares the addresses.
  */
 const UNRECORDED = `
   WITH opened AS MATERIALIZED (SELECT p4 FROM bytecode(?1) WHERE opcode = 'VOpen')
@@ -43,7 +45,7 @@ const UNRECORDED = `
     WHEN type = 'shadow' OR name GLOB 'sqlite_*' THEN lower(name) IN (${TABLES})
   END`;
 
-/** Matches every table. Used while the actual tables of a query are being looked up. */
+/** Stands in for the set of tables that a query reads, until that set has been looked up. */
 const ALL_TABLES = { has: (): boolean => true };
 
 /** The result of a read. */
@@ -250,7 +252,8 @@ export function bytesOf(values: readonly TypedValue[]): number {
 /** Indexes the rows of a result by key. @throws {QuorliteError} `too-large` */
 function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   const width = columns.length;
-  if (width === 0) throw new QuorliteError('invalid-request', 'A live query must return rows');
+  if (width === 0)
+    throw new QuorliteError('invalid-request', 'A live query must return at least one column');
   if (values.length > ROWS_MAX * width || bytesOf(values) > MIB_MAX * 2 ** 20) {
     const text = `A live query cannot return more than ${ROWS_MAX} rows or ${MIB_MAX} MiB`;
     throw new QuorliteError('too-large', text);
@@ -258,7 +261,10 @@ function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   const usual = columns.includes('id') ? ['id'] : columns;
   const places = (given.length === 0 ? usual : given).map((name) => columns.indexOf(name));
   if (places.includes(-1))
-    throw new QuorliteError('invalid-request', `The result has no column ${given.join(' or ')}`);
+    throw new QuorliteError(
+      'invalid-request',
+      `The result of a live query must include all of its key columns: ${given.join(', ')}`,
+    );
   const rows = new Map<string, readonly [string, LiveRow]>();
   const counts = new Map<string, number>();
   for (let at = 0; at < values.length; at += width) {

@@ -3,7 +3,10 @@ import type { HistoryPart } from './history-files.ts';
 import { encodeTable } from './table.ts';
 import { ChangesWriter } from './writer.ts';
 
-/** A fake history of one transaction that spans entries 1 to 3. Each call returns one entry. */
+/**
+ * Fakes reading a change history in which one transaction is split across log entries 1 to 3.
+ * Returns the changes of the single entry that follows index `after`.
+ */
 export function splitChanges({ after }: { readonly after: number | null }): Promise<HistoryPart> {
   const writer = new ChangesWriter(1);
   const columns = [{ name: 'v', keyPlace: 0, isGenerated: false }];

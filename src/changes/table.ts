@@ -5,7 +5,7 @@ export interface ChangedColumn {
   readonly name: string;
   /** The position in the primary key, starting at 1; 0 if the column is not in the key. */
   readonly keyPlace: number;
-  /** Whether this is a generated column, whose values are omitted. */
+  /** Whether this is a generated column. Change records omit the values of generated columns. */
   readonly isGenerated: boolean;
 }
 

@@ -44,7 +44,7 @@ test('a reader can resume after any transaction id', () => {
   const ids = all.map(({ id }) => id ?? '');
   assert.deepEqual(ids, ['7.1', '7.2', '7', '9']);
   for (const [at, id] of ids.entries()) assert.deepEqual(read(id, records), all.slice(at + 1), id);
-  // A reader can also resume from an entry without changes.
+  // A reader can also resume after log entry 8, which has no change record.
   assert.equal(read('8', records).length, 1);
   for (const id of ['', 'x', '7.', '-1', '7.1.1', '1e3']) assert.equal(parsePosition(id), null, id);
 });

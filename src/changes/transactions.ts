@@ -22,8 +22,9 @@ interface Position {
 }
 
 /**
- * Groups change records into transactions. The id of the last transaction in a log entry is the
- * entry's index. Earlier ones add their position within the entry, as in `812.1`.
+ * Groups change records into transactions, and gives each transaction an id. A log entry can hold
+ * several transactions. If entry 812 holds three, their ids are `812.1`, `812.2` and `812`: the
+ * last one always gets the plain index.
  */
 export class TransactionReader {
   readonly #wants: (change: Change) => boolean;
@@ -40,14 +41,14 @@ export class TransactionReader {
   }
 
   /**
-   * Whether the last record read ended in the middle of a transaction. If so, its index is not a
-   * safe place to resume, because the first part of the transaction would be missed.
+   * Whether the most recently read record ended in the middle of a transaction. A consumer must not
+   * resume after such a record, because it would miss the first part of the transaction.
    */
   get isInTransaction(): boolean {
     return this.#isInTransaction;
   }
 
-  /** Yields the transactions in `record`, large ones in parts. Skips empty transactions. */
+  /** Yields the non-empty transactions in a record. A large transaction is split into parts. */
   *read({ index, clockMs: timeMs, bytes }: ChangeRecord): Generator<ChangedTransaction> {
     const known = index === this.#start.index ? this.#start.count : 0;
     let count = 0;

@@ -10,7 +10,7 @@ const KEPT_BYTES_MAX = 1_048_576;
 export interface WrittenTable {
   /** The table's description, encoded by `encodeTable`. */
   readonly bytes: Uint8Array;
-  /** The table's position in the table list of the writer's current output; -1 if not listed. */
+  /** The table's index in the list of tables that heads the output; -1 if not yet in that list. */
   place: number;
 }
 

@@ -137,8 +137,9 @@ function sourcesNote<V>(spec: CommandSpec<V>): string {
   if (name === undefined) return '';
   const file =
     'config' in spec.options ? `\nor in the --config file (${kebabCase(name)} = "…")` : '';
+  const variable = variableName(spec.envPrefix, name);
   return (
-    `\nOptions can be set in the environment (${variableName(spec.envPrefix, name)})${file}.\n` +
+    `\nOptions can be set in the environment (e.g. ${variable})${file}.\n` +
     'Flags override environment variables, which override the configuration file.\n'
   );
 }

@@ -46,9 +46,9 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'serve',
       summary: 'Run one node.',
       notes:
-        'To create a three-node cluster, give each node an --id, its own addresses, all three\n' +
-        'peer addresses as --join, and --bootstrap-expect 3. On SIGTERM, the node transfers\n' +
-        'leadership and shuts down cleanly.\n',
+        'To create a three-node cluster, give each node its own --id and addresses. Start each\n' +
+        'with --bootstrap-expect 3, and list the peer addresses of all three in --join.\n' +
+        'On SIGTERM, the node transfers leadership and shuts down cleanly.\n',
       argument: null,
       options: serveOptions,
       envPrefix: 'QUORLITE_',
@@ -64,7 +64,7 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     {
       name: 'dev',
       summary: 'Run a cluster on this machine, in one terminal.',
-      notes: 'Ctrl-C stops all nodes. The data is kept; remove the directory to start afresh.\n',
+      notes: 'Ctrl-C stops all nodes. Data is kept until you delete the data directory.\n',
       argument: null,
       options: devOptions,
       envPrefix: 'QUORLITE_DEV_',
@@ -78,8 +78,9 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'demo',
       summary: 'Kill nodes while clients write, and check that no write is lost.',
       notes:
-        'Starts its own cluster on free ports, kills only those nodes, and exits with 1 if\n' +
-        'an acknowledged write is missing or duplicated, or if the nodes differ at the end.\n',
+        'The demo starts its own cluster on free ports and kills no other nodes. It exits with\n' +
+        'status 1 if an acknowledged write is missing or duplicated, or if the nodes end up\n' +
+        'with different data.\n',
       argument: null,
       options: demoOptions,
       envPrefix: 'QUORLITE_DEMO_',
@@ -93,9 +94,9 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'recover',
       summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
       notes:
-        'The node must be stopped. Shows the state of its logs, and changes nothing until you\n' +
-        'confirm. Check every surviving node, and recover only the one with the newest\n' +
-        'log. The other nodes then join it with empty data directories.\n',
+        'Stop the node first. This command shows the state of its logs, and changes nothing\n' +
+        'until you confirm. Run it on all surviving nodes, but confirm only the one with the\n' +
+        'newest log. Then have the other nodes join that node with empty data directories.\n',
       argument: null,
       options: recoverOptions,
       envPrefix: 'QUORLITE_RECOVER_',
@@ -112,8 +113,8 @@ function addClients(program: Command, onExit: (code: number) => void): void {
       name: 'shell',
       summary: 'Run SQL interactively or from a file.',
       notes:
-        'Also reads scripts from stdin. A script stops at the first error, prints the line\n' +
-        'number and exits with 1. In the shell, .help lists the commands.\n',
+        'The shell also reads scripts from stdin. At the first error in a script, it prints the\n' +
+        'line number and exits with status 1. Type .help in the shell to list its commands.\n',
       argument: URL_ARGUMENT,
       options: shellOptions,
       envPrefix: 'QUORLITE_SHELL_',
@@ -132,7 +133,7 @@ function addClients(program: Command, onExit: (code: number) => void): void {
         'Clients can keep using the database during the backup.\n',
       argument: {
         name: '[file]',
-        about: 'output file; - for standard output (the default in a pipe)',
+        about: 'output file, or - for stdout (default if stdout is piped)',
       },
       options: backupOptions,
       envPrefix: 'QUORLITE_BACKUP_',
@@ -146,11 +147,11 @@ function addClients(program: Command, onExit: (code: number) => void): void {
       name: 'load',
       summary: 'Load a SQLite file, or a file of SQL, into a database.',
       notes:
-        'A SQLite file replaces the database after it has been fully received and checked.\n' +
+        'A SQLite file is first uploaded in full and checked. It then replaces the database.\n' +
         'SQL, such as a dump, runs as one transaction: any error rolls all of it back.\n',
       argument: {
         name: '[file]',
-        about: 'input file; - for standard input (the default in a pipe)',
+        about: 'input file, or - for stdin (default if stdin is piped)',
       },
       options: loadOptions,
       envPrefix: 'QUORLITE_LOAD_',
@@ -182,8 +183,9 @@ function addObservers(program: Command, onExit: (code: number) => void): void {
       name: 'verify',
       summary: 'Check that all nodes have the same data at the same log index.',
       notes:
-        'Compares hashes of the changes that each node has applied, which is fast. --full reads\n' +
-        'the databases as well. Exits with 1 when a node differs or cannot answer.\n',
+        'Compares hashes of the changes that each node has applied, which is fast.\n' +
+        'With --full, each node also reads and hashes its whole database.\n' +
+        'Exits with status 1 if a node has different data or does not answer.\n',
       argument: URL_ARGUMENT,
       options: verifyOptions,
       envPrefix: 'QUORLITE_VERIFY_',

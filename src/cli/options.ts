@@ -110,7 +110,7 @@ export interface DropOptions extends ClusterOptions {
   readonly yes: boolean;
 }
 
-/** Options of `quorlite recover`; the path is absolute. */
+/** Options of `quorlite recover`. `data` is the absolute path of the data directory. */
 export interface RecoverOptions {
   readonly data: string;
   readonly dryRun: boolean;
@@ -135,7 +135,7 @@ export const devOptions: OptionTable<DevOptions> = {
     default: './quorlite-dev',
   }),
   protocol: optional(oneOf(['raft', 'chain']), {
-    about: 'replication protocol of database "main" (default: as in the last run, or raft)',
+    about: 'replication protocol of database "main" (default: unchanged; raft on the first run)',
   }),
   httpBase: option(count({ min: 1, max: 65_000 }), {
     about: 'HTTP port of the first node; each node uses two consecutive ports',
@@ -174,7 +174,7 @@ export const verifyOptions: OptionTable<VerifyOptions> = {
     default: 'false',
   }),
   timeout: option(duration({ min: '100ms', max: '1h' }), {
-    about: 'how long to wait for the nodes to report their hashes',
+    about: 'how long to wait for the nodes to report a hash of their data',
     default: '30s',
   }),
   ...accessOptions,
@@ -212,7 +212,7 @@ export const clusterOptions: OptionTable<ClusterOptions> = { url, ...accessOptio
 export const tailOptions: OptionTable<TailOptions> = {
   db,
   since: optional(text('id'), {
-    about: 'resume after this transaction id from earlier output (default: only new changes)',
+    about: 'print the changes after the transaction with this id (default: only new changes)',
   }),
   tables: option(textList('table'), { about: 'print only changes to these tables', default: '' }),
   ...accessOptions,
@@ -228,7 +228,7 @@ export const setOptions: OptionTable<SetOptions> = {
     about: "time limit per statement; 0 uses each node's own limit",
   }),
   optimize: optional(duration({ min: '0', max: '24000h' }), {
-    about: 'interval between updates of query planner statistics, run when idle; 0 disables',
+    about: 'how often to update query planner statistics (waits for idle time); 0 disables',
   }),
   vacuum: optional(duration({ min: '0', max: '24000h' }), {
     about: 'interval between automatic VACUUMs, run when idle; 0 disables',
@@ -261,7 +261,7 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
   }),
   dryRun: option(flag(), { about: "only show the state of the node's logs", default: 'false' }),
   yes: option(flag(), {
-    about: 'create the new cluster without asking for confirmation',
+    about: 'rebuild the cluster from this node without asking for confirmation',
     default: 'false',
   }),
   json: option(flag(), { about: 'print JSON and do not prompt', default: 'false' }),

@@ -11,7 +11,8 @@ import { QuorliteError } from '../base/errors.ts';
  */
 export async function askPassword(user: string): Promise<string> {
   if (!process.stdin.isTTY) {
-    const advice = 'use --user NAME:PASSWORD (safer as an environment variable), or a token';
+    const advice =
+      'use --token or --user NAME:PASSWORD. It is safer to set these options in the environment';
     throw refusal(`Cannot ask for the password of ${user} without a terminal: ${advice}`);
   }
   const [password = ''] = await askSecrets([`Password of ${user}: `]);
@@ -31,7 +32,7 @@ export async function readNewPassword(user: string): Promise<string> {
     const password = (await text(process.stdin)).replace(/\r?\n$/, '');
     if (password !== '') return password;
     throw refusal(
-      `${attempt}: standard input is empty; for a token-only user, use --password none`,
+      `${attempt}: standard input is empty; for a user with no password, use --password none`,
     );
   }
   const [password = '', again] = await askSecrets([`New password of ${user}: `, 'Once more: ']);

@@ -5,9 +5,9 @@ import { createServer } from 'node:net';
 import { QuorliteError } from '../base/errors.ts';
 
 /**
- * This range is below the ephemeral ports (from 32768 on Linux, 49152 elsewhere). While a node is
- * down, any outgoing connection could take its port if it were ephemeral, even the connection of a
- * peer that is trying to reach that port.
+ * The range in which to look for free ports. It lies below the ephemeral ports, which the operating
+ * system assigns to outgoing connections (from 32768 on Linux, 49152 elsewhere). So no outgoing
+ * connection can take a node's port while the node is down.
  */
 const FREE_PORTS = { low: 22_000, high: 32_000 };
 /** A lock cannot use the UDP port with the same number, because gossip discovery listens on it. */
@@ -37,7 +37,8 @@ export async function findFreePorts(
     const first = randomInt(low, high - count + 1);
     const ports = Array.from({ length: count }, (_, at) => first + at);
     const locks = await Promise.all(ports.map(lockPort));
-    // Lock first. isPortFree() binds the port briefly, which could make its owner fail to start.
+    // Test the ports only if all locks were acquired. isPortFree() binds a port briefly. If another
+    // process had reserved that port, its server could fail to start at that moment.
     if (!locks.includes(null) && (await Promise.all(ports.map(isPortFree))).every(Boolean))
       return ports;
     for (const lock of locks) lock?.close();

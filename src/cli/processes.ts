@@ -21,9 +21,12 @@ export interface NodeSpec {
   readonly peer: Address;
   /** The subcommand to run instead of `serve`. It must accept the options of `serve`. */
   readonly command?: 'sidecar';
-  /** Additional command-line arguments. */
+  /** Arguments to append to the node's command line, after its id, directory and addresses. */
   readonly args: readonly string[];
-  /** A wrapper command that execs the program, such as `env` or `nsenter`, with its arguments. */
+  /**
+   * Words to put before the node's command line, to run it through a tool such as `nsenter`. The
+   * tool must replace itself with the node (exec).
+   */
   readonly prefix: readonly string[];
 }
 

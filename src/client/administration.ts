@@ -38,7 +38,7 @@ export interface Reaped {
 /** Options for checking that all nodes have the same data. */
 export interface VerifyOptions {
   readonly timeoutMs?: number;
-  /** Make every node read its whole database from disk, instead of comparing existing digests. */
+  /** Make each node compute its hash by reading the whole database, not from stored checksums. */
   readonly full?: boolean;
 }
 

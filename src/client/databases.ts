@@ -5,8 +5,9 @@ import type { Send, Task } from './sender.ts';
 
 const CHANGE_MS = 30_000;
 /**
- * Copying or uploading a large database may take hours, so one attempt may last a day. Retries end
- * much sooner, so that a call does not hang for a day if the cluster is unreachable.
+ * Copying or uploading a large database may take hours, so the timeout is one day. Failed attempts
+ * are retried only during the first 30 seconds. Otherwise, a call to an unreachable cluster would
+ * keep retrying all day.
  */
 const COPY_LIMITS = { timeoutMs: 86_400_000, retryForMs: CHANGE_MS, usesFullTimeout: true };
 
@@ -19,8 +20,9 @@ export function databasesOf(send: Send): Databases {
     { settings, copies = false }: { readonly settings?: object; readonly copies?: boolean } = {},
   ): Promise<void> => {
     const target = `/databases/${encodeURIComponent(name)}${action}`;
-    // The server ignores idempotency keys on this route. The key only tells `send` that this is a
-    // write. If a response is lost and the retry fails, `send` then reports `unknown-outcome`.
+    // The server ignores idempotency keys on this route. We still pass one, because `send` treats
+    // only requests with a key as writes. For a write, it reports `unknown-outcome` if a response
+    // is lost and the retry fails.
     const key = randomUUID();
     const body = settings === undefined ? null : JSON.stringify(settings);
     const limits = copies ? COPY_LIMITS : { timeoutMs: CHANGE_MS, usesFullTimeout: false };

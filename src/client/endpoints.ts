@@ -136,7 +136,7 @@ function parseUrl(text: string, scheme: string): Endpoint {
     return { url: withoutUser(url), authorization: authorizationOf({ user, password }) };
   } catch (cause) {
     if (cause instanceof QuorliteError) throw cause;
-    throw invalidAddress(text, 'write % as %25 in the user name and password');
+    throw invalidAddress(text, 'a % sign in the user name or password must be written as %25');
   }
 }
 

@@ -3,7 +3,7 @@ import { type IncomingMessage, type Server, type ServerResponse, createServer } 
 import { createServer as createSecureServer, type ServerOptions } from 'node:https';
 import type { AddressInfo } from 'node:net';
 
-/** An address that refuses connections. No server that asks for a free port is given port 1. */
+/** An address that refuses connections. The OS never assigns port 1 to a test server. */
 export const DEAD_ADDRESS = '127.0.0.1:1';
 
 /** A request that the fake server received. */

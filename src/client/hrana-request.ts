@@ -32,8 +32,9 @@ export function closeOf(transaction: string): string {
 }
 
 /**
- * Encodes a statement as one step of a Hrana batch. `before` is the number of extra steps at the
- * start of the batch, by which the step numbers in conditions must be shifted.
+ * Encodes a statement as one step of a Hrana batch. `before` is the number of steps, such as BEGIN,
+ * that were inserted at the start of the batch. A statement's condition refers to other steps by
+ * position, so `before` is added to those positions.
  */
 function stepOf({ sql, positional, named, condition }: Statement, before: number): string {
   const when = condition === undefined ? null : conditionOf(condition, before);

@@ -190,8 +190,8 @@ export class HttpPort implements Port, AsyncDisposable {
     const { transaction, mayStayOpen, bigints } = question;
     const beginsRead = more.key === undefined && mayStayOpen && transaction === null;
     const task = taskOf(question, '/v3/pipeline', pipelineOf(question, beginsRead));
-    // An open transaction exists on only one node, so keep waiting for that node even if it is
-    // slow. A request that commits can be retried on any node.
+    // If the request may leave a transaction open, wait for a slow node instead of trying another
+    // node. An open transaction exists on only one node.
     const { text, index } = await this.#send({ ...task, ...more, usesFullTimeout: mayStayOpen });
     if (index > this.index) this.index = index;
     const { outcomes, baton } = readPipeline(text, bigints);

@@ -69,8 +69,8 @@ export function mayTryAgain({ code }: QuorliteError): boolean {
 /** Converts a failed response to an error. Returns null for a successful response. */
 export function refusalOf({ status, text, error }: Answer): QuorliteError | null {
   if (status >= 200 && status < 300) return null;
-  // An unlisted status may come from a proxy that had already forwarded the request, so it is
-  // unknown whether the request was executed.
+  // A status that is not in `STATUSES` may come from a proxy that had already forwarded the
+  // request. In that case it is unknown whether the request was executed.
   const code = knownCode(error) ?? STATUSES[status] ?? 'unknown-outcome';
   if (status === 401 && error === '') return new QuorliteError(code, UNAUTHORIZED);
   return new QuorliteError(code, textOf(text) || `The server responded with status ${status}`);

@@ -72,8 +72,8 @@ test('idempotency keys report which responses the client has received', async ()
   await db.execute(WRITE);
   abort.abort();
   await assert.rejects(first, { name: 'AbortError' });
-  // The client will never retry the aborted write (number 0), so its idempotency keys must
-  // eventually stop listing that write as pending.
+  // The middle field of each idempotency key is the number of the oldest write that the client may
+  // still retry. Write 0 was aborted, so that field must eventually rise above 0.
   while (server.seen.at(-1)?.key.includes(':0:') === true) await db.execute(WRITE);
   assert.deepEqual(
     server.seen.slice(0, 3).map(({ key }) => key),

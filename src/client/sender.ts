@@ -16,7 +16,7 @@ export interface SenderOptions extends Credentials {
   readonly connectTimeoutMs: number;
   /** Maximum number of connections per node. */
   readonly socketsMax: number;
-  /** If set, addresses without a scheme use `https`. */
+  /** TLS settings for `https` connections. If given, addresses without a scheme use `https`. */
   readonly tls?: TlsOptions | undefined;
 }
 
@@ -63,8 +63,8 @@ const DISCOVER_EVERY_MS = 30_000;
 const DISCOVER_MS = 5_000;
 
 /**
- * Error codes that tell for certain whether a write was applied, even if an earlier attempt got no
- * response.
+ * If an attempt to write gets no response, the client does not know whether the write was applied.
+ * A retry that fails with one of these error codes settles that question.
  */
 const CERTAIN: ReadonlySet<string> = new Set(['already-done', 'transaction-ended']);
 
@@ -96,7 +96,10 @@ export class Sender {
     return this.#endpoints.urls;
   }
 
-  /** Sends one GET request, without retries, to the base URL `node` (null for the current node). */
+  /**
+   * Sends one GET request, without retries, to the base URL `node`. If `node` is null, the request
+   * goes to the node that this client currently uses.
+   */
   ask(node: string | null, target: string, timeoutMs: number): Promise<ExchangeOutcome> {
     const known = node === null ? undefined : this.#endpoints.find(node);
     const task = { method: 'GET', target, body: null, signal: null, timeoutMs } as const;

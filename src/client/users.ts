@@ -14,8 +14,9 @@ export function usersOf(send: Send): Users {
       body: body === null ? null : JSON.stringify(body),
       signal: null,
       timeoutMs: TIMEOUT_MS,
-      // The server ignores idempotency keys on these routes. The key only tells `send` that this is
-      // a write. If a response is lost and the retry fails, `send` then reports `unknown-outcome`.
+      // `send` treats a request with an idempotency key as a write, and reports `unknown-outcome`
+      // if it cannot tell whether a write was executed. The key is added only for that purpose; the
+      // server ignores it for these requests.
       ...(method === 'GET' ? {} : { key: randomUUID() }),
     });
     return text === '' ? null : JSON.parse(text);

@@ -23,7 +23,8 @@ export interface BackupContent {
 /** @throws {QuorliteError} `invalid-request` if the backup options conflict */
 export function checkBackup({ format, vacuum, tables }: BackupContent): void {
   const isSql = format === 'sql';
-  if (vacuum && isSql) throw refusal('invalid vacuum: an SQL dump has no free space to remove');
+  if (vacuum && isSql)
+    throw refusal('invalid vacuum option: only a SQLite file can be vacuumed, not an SQL dump');
   if (tables.length > 0 && !isSql)
     throw refusal(
       `invalid tables: the backup format "${format}" always includes all ` +

@@ -130,7 +130,8 @@ test('encodeWork() stores each SQL text once', () => {
   const two: Statement = { ...one, sql: 'DELETE FROM t' };
   const mixed = encodeWork(work([one, two, one, two])).length;
   const base = encodeWork(work([one, two])).length;
-  // Each repeated statement adds 6 bytes: text index, parameter count, and two 2-byte values.
+  // A repeated statement adds 6 bytes: 1 for the reference to its SQL text, 1 for the parameter
+  // count, and 2 for each of its two values.
   assert.equal(mixed - base, 2 * 6);
 });
 
@@ -149,7 +150,7 @@ const GOLDEN: Work = {
   format: 257,
 };
 
-/** A request that needs format version 2, because it uses conditions and `describes`. */
+/** A request that uses the fields `condition` and `describes`, which need format version 2. */
 const GOLDEN_CONDITIONS: Work = {
   ...GOLDEN,
   statements: [

@@ -18,9 +18,9 @@ export interface Statement {
 }
 
 /**
- * Decides whether a statement runs, based on whether earlier statements of the request succeeded.
- * `step` is the zero-based position of such a statement. A skipped statement counts as neither `ok`
- * nor `error`.
+ * A condition under which a statement runs. `ok` and `error` test whether an earlier statement of
+ * the request succeeded or failed. `step` is that statement's position, counted from 0. If that
+ * statement was skipped, both tests are false.
  */
 export type Condition =
   | { readonly kind: 'ok' | 'error'; readonly step: number }
@@ -34,16 +34,11 @@ export interface Work {
   readonly statements: readonly Statement[];
   /** If true, the first error rolls back all statements. Otherwise they are independent. */
   readonly transaction: boolean;
-  /**
-   * Whether queries return their rows. If false, a query's result has the same fields as a write's.
-   */
+  /** Whether results include the rows that the statements return. */
   readonly rows: boolean;
   /** If true, the statements are only prepared and described, not executed. */
   readonly describes?: boolean;
-  /**
-   * How to encode the results, as a number from `formatToNumber`. Its lowest byte identifies the
-   * client protocol.
-   */
+  /** The format of the results (client protocol and output options), packed into a number. */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */
   readonly rights?: TableRights;

@@ -1,28 +1,28 @@
 /**
- * The binary format (little endian) in which a node forwards `Work` to the leader.
+ * The binary format (little endian) in which a node forwards a SQL request (`Work`) to the leader.
  *
- *     u8     version              1, or 2 or 3 if older nodes must reject the request
+ *     u8     version              the oldest format version (1 to 3) that can express the request
  *     varint header bytes         header length; readers skip fields that they do not know
  *       u32  format               result format (result/format.ts)
- *       u8   flags                1 transaction, 2 rows, 4 describes (version 2)
- *     varint number of texts, each text: varint bytes, UTF-8
+ *       u8   flags                1 run as one transaction, 2 return rows,
+ *                                 4 describe the statements without running them (since version 2)
+ *     varint number of SQL texts, each: varint length, UTF-8 bytes
  *     varint number of statements, each:
  *       varint index of its text  (each SQL text is stored once)
- *       varint positional * 2 + (1 when named values follow)
- *       values
- *       varint named, each: text name, value
+ *       varint 2 * number of positional parameters, plus 1 if there are named parameters
+ *       the value of each positional parameter
+ *       varint number of named parameters (omitted if none), each: name, value
  *     version 2: varint number of conditions, each: varint index of its statement, condition
- *     version 3: rights            (table-rights.ts)
- *     value, condition: u8 tag, then the payload for that tag
+ *     version 3: the tables that the client may access (table-rights.ts)
+ *
+ * A condition decides whether its statement runs. Each value and each condition is encoded as a u8
+ * type tag followed by the data for that type.
  */
 
 /** The newest format version. This build also reads all older versions. */
 export const WORK_VERSION = 3;
 
-/**
- * The oldest format version. It can represent a request that uses rqlite's result encoding and has
- * no conditions, no `describes` flag and no table rights.
- */
+/** The oldest format version. It is used for requests that need no feature of a later version. */
 export const WORK_VERSION_LEAST = 1;
 
 /** The format version that added conditions, the `describes` flag and more result encodings. */

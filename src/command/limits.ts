@@ -14,15 +14,18 @@ import { encodeWork } from './encode.ts';
 export const WORK_BYTES_MAX = 16_777_216;
 
 /**
- * Maximum statements per request. Even at one microsecond per statement, this many delay all other
- * writes by 0.1 s.
+ * Maximum statements per request. Other writes wait while a request runs, and 100,000 statements
+ * take 0.1 s even at one microsecond each.
  */
 export const STATEMENTS_MAX = 100_000;
 
 /** Maximum parameters per statement: SQLite's SQLITE_MAX_VARIABLE_NUMBER. */
 export const PARAMETERS_MAX = 32_766;
 
-/** Maximum nesting depth of conditions. It keeps recursion from overflowing the stack. */
+/**
+ * Maximum nesting depth of the condition that decides whether a statement runs. The limit keeps
+ * recursion from overflowing the stack.
+ */
 export const CONDITION_DEPTH_MAX = 50;
 
 /** Maximum encoding overhead of one SQL text, value or name. */

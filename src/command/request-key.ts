@@ -2,32 +2,34 @@ import { assert } from '../base/assert.ts';
 import type { ByteReader, ByteWriter } from '../base/bytes.ts';
 
 /**
- * Identifies a request, so that it is executed only once even if it is retried. A client picks a
- * unique id and numbers its requests. If a request has only an idempotency key (a "standalone"
- * key), that key serves as the client id.
+ * Identifies a request, so that it is executed only once even if it is retried. Normally, a client
+ * picks a unique id and numbers its requests. A client may instead send an arbitrary idempotency
+ * key with each request. That key is then stored in `client`.
  */
 export interface RequestKey {
   readonly client: string;
   readonly number: number;
-  /** The client has received the responses to all requests numbered below this. */
+  /** A request number. The client has received the responses to all earlier requests. */
   readonly received: number;
   /**
-   * The index of a log entry that was committed before the client generated its id. Nodes use it to
-   * tell a new client from an old one whose stored responses they have evicted.
+   * The index of a log entry that was committed before the client generated its id. If a node has
+   * no stored responses for a client, either the client is new or its responses were evicted. The
+   * client must be new if all evicted responses date from this index or earlier.
    */
   readonly since: number;
   /**
-   * A hash of the request. A retry gets the stored response only if its hash is the same. For a
-   * client that never reuses request numbers, only its access rights are hashed, and the hash is
-   * empty if its access is unrestricted.
+   * A hash of the request. A retry gets the stored response only if it has the same hash.
+   *
+   * Quorlite's client library never reuses a key for a different request, so its SQL is not hashed.
+   * Its hash covers only the user's table permissions, and is empty for an unrestricted user.
    */
   readonly digest: string;
 }
 
 /**
- * The value of `RequestKey.since` that marks a standalone idempotency key, which identifies one
- * request instead of a client. If that request is executed in several parts, `number` identifies
- * the part. Once its stored response is evicted, the key is treated as new.
+ * A special value of `RequestKey.since`. It means that `RequestKey.client` holds the idempotency
+ * key of a single request, and not a client id. Once the stored response to that request has been
+ * evicted, a retry is executed as a new request.
  */
 export const ALONE: number = Number.MAX_SAFE_INTEGER;
 

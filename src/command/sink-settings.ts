@@ -23,7 +23,7 @@ export interface SinkSettings {
   readonly retryMs: number;
   /** The longest delay between retries. */
   readonly retryMaxMs: number;
-  /** A batch is dropped after this many failed attempts. 0 retries forever. */
+  /** A batch is dropped after this many failed attempts. 0 means no limit. */
   readonly triesMax: number;
   /** Path, on each node, of the PEM file with the CA that signed the receiver's certificate. */
   readonly caFile: string;
@@ -70,7 +70,12 @@ const ENVELOPES: readonly string[] = ['quorlite', 'rqlite', 'debezium'] satisfie
 const PROTOCOLS = /^(?:https?:\/\/[^/]|nats:\/\/[^/]|file:\w[\w.-]*$|stdout:$)/;
 const DAY_MS = 86_400_000;
 
-/** Validates sink settings, keyed by name. A null value removes a sink. @throws {QuorliteError} */
+/**
+ * Validates a request to change the sinks. `given` must map each sink name to its new settings, or
+ * to null to remove that sink.
+ *
+ * @throws {QuorliteError} `invalid-request`
+ */
 export function checkSinks(given: unknown): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw refusal('expected an object that maps sink names to settings');
@@ -91,33 +96,35 @@ function checkSink(name: string, given: unknown): void {
       throw refusal(
         `unknown field "${field}" in sink "${name}"; use ${Object.keys(known).join(', ')}`,
       );
-    const problem = problemOf(field, value, usual);
-    if (problem !== null) throw refusal(`"${field}" of sink "${name}" ${problem}`);
+    const problem = problemOf(field, value, usual, name);
+    if (problem !== null) throw refusal(problem);
   }
 }
 
-function problemOf(field: string, value: unknown, usual: unknown): string | null {
+function problemOf(field: string, value: unknown, usual: unknown, sink: string): string | null {
+  const option = `"${field}" of sink "${sink}"`;
   if (field === 'tables') {
     const isList = Array.isArray(value) && value.every((one) => typeof one === 'string');
-    return isList ? null : 'must be a list of table names';
+    return isList ? null : `${option} must be a list of table names`;
   }
-  if (typeof value !== typeof usual) return `must be a ${typeof usual}`;
+  if (typeof value !== typeof usual) return `${option} must be a ${typeof usual}`;
   if (typeof value === 'number')
     return Number.isInteger(value) && value >= 0 && value <= DAY_MS
       ? null
-      : `must be an integer from 0 to ${DAY_MS}`;
+      : `${option} must be an integer from 0 to ${DAY_MS}`;
   if (field === 'url' && !PROTOCOLS.test(String(value)))
-    return 'must begin with http://, https:// or nats://, or be "file:NAME" or "stdout:"';
+    return `${option} must begin with http://, https:// or nats://, or be "file:NAME" or "stdout:"`;
   if (field === 'envelope' && !ENVELOPES.includes(String(value)))
-    return `must be one of ${ENVELOPES.join(', ')}`;
-  return field === 'match' ? problemOfPattern(String(value)) : null;
+    return `${option} must be one of ${ENVELOPES.join(', ')}`;
+  return field === 'match' ? problemOfPattern(option, String(value)) : null;
 }
 
-function problemOfPattern(pattern: string): string | null {
+function problemOfPattern(option: string, pattern: string): string | null {
   try {
-    return new RegExp(pattern).source === '' ? 'is empty' : null;
+    return new RegExp(pattern).source === '' ? `${option} is empty` : null;
   } catch (cause) {
-    return `is not a regular expression (${cause instanceof Error ? cause.message : ''})`;
+    const reason = cause instanceof Error ? cause.message : '';
+    return `${option} is not a regular expression (${reason})`;
   }
 }
 

@@ -32,7 +32,10 @@ export class CommandMachine implements Machine {
   readonly #state: CommandState;
   readonly #staged: Stamped[] = [];
   readonly #results = new Map<Index, readonly (Uint8Array | null)[]>();
-  /** True once the state has thrown. It may then be partly updated, so it must not be persisted. */
+  /**
+   * Whether a method of `#state` has thrown. The state may then be only partly updated, so it must
+   * not be persisted.
+   */
   #hasFailed = false;
 
   constructor(state: CommandState) {

@@ -9,7 +9,8 @@ import { checksum } from '../storage/crc.ts';
 import { KeptResults } from './kept-results.ts';
 
 /**
- * Format tag: the letters `QRL` and a version byte. No database log entry starts with these bytes.
+ * The first bytes of each log entry and state file: the letters `QRL` and a version byte. The log
+ * entries of a quorlite SQL database never start this way, so the two formats cannot be confused.
  */
 const TAG = 0x01_4c_52_51;
 
@@ -26,7 +27,7 @@ export interface Stamped extends Request {
   readonly seed: Uint8Array;
 }
 
-/** The content of a state file. */
+/** The content of a state file, which saves the application's state as of log index `applied`. */
 export interface State {
   readonly applied: Index;
   readonly kept: KeptResults;

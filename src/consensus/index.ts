@@ -1,4 +1,4 @@
-/** `quorlite/raft`: the Raft implementation of quorlite for other programs. See docs/raft.md. */
+/** `quorlite/raft` lets other programs use quorlite's Raft implementation. See docs/raft.md. */
 
 // A node that runs a state machine.
 export { type ErrorCode, QuorliteError } from '../base/errors.ts';

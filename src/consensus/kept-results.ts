@@ -14,7 +14,7 @@ import type { ByteReader, ByteWriter } from '../base/bytes.ts';
  * the same results, so changing this value is a format change.
  */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
-/** Counted for each stored result in addition to its length. Must be equal on all nodes. */
+/** The estimated memory overhead of one stored result. All nodes must use the same value. */
 const OVERHEAD_BYTES = 128;
 
 /**

@@ -19,7 +19,7 @@ import {
 const SEEDS = Number(process.env['QUORLITE_RAFT_SEEDS'] ?? 2);
 const FOUNDERS = ['a:1', 'b:1', 'c:1'];
 
-/** Appends each command to a list, and returns its position. */
+/** A state machine that appends each command to a list and returns the command's position. */
 class List implements StateMachine {
   items: string[] = [];
 

@@ -10,7 +10,10 @@ import { FileState } from './file-state.ts';
 import { hostOptions, type RaftNodeOptions } from './options.ts';
 import { Proposer } from './proposer.ts';
 
-/** Maximum command size. Entries stay in memory, and a large one would delay heartbeats. */
+/**
+ * Maximum command size. It is limited because log entries are kept in memory, and because sending a
+ * large entry delays heartbeats.
+ */
 export const COMMAND_BYTES_MAX: number = 8 * 1024 * 1024;
 
 /** Maximum number of pending calls per node. Further calls are rejected. */
@@ -204,7 +207,7 @@ export class RaftNode implements AsyncDisposable {
   }
 
   get #node(): OpenedNode {
-    return must(this.#opened, () => 'Create a node with RaftNode.open');
+    return must(this.#opened, () => 'Use RaftNode.open() instead of new RaftNode()');
   }
 
   /** Retries while there is no leader. With an idempotency key, also retries unknown outcomes. */

@@ -69,8 +69,8 @@ export function hostOptions(
     peerTls: null,
     electionTimeoutMs,
     heartbeatIntervalMs: electionTimeoutMs / 10,
-    // This value has no effect. The state machine runs in the Raft group that defines the cluster
-    // membership, and that group never sleeps.
+    // This idle timeout has no effect here. The node runs only the cluster's main Raft group, which
+    // is never put to sleep.
     sleepAfterMs: 60_000,
     compactBytes,
     trailingBytes: compactBytes / 2,

@@ -17,8 +17,9 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const OVERHEAD_BYTES = 512;
 
 /**
- * How far an idempotency key's timestamp may be ahead of the leader's clock. Once a key is evicted,
- * all older unknown keys are rejected. A key dated far in the future would thus block all new keys.
+ * How far an idempotency key's timestamp may be ahead of the leader's clock. Nodes remember only a
+ * limited number of keys, and reject any new key that is dated before one they have forgotten.
+ * Forgetting a key dated far in the future would therefore make them reject all new keys.
  */
 const KEY_AHEAD_MS_MAX = 60_000;
 

@@ -15,7 +15,7 @@ import type { Index } from '../raft/entry.ts';
 export interface StateMachine {
   /**
    * Executes a committed command and returns its result. Both the result and the new state must
-   * depend only on the old state and the arguments. It must not modify the arguments.
+   * depend only on the old state and the arguments. This method must not modify its arguments.
    */
   apply(command: Uint8Array, context: CommandContext): Uint8Array;
   /** Serializes the whole state. */

@@ -4,10 +4,10 @@ export { type ErrorCode, QuorliteError } from '../base/errors.ts';
 export type { Consistency, KeyValue, Transaction, Value, Write } from './key-value.ts';
 export type { Committed, Item } from './operations.ts';
 
-// Objects kept in the databases of a quorlite cluster.
+// A key-value store that keeps its data in the databases of a quorlite cluster.
 export { chainOf, type KeyValueOptions, openKeyValue } from './table/chain-set.ts';
 
-// Objects kept in pluggable stores, served by standalone processes.
+// A key-value store that runs as standalone processes, with a choice of storage backends.
 export { CraqClient, type CraqClientOptions } from './node/client.ts';
 export type { ChainStatus } from './node/protocol.ts';
 export {

@@ -172,7 +172,8 @@ export class KeyValue {
   /**
    * Runs a transaction atomically. Returns null, and changes nothing, if a comparison fails.
    *
-   * @throws {QuorliteError} `invalid-request` if the keys are in different chains
+   * @throws {QuorliteError} `invalid-request` if the keys are stored in different shards (chains).
+   *   Keys that contain the same `{tag}` are always stored together.
    * @example
    * await kv.transact({ write: [{ kind: 'delete', key: '{ann}cart' }], read: ['{ann}total'] });
    */

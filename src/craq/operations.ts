@@ -1,6 +1,6 @@
 /**
- * Defines each key-value operation twice: in JavaScript for objects kept in a `Store`, and in SQL
- * for objects kept in a database table.
+ * Defines each key-value operation twice. The JavaScript version is used when the data is kept in a
+ * key-value store such as LMDB. The SQL version is used when the data is kept in a SQLite table.
  */
 
 import { encodeText, NO_BYTES } from '../base/bytes.ts';

@@ -87,7 +87,10 @@ export class Changes {
     }
   }
 
-  /** Throws if entry `index` does not exist. Catches up first, since this node may be behind. */
+  /**
+   * Throws if the cluster has no committed log entry at `index`. This node may be lagging, so it
+   * catches up with the leader before it decides.
+   */
   async #checkExists(index: Index): Promise<void> {
     const { replica, clock } = this.#options;
     const kind = await new Promise<string>((resolve) => {
@@ -96,7 +99,7 @@ export class Changes {
       });
     });
     if (kind === 'ready' && index > replica.applied)
-      throw notKept(`log entry ${index} does not exist, so the database was replaced`);
+      throw notKept(`log entry ${index} does not exist. The database may have been replaced`);
   }
 
   #checkKept(): void {
@@ -104,10 +107,10 @@ export class Changes {
     if (replica.isOutside && !replica.core.config.learners.includes(self()))
       throw outsideChain(replica);
     if (kept === null || kept.after !== null) return;
-    throw notKept('they are not recorded. Set "changes" to true for the database');
+    throw notKept('this database does not record changes. Set "changes" to true in its settings');
   }
 
-  /** Returns the log index after which the longest change history in the cluster starts. */
+  /** Finds how far back any node's change history goes. Returns the log index just before that. */
   async #oldest(): Promise<Index> {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
@@ -207,12 +210,12 @@ function notReachable(index: Index, silent: readonly NodeId[]): QuorliteError {
   const nodes = `${silent.length === 1 ? 'node' : 'nodes'} ${silent.join(', ')}`;
   const cause = new QuorliteError('unavailable', `${nodes} did not answer`);
   const text = `Cannot read the changes after entry ${index}: no reachable node has them`;
-  const remedy = 'Try again later, or start from a backup and continue after its log index';
+  const remedy = "Try again later, or take a backup and read the changes after the backup's index";
   return new QuorliteError('not-kept', `${text}, and ${cause.message}. ${remedy}`, { cause });
 }
 
 function notKept(reason: string): QuorliteError {
-  const remedy = 'Start from a backup, and continue after its log index';
+  const remedy = "Take a backup to get the data, then read the changes after the backup's index";
   return new QuorliteError('not-kept', `Cannot read the changes: ${reason}. ${remedy}`);
 }
 

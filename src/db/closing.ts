@@ -27,15 +27,17 @@ export class Closing {
     options.rpc.handle(TOPIC.close, (_from, body, answer) => this.#execute(body, answer));
   }
 
-  /** The id of the group whose database replaces this one, or 0 if this database is open. */
+  /** The id of the replication group that closed this database to replace it; 0 if not closed. */
   get closedBy(): GroupId {
     return this.#options.machine.closedBy;
   }
 
   /**
-   * Closes or reopens the database. `by` is the id of the group that is replacing it. Reopening has
-   * an effect only if the same group closed the database, or if `by` is 0. Resolves with true if
-   * the call changed anything or may have done so.
+   * Closes or reopens the database on behalf of `by`, the replication group that holds its
+   * replacement. A group can reopen the database only if that group closed it. Pass 0 as `by` to
+   * reopen it unconditionally.
+   *
+   * Resolves with false if the call certainly changed nothing, and with true otherwise.
    */
   async set(action: 'close' | 'open', by: GroupId, timeoutMs: number): Promise<boolean> {
     const { clock } = this.#options;

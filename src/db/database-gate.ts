@@ -20,17 +20,17 @@ import type {
 } from './request.ts';
 import type { Verified, VerifyRequest } from './verify.ts';
 
-/** How long a request retries while its database is being replaced (normally milliseconds). */
+/** Time limit for retrying a request while its database is being replaced. */
 const MOVE_MS = 5000;
 const RETRY_MS = 5;
 
 /** Errors from a database that is being replaced. They all mean that the request had no effect. */
 const MOVED: ReadonlySet<ErrorCode> = new Set(['moved', 'stopping', 'not-ready']);
 
-/** Tracks and reloads a database that is unloaded from memory when idle. */
+/** Records when a database is in use, and reloads it after it was unloaded for being idle. */
 export interface Sleeper {
   readonly usage: Usage;
-  /** Starts loading the database. Once it is loaded, `DatabaseGate.enter` is called. */
+  /** Starts loading the database into memory. Must pass it to `DatabaseGate.enter` when done. */
   readonly wake: () => void;
 }
 
@@ -56,8 +56,8 @@ export class DatabaseGate implements GroupDatabase {
   }
 
   /**
-   * Marks the node as started but not yet part of a cluster. The callback supplies the status
-   * whenever no database is loaded.
+   * Marks the node as started but not yet part of a cluster. From now on, status requests are
+   * answered by calling `outside` whenever the database is not in memory.
    */
   wait(outside: () => DatabaseStatus): void {
     this.#outside = outside;
@@ -89,7 +89,7 @@ export class DatabaseGate implements GroupDatabase {
     else this.#onEnter = done;
   }
 
-  /** Stops tracking usage, because the database will stay in memory. */
+  /** Stops tracking whether the database is idle. Call this if it will never be unloaded again. */
   stayAwake(): void {
     if (this.#inside !== null) this.#sleeper = null;
   }

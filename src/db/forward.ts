@@ -17,12 +17,12 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
  *       u8   1 if a transaction may stay open           (from version 2 on)
  *       text token of the transaction to continue, or empty    (from version 2 on)
  *       u8   1 if an idempotency key follows, else 0    (writes, from version 2 on)
- *       u8   1 if a chain may reply before the commit   (writes; may be missing)
+ *       u8   1 if the reply may precede the commit      (writes with chain replication; optional)
  *       any fields added by newer versions
  *     the statements (see command/layout.ts)
  *
- * A new field goes to the end of the header, where older nodes skip it, and raises VERSION. A
- * request that depends on the field carries the new version, so that older nodes reject it.
+ * To add a field, append it to the header and increment VERSION. Older nodes ignore the field. If
+ * that would be wrong for a request, send it with the new version, which older nodes reject.
  *
  * A reply:
  *
@@ -34,12 +34,13 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
 /** The newest version of the forwarded request format that this node understands. */
 const VERSION = 2;
 
-/** The format version of requests that use none of the newer fields, so old nodes accept them. */
+/** The oldest format version. Requests use it when possible, so that old nodes accept them. */
 const VERSION_LEAST = 1;
 
 /**
- * Extra time allowed for the leader's response to arrive after a request's timeout. It is less than
- * the extra 250 ms that clients allow (client/sender.ts), so the response can still reach them.
+ * How long a forwarding node keeps waiting for the leader's response after the request's timeout.
+ * Clients wait 250 ms past the timeout (client/sender.ts). This value is lower, to leave time to
+ * pass the response on to the client.
  */
 export const ANSWER_MS = 200;
 
@@ -147,7 +148,7 @@ function decode<Request>(
   if (version > VERSION) {
     return new QuorliteError(
       'wrong-version',
-      'Cannot answer the forwarded request: the leader needs a newer version of quorlite',
+      'Cannot decode the forwarded request: upgrade the leader to a newer version of quorlite',
     );
   }
   const header = new ByteReader(reader.blob());

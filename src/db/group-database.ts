@@ -9,7 +9,9 @@ export interface GroupDatabase extends Database {
    * Resolves with the last log index that the copy includes.
    */
   copy(path: string): Promise<Index>;
-  /** The id of the group that is replacing this database, or 0 if this node knows of none. */
+  /**
+   * The id of the replication group whose database is replacing this one, or 0 if none is known.
+   */
   readonly closedBy: GroupId;
   /**
    * Closes the database on all nodes, because the group with id `by` is replacing it. Writes then

@@ -14,7 +14,10 @@ import type { TransactionLimits } from './open-transactions.ts';
 export interface NodeOptions extends Participation {
   /** Absolute path of the data directory, which is created if missing. */
   readonly directory: string;
-  /** The node id. If null, the stored id is used, or else the peer address. */
+  /**
+   * The node id. If null, the id stored in the data directory is used. If no id is stored, the
+   * node's peer address becomes its id.
+   */
   readonly id: NodeId | null;
   /** The address to listen on for other nodes, or null to not listen. */
   readonly peerAddress: Address | null;
@@ -39,7 +42,9 @@ export interface NodeOptions extends Participation {
   readonly functions: string | null;
   /** Whether to always record row changes, regardless of the database settings. */
   readonly keepsChanges: boolean;
-  /** Transforms changes before clients get them. By default they are returned as stored. */
+  /**
+   * Transforms recorded row changes before they are sent to a client. Default: no transformation.
+   */
   readonly showChanges?: ShowChanges | undefined;
   /** The secret with which nodes authenticate each other, or null. */
   readonly clusterSecret: string | null;
@@ -93,8 +98,8 @@ export interface RunningNode {
   /** Replaces the join settings, for example with addresses from service discovery. */
   setJoinPlan(plan: JoinPlan): void;
   /**
-   * Removes this node from its cluster, unless it is the only member. Call `stop` afterwards. If
-   * it is started again, it counts as a new node.
+   * Removes this node from its cluster, unless it is the only member. Call `stop` afterwards. A
+   * removed node that is started again counts as a new node.
    *
    * @throws {QuorliteError} if the removal failed or could not be confirmed
    */

@@ -41,5 +41,5 @@ export class OpenRead implements Settle<WrittenReply> {
 }
 
 function nothing(): void {
-  // There is nothing to cancel yet.
+  // The default `endWait`: a read that is not waiting for anything has nothing to cancel.
 }

@@ -76,16 +76,16 @@ export class OpenTransactions<State> {
   keep(transaction: HeldTransaction<State>): string {
     const held = transaction as Held<State>;
     held.count++;
-    if (held.isAbandoned) this.#abandon(held, 'its client abandoned it');
+    if (held.isAbandoned) this.#abandon(held, 'the client abandoned the transaction');
     else {
       const { clock, limits } = this.#options;
       const leftMs = held.endsAt - clock.now();
       const reason =
         leftMs > limits.idleMs
-          ? `${limits.idleMs} ms without a request`
-          : `${limits.totalMs} ms, the time limit of a transaction`;
+          ? `the transaction was rolled back after ${limits.idleMs} ms without a request`
+          : `the transaction was rolled back because it reached its limit of ${limits.totalMs} ms`;
       held.timer = clock.after(Math.max(0, Math.min(limits.idleMs, leftMs)), () => {
-        this.#abandon(held, `it was rolled back after ${reason}`);
+        this.#abandon(held, reason);
       });
     }
     return this.#tokenOf(held);
@@ -112,7 +112,7 @@ export class OpenTransactions<State> {
     const held = this.#held.get(id);
     if (held === undefined)
       return transactionEnded(
-        this.#ended.get(id) ?? 'it is unknown to this node or has already ended',
+        this.#ended.get(id) ?? 'the transaction is unknown to this node or has already ended',
       );
     if (held.timer === null || held.count !== count)
       return transactionEnded(
@@ -124,8 +124,8 @@ export class OpenTransactions<State> {
   }
 
   /**
-   * Aborts a transaction. If one of its requests is running, the abort follows when that request
-   * ends. An already used token is accepted too.
+   * Aborts a transaction. If one of its requests is running, the abort is delayed until that
+   * request ends. `token` may be any token of the transaction, not only the latest.
    */
   abandon(token: string): void {
     const held = this.#held.get(parseToken(token).id);
@@ -133,7 +133,7 @@ export class OpenTransactions<State> {
     held.isAbandoned = true;
     if (held.timer === null) return;
     held.timer.cancel();
-    this.#abandon(held, 'its client abandoned it');
+    this.#abandon(held, 'the client abandoned the transaction');
   }
 
   #abandon(held: Held<State>, reason: string): void {

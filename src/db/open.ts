@@ -42,8 +42,8 @@ import { Writes } from './write.ts';
 const THREADS_MAX = 64;
 
 /**
- * The minimum idle time before a database is unloaded, as a multiple of the transaction idle
- * timeout. This ensures that open transactions expire first.
+ * A database is unloaded only after it has been idle for at least this many times the idle timeout
+ * of transactions. Any open transaction has expired by then.
  */
 const IDLE_LIMITS = 2;
 
@@ -169,14 +169,17 @@ export class DatabaseNode {
     return this.#node.host.config.members;
   }
 
-  /** The chain coordinator, which is the leader of the catalog database. Null if unknown. */
+  /**
+   * The node that decides the members of each replication chain, or null if unknown. This is always
+   * the leader of the catalog database.
+   */
   get coordinator(): NodeId | null {
     return this.#node.host.chains.coordinator;
   }
 
   /**
-   * Updates this node's chains from their records in the catalog. A new chain must be passed here
-   * before its group is registered with `add`.
+   * Applies the catalog's current settings to the groups that use chain replication. For a new
+   * group of that kind, call this method before `add`.
    */
   followChains(catalog: ChainCatalog): void {
     this.#node.host.chains.follow(catalog);
@@ -194,8 +197,9 @@ export class DatabaseNode {
   }
 
   /**
-   * Delays the removal of any cluster member until the callback returns true for it. The callback
-   * reports whether all groups that the member belongs to are registered on this node.
+   * Sets a condition for removing a node from the cluster. A node must leave all its replication
+   * groups first, so this node needs to know which groups those are. The removal of node `id`
+   * therefore waits until `knowsGroupsOf(id)` returns true.
    */
   keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
     this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
@@ -211,7 +215,7 @@ export class DatabaseNode {
     return this.#node.storage.restored(group) !== null;
   }
 
-  /** Whether the catalog's log showed no writes when this node started. */
+  /** Whether the log of the catalog (the list of databases) contained no writes at startup. */
   get hadEmptyCatalog(): boolean {
     const log = this.#node.storage.restored(CLUSTER_GROUP);
     return log?.mark === null && log.entries.every(({ kind }) => kind !== 'normal');
@@ -272,7 +276,7 @@ export class DatabaseNode {
     return this.#node.transport.connected().some((peer) => peer.incarnation === incarnation);
   }
 
-  /** Initializes a group from the database copy that `write` produces. */
+  /** Initializes a new group with existing data. `write` must write that data to a file. */
   found(group: GroupId, write: WriteCopy): Promise<void> {
     return this.#node.host.found(group, write);
   }
@@ -315,7 +319,7 @@ export class DatabaseNode {
     });
   }
 
-  /** Returns whether the group is a chain with too few reachable nodes to accept writes. */
+  /** Whether the group uses chain replication and has too few reachable nodes to accept writes. */
   lacksNodes(group: GroupId): boolean {
     const core = this.#node.host.groups.replica(group)?.core;
     if (core?.protocol !== 'chain' || core.layout === null) return false;
@@ -324,7 +328,7 @@ export class DatabaseNode {
     return others.length + 1 < minimum;
   }
 
-  /** Whether this node is a witness, which stores only the catalog's data. */
+  /** Whether this node is a witness: it votes, but stores no data of user databases. */
   get isWitness(): boolean {
     return this.#node.host.self.role === 'witness';
   }
@@ -352,7 +356,7 @@ export class DatabaseNode {
     this.#node.host.groups.remove(group);
   }
 
-  /** Returns the status of a loaded database, or only that of the node if `group` is null. */
+  /** Returns the status of this node. If `group` is not null, includes its database's status. */
   status(group: Group | null): DatabaseStatus {
     return databaseStatus({
       options: this.#options,

@@ -9,7 +9,7 @@ export function isLeaderChanging(outcome: ProposalOutcome): boolean {
   return outcome.reason === 'not-leader' || outcome.reason === 'transferring';
 }
 
-/** Returns the error for a write on a follower that cannot be forwarded to `leader`. */
+/** Returns the error for a write that this follower received and cannot forward to `leader`. */
 export function notLeader(leader: NodeId | null = null): QuorliteError {
   const other = leader === null ? '' : `, ${leader} is`;
   return new QuorliteError('not-leader', `Cannot write here: this node is not the leader${other}`);
@@ -47,7 +47,7 @@ function refusal(reason: RefusalReason): QuorliteError {
     case 'overloaded':
       return new QuorliteError(
         'overloaded',
-        'Cannot accept the write: too many writes are waiting for a majority. Try again later',
+        'Cannot accept the write: too many writes are waiting to be replicated. Try again later',
       );
     case 'ended':
       return transactionEnded('the leader has changed, so it was rolled back');
@@ -66,8 +66,8 @@ function refusal(reason: RefusalReason): QuorliteError {
     case 'short-chain':
       return new QuorliteError(
         'unavailable',
-        'Cannot accept the write: the chain has too few members. Start the nodes that are down, ' +
-          'or lower its minimum number of members',
+        'Cannot accept the write: the replication chain has too few members. ' +
+          'Start the nodes that are down, or lower the minimum chain length (--chain-minimum)',
       );
     case 'pending':
     case 'not-ready':

@@ -4,7 +4,7 @@ import type { ReadRequest } from './request.ts';
 
 /**
  * Streams the result of one statement in chunks, with backpressure. Ending the iteration early does
- * not cancel the query. To cancel it, signal a disconnect through `request.reader`.
+ * not cancel the query. For that, `request.reader` must report that the client has disconnected.
  */
 export function queryInPieces(
   database: Pick<Database, 'query'>,

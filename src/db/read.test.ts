@@ -44,7 +44,7 @@ function read(
     waiting: state.waiting ?? 0,
     whenLeaderChanges: () => () => {},
     applied: 7,
-    // A majority never confirms the leader's commit index.
+    // Simulate a leader that cannot reach a majority: confirming a read always times out.
     read: (_deadline: number, done: (outcome: ReadOutcome) => void) => {
       done({ kind: 'timeout' });
       return () => {};

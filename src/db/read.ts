@@ -47,7 +47,7 @@ const MIN_INDEX_WAIT_MS = 30_000;
 
 /** The engine that answers reads from this node's data. */
 export interface ReadEngine {
-  /** The id of the group that is replacing this database, or 0 if there is none. */
+  /** If a new copy is replacing this database, the id of the copy's replication group; else 0. */
   readonly closedBy: GroupId;
   /** Starts a read. Returns a function that cancels it. */
   query(request: EngineRead, settle: Settle<Uint8Array>): () => void;
@@ -59,7 +59,7 @@ export interface ReadEngine {
   keep(share?: number): KeptState;
 }
 
-/** A read transaction: the snapshot that it reads, and the client's table rights at its start. */
+/** A read transaction's snapshot, and the permissions its client had when the transaction began. */
 interface ReadTransaction {
   readonly kept: KeptState;
   readonly rights: TableRights | undefined;
@@ -182,10 +182,10 @@ export class ReadService {
       if (request.mayStayOpen !== true) this.#kept.abandon(name);
       open.reject(held);
     } else if (!isDeepStrictEqual(held.state.rights, request.work.rights)) {
-      // The client's rights have changed, so end the transaction. The new rights cannot be checked
-      // against its old snapshot, because tables may have been renamed since.
+      // The client's table permissions have changed, so end the transaction. The new permissions
+      // use current table names, which may refer to different tables in the transaction's snapshot.
       this.#endTransaction(held);
-      open.reject(transactionEnded('its client now has different rights'));
+      open.reject(transactionEnded('the permissions of the client have changed'));
     } else
       this.#answer(request, { deadline: Math.min(deadline, held.endsAt), index: 0 }, held, open);
   }
@@ -222,8 +222,8 @@ export class ReadService {
       this.#linearizable({ ...request, level: 'linearizable' }, deadline, open);
       return;
     }
-    // Skip the leader contact check for a chain, which has no heartbeats. For a chain, the age of
-    // the data is checked below instead.
+    // Reject the read if the leader has been silent for longer than `bound`. Chain replication has
+    // no leader heartbeats, so for a chain `#fresh` checks the age of the data instead.
     if (bound > 0 && !replica.isChain && this.#options.leaderContactAgeMs() > bound) {
       open.reject(new QuorliteError('stale-read', 'stale read'));
       return;
@@ -276,7 +276,7 @@ export class ReadService {
     }
     if (replica.isLeader) {
       if (request.level === 'strong') this.#strong(request, deadline, leaderDeadline, open);
-      // Until it is ready, a new leader may not have applied all acknowledged writes.
+      // A new leader may not have applied all acknowledged writes yet, so wait for `isReady`.
       else if (replica.isReady) this.#local(request, deadline, 0, open);
       else this.#wait(request, deadline, leaderDeadline, open);
       return;
@@ -331,7 +331,7 @@ export class ReadService {
         // A standalone read can be retried elsewhere. A read in a transaction cannot, because the
         // transaction exists only on the unreachable node.
         if (transaction !== null)
-          open.reject(transactionEnded(`it is open on node ${leader}, which cannot be reached`));
+          open.reject(transactionEnded(`the transaction's node, ${leader}, cannot be reached`));
         else this.#wait(request, until.deadline, until.leaderDeadline, open);
         return;
       }
@@ -419,7 +419,7 @@ export class ReadService {
   /** Ends a read transaction and releases its snapshot. */
   #endTransaction(held: HeldTransaction<ReadTransaction> | null): void {
     if (held === null) return;
-    this.#kept.end(held, 'an earlier request ended it');
+    this.#kept.end(held, 'an earlier request ended the transaction');
     held.state.kept.release();
   }
 
@@ -455,8 +455,8 @@ function unconfirmed({ damaged, isChain }: Replica): QuorliteError {
     return new QuorliteError('no-leader', 'leader not found: no majority confirmed the read');
   return new QuorliteError(
     'unavailable',
-    'Cannot read here: this node cannot reach the coordinator or the tail of its chain, and may ' +
-      'have been removed. Ask another node',
+    'Cannot read here: this node cannot reach the coordinator or the tail of its chain. ' +
+      'This node may have been removed from the chain. Ask another node',
   );
 }
 

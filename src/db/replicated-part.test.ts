@@ -4,7 +4,10 @@ import { test } from 'node:test';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import { replicatedPart } from './replicated-part.ts';
 
-/** Calls `replicatedPart`. Each letter in the arguments is a node id, and `w` is a witness. */
+/**
+ * Calls `replicatedPart` for the voters `ids`. `have` lists those that have the whole log, and
+ * `connected` those that are connected. Each letter is one node id. Node `w` is a witness.
+ */
 function fractionOf(ids: string, have: string, connected: string): number {
   const members = Array.from(ids, (id) => {
     const role = id === 'w' ? ('witness' as const) : ('voter' as const);

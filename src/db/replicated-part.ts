@@ -10,8 +10,8 @@ export interface ReplicationView {
 }
 
 /**
- * Returns the fraction of voters that have a group's whole log. A witness stores no data, so it
- * counts only if no connected data node is still catching up.
+ * Returns the fraction of voters that have a group's whole log. Witnesses (voters that store no
+ * database) are counted as having it only once every connected non-witness voter has it.
  */
 export function replicatedPart({ members, voters }: Config, view: ReplicationView): number {
   const isWaitedFor = (id: NodeId): boolean => view.isConnected(id) && !view.has(id);

@@ -7,7 +7,7 @@ import type { Role } from '../raft/effects.ts';
 import type { Measures } from '../replica/measures.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Maximum number of databases in a metrics report. A node may have a thousand loaded. */
+/** Maximum number of databases listed in a metrics report. This keeps the report small. */
 export const REPORTED_MAX = 100;
 
 /** The metrics of a node. Counters are reset when the process restarts. */
@@ -80,7 +80,7 @@ export interface ReportParts {
   readonly names: readonly (readonly [GroupId, string])[];
 }
 
-/** Collects the metrics of a node and its loaded databases, without waking any database. */
+/** Collects the metrics of a node and of the databases that it currently has in memory. */
 export function reportOf({ node, machines, slots, names }: ReportParts): NodeReport {
   const { host, storage, space, calls, transport } = node;
   const awake: DatabaseReport[] = [];

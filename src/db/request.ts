@@ -19,9 +19,9 @@ export interface WriteRequest {
   /** Whether a follower forwards the write to the leader. If false, it fails with `not-leader`. */
   readonly forward: boolean;
   /**
-   * When a chain acknowledges the write. With `head`, it responds once the write is on the first
-   * node's disk. Reads may not see the write yet, and it is lost if that node fails. By default,
-   * and always with Raft, the response is sent after the commit.
+   * With chain replication, selects which node must have the write before the client gets a reply.
+   * `head` replies once the write is on the first node's disk. Reads may not see the write yet, and
+   * it is lost if that node fails. The default, `tail`, replies after the commit, as Raft does.
    */
   readonly acknowledge?: 'head' | 'tail' | undefined;
   /** The token of the transaction to continue, taken from the previous reply. */
@@ -31,9 +31,8 @@ export interface WriteRequest {
   /** Idempotency key. Requests with the same key are executed once, and all get the first reply. */
   readonly key?: RequestKey;
   /**
-   * Signals that the client disconnected. The running statement is then interrupted, but only if it
-   * is part of a transaction that this request would have left open. Other writes run to
-   * completion.
+   * Signals that the client disconnected. If this request was going to leave its transaction open,
+   * the running statement is interrupted. Otherwise the request runs to completion.
    */
   readonly reader?: Reader | undefined;
 }
@@ -120,8 +119,8 @@ export interface Backup {
   /** The client address of the node that makes the backup. */
   readonly servedBy: Address;
   /**
-   * The backup file as a stream, which the caller must consume or destroy. The stream fails if the
-   * node has to release the snapshot that is being copied.
+   * The backup file as a stream, which the caller must consume or destroy. The backup reads a fixed
+   * snapshot of the database. If the node has to discard that snapshot early, the stream fails.
    */
   readonly pieces: Readable;
 }
@@ -168,7 +167,9 @@ export interface DatabaseStatus {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly incarnation: string;
-  /** The database's group id; null until the node has a database. */
+  /**
+   * The id of the replication group that stores the database; null if the node has no database yet.
+   */
   readonly group: GroupId | null;
   readonly version: string;
   readonly role: string;
@@ -191,7 +192,7 @@ export interface DatabaseStatus {
   readonly directory: string;
   readonly databasePath: string;
   readonly databaseBytes: number;
-  /** The index of the last log entry that changed the database, or 0 if it is not loaded. */
+  /** The index of the last log entry that changed the database; 0 if the database is not loaded. */
   readonly changedIndex: number;
   readonly walBytes: number;
   readonly sqlite: SqliteFacts;

@@ -45,7 +45,7 @@ export function databaseStatus(parts: StatusParts): DatabaseStatus {
         : `${node.storage.directory.databasePath(replica.group)}/main.db`,
     databaseBytes: machine?.bytes ?? 0,
     changedIndex: machine?.changedIndex ?? 0,
-    // The database has no WAL file: the node's journal serves as its write-ahead log.
+    // Always 0, because commits are written to the replicated log instead of SQLite's WAL file.
     walBytes: 0,
     sqlite: machine?.sqlite ?? { version: '', compileOptions: [], functionNames: [] },
     electionTimeoutMs: options.electionTimeoutMs,

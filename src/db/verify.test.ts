@@ -13,7 +13,7 @@ const NOT_SENT: RpcOutcome = { kind: 'not-sent', reason: 'n2 is not connected' }
 const LOST: RpcOutcome = { kind: 'lost', reason: 'The connection to n2 ended' };
 const ANSWERED: RpcOutcome = { kind: 'answered', error: null, body: encodeText('ab') };
 
-/** A scenario in which n1 compares itself with n2. */
+/** A scenario in which node n1 checks that its database is identical to that of node n2. */
 interface Scenario {
   /** The responses of n2, in order. The last one repeats. */
   readonly answers: readonly RpcOutcome[];
@@ -22,7 +22,10 @@ interface Scenario {
   readonly damaged?: boolean;
 }
 
-/** Runs a comparison on n1. Returns its result, its duration and the requests to n2. */
+/**
+ * Makes node n1 compare its database with that of n2. Returns each node's hash or error, the
+ * elapsed time, and the topics of the requests that n1 sent.
+ */
 function verify({ answers, full = false, damaged = false }: Scenario): {
   readonly nodes: readonly (readonly [id: string, hash: string | null, error: string | null])[];
   readonly atMs: number;

@@ -27,7 +27,7 @@ export interface Verified {
 
 /** The state machine operations needed to compare replicas. */
 export interface VerifiableMachine {
-  /** Returns the digest of all entries up to `index`, or null if it is no longer kept. */
+  /** Returns the digest of the log up to `index`, or null if that digest has been discarded. */
   digestAt(index: number): string | null;
   /** Makes every node keep a snapshot at the next log entry, for `contentHash` to read later. */
   holdNext(): void;
@@ -52,9 +52,10 @@ export interface VerifyRequest {
 }
 
 /**
- * Compares replicas at one log index. Each entry carries a digest of the earlier ones, so equal
- * digests mean that the nodes applied the same changes. A full comparison also reads the disks. A
- * node that returns no hash is reported with an error, never as equal.
+ * Checks that replicas are identical at one log index. Each log entry carries a digest of the
+ * earlier entries, so equal digests mean that the nodes applied the same changes. With the `full`
+ * option, each node hashes its database on disk instead. A node that fails to return a digest or
+ * hash is reported with an error.
  */
 export class Verification {
   readonly #options: VerificationOptions;
@@ -70,8 +71,8 @@ export class Verification {
   }
 
   /**
-   * Compares all members except witnesses. `settle` is called exactly once, at the latest shortly
-   * after the timeout.
+   * Compares the data of all members except witnesses, which store no database. `settle` is called
+   * exactly once. If the comparison times out, that call comes shortly after the timeout.
    */
   verify(all: readonly Member[], request: VerifyRequest, settle: Settle<Verified>): void {
     const members = all.filter((one) => !isWitness(one, this.#options.replica.group));

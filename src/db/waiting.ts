@@ -9,7 +9,7 @@ import type { Replica } from '../replica/replica.ts';
  */
 export const WAITING_MAX = 3_072;
 
-/** Rejects a request and returns true if too many requests are already waiting. */
+/** If too many requests are already waiting, rejects this request and returns true. */
 export function rejectIfOverloaded(
   { waiting }: Pick<Replica, 'waiting'>,
   settle: Pick<Settle<never>, 'reject'>,

@@ -11,7 +11,10 @@ import { type OutgoingWrite, Writes } from './write.ts';
 const WORK = { statements: [], transaction: false, rows: false, format: 1 };
 const USED = { client: 'used', number: 0, received: 0, since: 0, digest: '' };
 
-/** Sends a write. Its transaction token or error code is later added to the returned list. */
+/**
+ * Sends a write and returns a list. When the write completes, its transaction token or its error
+ * code is added to that list.
+ */
 type Send = (more: Partial<OutgoingWrite>) => string[];
 
 /**
@@ -33,7 +36,8 @@ function setUpLeader(known: Uint8Array | QuorliteError = NO_BYTES): {
     clock: group.clock,
     execute: (work, _deadline, { key }) => {
       if (key !== null) return known;
-      // In these tests, only a ROLLBACK request contains a statement.
+      // Simulate a long-running write. The tests send no statements, so any statement here is a
+      // ROLLBACK that `Writes` generated. 'ended' makes the fake machine end the transaction.
       return leader.machine.countSlowly(...work.statements.map(() => 'ended'))();
     },
   });

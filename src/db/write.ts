@@ -48,9 +48,9 @@ export interface OutgoingWrite {
   readonly mayStayOpen: boolean;
   /** The idempotency key. If null, a repeated request is executed again. */
   readonly key: RequestKey | null;
-  /** If true, a chain responds once its first node has the write on disk, before the commit. */
+  /** For chain replication: reply once the first node has the write on disk, before the commit. */
   readonly isEarly?: boolean;
-  /** Signals that the client disconnected; see `WriteRequest.reader`. */
+  /** Notifies this write if its client disconnects. */
   readonly reader?: Reader | undefined;
 }
 
@@ -166,7 +166,8 @@ export class Writes {
     }
     const held = this.#open.take(token);
     if (held instanceof QuorliteError) {
-      // Allow a rollback with an outdated token, because the client may have lost the last reply.
+      // Each reply carries a new token, so a client that missed a reply has an outdated one. Still
+      // let that client roll back.
       if (isRollback(write.work)) this.#open.abandon(token);
       this.#lookUpOutcome(write, held, settle);
       return;
@@ -183,7 +184,7 @@ export class Writes {
           settle.resolve(replyOf(outcome, this.#keep(held)));
           return;
         }
-        this.#open.end(held, 'its last request failed');
+        this.#open.end(held, 'the previous request in the transaction failed');
         this.#rollBack(held.state);
         const error =
           outcome.kind === 'applied'
@@ -209,11 +210,11 @@ export class Writes {
       { ...write, work, transaction: null, leaderDeadline },
       {
         resolve: (reply) => {
-          // A non-empty reply is the stored result of an earlier attempt. Otherwise no attempt
-          // committed, and none can now, because this empty request has used up the idempotency
-          // key.
+          // The request above has the original idempotency key but no statements. If an earlier
+          // attempt committed, the reply is that attempt's result. An empty reply means that none
+          // did. None can commit later either, because the key now counts as used.
           if (reply.body.length > 0) settle.resolve(reply);
-          else settle.reject(transactionEnded('it has ended and was rolled back'));
+          else settle.reject(transactionEnded('the transaction was rolled back'));
         },
         reject: (cause) => {
           const text = `the transaction ended, and its result is unavailable (${cause.message})`;
@@ -225,9 +226,12 @@ export class Writes {
   }
 
   /**
-   * Builds the command that the leader runs. After it has run, `refusal` holds the error if the
-   * idempotency key was rejected, and `isDone` tells whether it finished without a worker thread.
-   * Statements in a transaction always need that thread, so there `isDone` means they were skipped.
+   * Builds the command that the leader runs. Calling its `run` function sets two fields.
+   *
+   * `refusal` is the error if the idempotency key was rejected.
+   *
+   * `isDone` is false if the statements were passed to a worker thread. In an open transaction, it
+   * is true only if they were skipped because of the idempotency key.
    */
   #commandOf(
     { work, key, mayStayOpen, reader }: OutgoingWrite,
@@ -251,12 +255,12 @@ export class Writes {
   #keep(held: HeldTransaction<Transaction>): string | null {
     switch (held.state.state) {
       case 'none':
-        this.#open.end(held, 'an earlier request ended it');
+        this.#open.end(held, 'an earlier request ended the transaction');
         return null;
       case 'open':
         return this.#open.keep(held);
       case 'lost':
-        return this.#open.end(held, 'it was rolled back when its last request failed');
+        return this.#open.end(held, 'a failed request caused the transaction to roll back');
     }
   }
 
@@ -282,7 +286,7 @@ export class Writes {
     const question = { to: leader, topic: TOPIC.propose, body, timeoutMs: timeoutMs + ANSWER_MS };
     const leave = this.#rpc.ask(question, (answer) => {
       if (answer.kind === 'not-sent') {
-        const ended = transactionEnded(`it is open on node ${leader}, which cannot be reached`);
+        const ended = transactionEnded(`the transaction's node, ${leader}, cannot be reached`);
         if (transaction === null) this.#wait(write, settle);
         else this.#lookUpOutcome(write, ended, settle);
       } else if (answer.kind === 'lost') {
@@ -305,7 +309,7 @@ export class Writes {
   /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
   #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.transaction !== null) this.#lookUpOutcome(write, error, settle);
-    // This code means that the chain has too few members. Retry, since one may be about to join.
+    // `unavailable` means that the chain has too few members. Retry, since a node may join soon.
     else if (error.code === 'unavailable' && write.forward) this.#wait(write, settle, error);
     else if (write.key === null || !write.forward) settle.reject(error);
     else if (error.code === 'superseded') this.#wait(write, settle);

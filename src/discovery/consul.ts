@@ -61,7 +61,7 @@ class ConsulStore implements Store {
     if (await this.#put(value, { cas: '0' }, signal)) return value;
     const there = await this.read(signal);
     if (there !== null) return there;
-    throw new Error('the key was deleted concurrently');
+    throw new Error('another client deleted the Consul key before this node could read it');
   }
 
   async write(value: string, signal: AbortSignal): Promise<void> {

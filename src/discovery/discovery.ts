@@ -46,12 +46,14 @@ export interface Discovery {
 
   /**
    * Tries to become the one node that creates the cluster. Call it only if this node does not
-   * belong to a cluster yet. Exactly one node gets true, even on repeated calls and after a
-   * restart. The other nodes get false and must use `find`. With DNS or gossip, every node gets
-   * false, and the nodes must agree among themselves on which one creates the cluster.
+   * belong to a cluster yet. With a key-value store, exactly one node gets true, even on repeated
+   * calls and after a restart. The other nodes get false and must use `find`. With DNS or gossip,
+   * every node gets false, and the nodes must agree among themselves on which one creates the
+   * cluster.
    *
-   * @throws {QuorliteError} `wrong-incarnation` if this node was the last leader and has since lost
-   * its data. Either another node will become leader, or an operator must remove the cluster's key.
+   * @throws {QuorliteError} `wrong-incarnation` if the store names this node as the leader, but
+   * this node has since lost its data. The error persists until another node becomes leader, or an
+   * operator deletes the cluster's entry from the store.
    */
   claim(self: DiscoveredNode, signal: AbortSignal): Promise<boolean>;
 

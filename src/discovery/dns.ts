@@ -8,7 +8,7 @@ import type { Discovery, Found } from './discovery.ts';
 import { addressesOf, addressesOfServices } from './look-up.ts';
 import { within } from './within.ts';
 
-/** The lookup timeout. By default the system resolver tries two servers for 5 s each. */
+/** The DNS lookup timeout. It allows the system resolver to try two servers for 5 s each. */
 const LOOKUP_TIMEOUT_MS = 10_000;
 
 /** An environment variable that overrides the DNS result, as used in rqlite's tests. */
@@ -32,8 +32,8 @@ interface Settings {
 }
 
 /**
- * Creates a discovery that resolves one host name to the IP addresses of all nodes. The nodes must
- * all use the same port.
+ * Returns a `Discovery` that finds the nodes by resolving one host name to all their IP addresses.
+ * The nodes must all use the same port.
  */
 export function hostsIn(fields: Fields, { key, self, environment }: Settings): Discovery {
   const host = fields.text('name', key);
@@ -43,7 +43,9 @@ export function hostsIn(fields: Fields, { key, self, environment }: Settings): D
   return new DnsDiscovery({ mode: 'dns', self, about: { name: host, port }, look });
 }
 
-/** Creates a discovery that reads the SRV records of `_service._tcp.name`, one per node. */
+/**
+ * Returns a `Discovery` that finds the nodes in the DNS SRV records of `_<service>._tcp.<name>`.
+ */
 export function servicesIn(fields: Fields, { key, self }: Settings): Discovery {
   const name = fields.text('name', key);
   const service = fields.text('service', key);
@@ -64,8 +66,9 @@ function hostsOf(variable: string): readonly Address[] | null {
 }
 
 /**
- * Finds nodes through DNS. Only one lookup runs at a time, even after its caller has timed out.
- * Each stuck lookup occupies a thread of Node's small thread pool, so several could block file I/O.
+ * Finds nodes through DNS. A new lookup never starts while an earlier one is still running, even if
+ * the earlier caller has timed out. Each lookup occupies a thread of Node's small thread pool, so
+ * several stuck lookups could block file I/O, which uses the same pool.
  */
 export class DnsDiscovery implements Discovery {
   readonly mode: DnsSource['mode'];

@@ -59,7 +59,10 @@ class EtcdStore implements Store {
   readonly mode = 'etcd-kv';
   readonly key: string;
   readonly #options: EtcdOptions;
-  /** The endpoint that responded most recently is tried first. */
+  /**
+   * The etcd servers, in the order in which to try them. The server that answered the previous
+   * request comes first.
+   */
   #endpoints: readonly URL[];
 
   constructor(options: EtcdOptions) {

@@ -48,7 +48,7 @@ test('parseDiscovery() says which field is wrong, and what it must be', () => {
     ['dns-srv', { port: 1 }, 'port: there is no such field; valid fields are name, service'],
     ['etcd-kv', { endpoints: ['http://a:1/b'] }, 'endpoints: each must be an address such as'],
     ['etcd-kv', { endpoints: ['http://u:secret@a:1'] }, 'endpoints: each must be an address'],
-    ['etcd-kv', tls({ cert_file: file }), 'tls_config: it needs both cert_file and key_file'],
+    ['etcd-kv', tls({ cert_file: file }), 'tls_config: set both cert_file and key_file'],
     ['etcd-kv', tls({ ca_file: `${FOLDER}/no` }), 'tls_config.ca_file: ENOENT'],
     ['etcd-kv', tls({ cert_file: file, key_file: file }), 'tls_config: a certificate or key is'],
     ['consul-kv', { scheme: 'ftp' }, 'address: it must be an HTTP or HTTPS address'],

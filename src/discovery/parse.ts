@@ -13,7 +13,7 @@ import { StoreDiscovery } from './store.ts';
 /** The user's options for node discovery. */
 export interface DiscoveryOptions {
   readonly mode: DiscoveryMode;
-  /** The name of the cluster in the discovery service, and the default DNS name. */
+  /** The name of the cluster in the discovery service. DNS modes look up this name by default. */
   readonly key: string;
   /** A JSON object or the path of a JSON file; null for the defaults. */
   readonly config: string | null;
@@ -27,9 +27,9 @@ export interface DiscoverySurroundings {
 }
 
 /**
- * Creates the discovery that `options` describe, without sending any request.
+ * Creates the object that finds the other nodes, as configured by `options`. Sends no request yet.
  *
- * @throws {QuorliteError} `configuration`; the message names the field and its valid values
+ * @throws {QuorliteError} `configuration`; the message names the invalid field and its valid values
  */
 export function parseDiscovery(
   { mode, key, config }: DiscoveryOptions,

@@ -7,7 +7,7 @@ import type { DiscoveredNode, Discovery } from './discovery.ts';
 /** How often to check whether this node is the leader. */
 const CHECK_INTERVAL_MS = 1000;
 
-/** A new leader registers itself at once, and again after this many leadership checks. */
+/** The leader renews its registration with the discovery service once per this many checks. */
 const CHECKS_PER_REPORT = 10;
 
 /** The options of `keepReporting`. */

@@ -15,7 +15,10 @@ export function nodeOf(id: string, incarnation: string = `${id}-1`): DiscoveredN
 /** The peer address of the local node in `testStore`. */
 export const SELF: Address = nodeOf('a').peerAddress;
 
-/** Tests that every key-value store must pass. `open` creates a discovery for a cluster key. */
+/**
+ * Declares the tests for node discovery through a key-value store such as etcd or Consul. `open`
+ * returns the implementation to test, for the cluster named `key`.
+ */
 export function testStore(open: (key: string) => Discovery): void {
   test('find() returns no addresses before a cluster exists', async () => {
     assert.deepEqual(await open('none').find(signal), { addresses: [], hasSelf: false });
@@ -40,7 +43,7 @@ export function testStore(open: (key: string) => Discovery): void {
       code: 'wrong-incarnation',
       message: /remove the key$/,
     });
-    // A node whose id has changed is recognized by its address.
+    // The claim also fails under a different node id, because the address is still the leader's.
     const renamed = { ...replaced, id: 'other' };
     await assert.rejects(discovery.claim(renamed, signal), { code: 'wrong-incarnation' });
     await discovery.report(nodeOf('b'), signal);

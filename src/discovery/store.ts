@@ -63,9 +63,10 @@ export class StoreDiscovery implements Discovery {
     if (id !== self.id && addr !== self.peerAddress) return false;
     throw new QuorliteError(
       'wrong-incarnation',
-      `Cannot create or join a cluster: ${this.#name} names this node (${id}, ${addr}) as the ` +
-        'last leader, but this node has since lost its data. If other nodes are running, one of ' +
-        'them will become leader and update the key. If the cluster is gone, remove the key',
+      `Cannot create or join a cluster: according to ${this.#name}, ` +
+        `this node (${id}, ${addr}) was the last leader, but it has since lost its data. ` +
+        'If other nodes are running, wait for their new leader to update the discovery key. ' +
+        'If the cluster no longer exists, remove the key',
     );
   }
 
@@ -109,6 +110,6 @@ function decode(value: string): Leader {
   if (typeof addr === 'string' && parseAddress(addr) !== null)
     return { id, api_addr, addr, incarnation };
   throw new Error(
-    'the stored value has no valid leader address. Remove the key, or use another key',
+    'the discovery key holds no valid leader address. Remove the key, or use another key',
   );
 }

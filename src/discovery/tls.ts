@@ -19,7 +19,7 @@ export function tlsIn(fields: Fields, isNeeded: boolean): TlsOptions {
   const rejectUnauthorized = !sub.flag('insecure_skip_verify');
   sub.finish();
   if ((cert === undefined) !== (key === undefined))
-    throw fields.refusal('tls_config', 'it needs both cert_file and key_file, or neither');
+    throw fields.refusal('tls_config', 'set both cert_file and key_file, or neither');
   if (!isNeeded) return {};
   try {
     const secureContext = createSecureContext({

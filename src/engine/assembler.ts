@@ -23,9 +23,9 @@ const CALL = 0x10;
 const END = 0x0b;
 
 /**
- * Assembles a module that imports functions from the namespace `functions` and exports them under
- * the same names. The argument `doubles` says whether the imports or the exports use doubles in
- * place of 64-bit integers. The other side has the C signatures.
+ * Assembles a module that imports functions from the namespace `functions` and exports a wrapper
+ * for each under the same name. If `doubles` is 'imports', the imported functions use doubles where
+ * the wrappers use 64-bit integers. If it is 'exports', the reverse is true.
  */
 export function assembleAdapter(
   signatures: Signatures,

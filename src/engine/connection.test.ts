@@ -47,7 +47,7 @@ test('prepare() copies a long script to the heap only once', () => {
   const connection = openEmpty();
   const script = 'SELECT 1;'.repeat(50_000);
   let count = 0;
-  // Copying the remaining script for every statement would copy 11 GB in total.
+  // If `prepare` copied the rest of the script on every call, this loop would copy 11 GB.
   for (let at = 0; at < script.length; count++) {
     const { statement, end } = connection.prepare(script, at);
     statement?.finalize();

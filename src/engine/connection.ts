@@ -168,9 +168,9 @@ export class Connection {
   }
 
   /**
-   * Whether newly prepared statements evaluate each view separately from the query that uses it.
-   * The query's conditions then never run on rows that the view filters out. This is slower,
-   * because those conditions cannot use an index.
+   * If true, statements prepared from now on compute a view's rows first, and only then apply the
+   * outer query's WHERE clause. That clause therefore never sees rows that the view hides. Queries
+   * can be slower, because the clause cannot use the indexes of the view's tables.
    */
   set keepsViewsApart(isWanted: boolean) {
     this.#setOption('viewsApart', isWanted);

@@ -18,7 +18,10 @@ export interface Heap {
 /** File lock levels; see https://www.sqlite.org/lockingv3.html. */
 export const LOCK = { none: 0, shared: 1, reserved: 2, pending: 3, exclusive: 4 } as const;
 
-/** An open file. Positions and lengths are bytes; `to` and `from` are addresses in the heap. */
+/**
+ * An open file. Offsets and lengths are in bytes. The parameters `to` and `from` are addresses in
+ * SQLite's WebAssembly memory (the heap).
+ */
 export interface VirtualFile {
   /**
    * Copies file content to the heap, and returns the number of bytes copied. If that is less than

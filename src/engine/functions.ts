@@ -1,8 +1,8 @@
 import { assembleAdapter } from './assembler.ts';
 
 /**
- * SQLite's C functions as the WebAssembly module exports them; see
- * https://www.sqlite.org/c3ref/funclist.html. Addresses and int32 are numbers.
+ * SQLite's C functions as the WebAssembly module exports them. C pointers and 32-bit integers are
+ * passed as JavaScript numbers. See https://www.sqlite.org/c3ref/funclist.html.
  */
 export interface Functions extends Int64Functions {
   malloc(bytes: number): number;
@@ -108,7 +108,7 @@ type BindParameters = [
   release: 0,
 ];
 
-/** Parameters of `sqlite3_create_function_v2`. `userData` is passed back on each call. */
+/** Parameters of `sqlite3_create_function_v2`. The callback `call` can retrieve `userData`. */
 type FunctionParameters = [
   ...[db: number, name: number, arity: number, flags: number, userData: number],
   ...[call: number, step: 0, end: 0, destroy: 0],

@@ -7,7 +7,7 @@ import { openEmpty, prepare, select, startSqlite } from './database.suite.ts';
 import type { EndlessWork } from './endless.suite.ts';
 import { loadModule } from './module.ts';
 
-/** SQLITE_INTERRUPT. */
+/** SQLite's result code for an interrupted statement, SQLITE_INTERRUPT. */
 const INTERRUPTED = 9;
 
 test('setAuthorizer() allows or denies the actions of statements', () => {

@@ -2,8 +2,8 @@ import type { Instance } from './instance.ts';
 import { RowChange } from './row-change.ts';
 
 /**
- * Returns 0 (SQLITE_OK), 1 (SQLITE_DENY) or 2 (SQLITE_IGNORE) for an action code with its details;
- * see https://www.sqlite.org/c3ref/c_alter_table.html.
+ * Decides whether a statement may perform an action. Returns 0 (SQLITE_OK), 1 (SQLITE_DENY) or 2
+ * (SQLITE_IGNORE). For the action codes, see https://www.sqlite.org/c3ref/c_alter_table.html.
  */
 export type Authorizer = (
   ...action: [
@@ -59,7 +59,7 @@ export class Hooks {
         commit: () => (instance.hasUnreadableRow ? 1 : 0),
         change: (...[, db = 0, kind = 0, database = 0, table = 0, before, after]) => {
           change.set(db, kind, database, table);
-          // The rowids are BigInts, because `SIGNATURES` declares them with the type letter `J`.
+          // The rowids are 64-bit integers, which WebAssembly passes as BigInts.
           change.rowidBefore = before as unknown as bigint;
           change.rowidAfter = after as unknown as bigint;
           this.#listeners.get(db)?.(change);

@@ -4,10 +4,13 @@ import { type Functions, functionsOf } from './functions.ts';
 import { GrowingHeap } from './heap.ts';
 import { systemCalls } from './system.ts';
 
-/** A function called from C. Its arguments are addresses, int32, or 64-bit integers as doubles. */
+/** A function called from C. Pointers and integers, even 64-bit ones, arrive as numbers. */
 export type Callback = (...numbers: number[]) => number;
 
-/** An instance of SQLite's module: its heap, its functions, and errors from our callbacks. */
+/**
+ * An instance of SQLite's WebAssembly module. It provides the heap and the C functions, and records
+ * errors thrown by JavaScript callbacks.
+ */
 export class Instance {
   readonly heap: GrowingHeap;
   /** SQLite's C functions. After a crash they throw, except those that release resources. */
@@ -86,8 +89,9 @@ export class Instance {
   }
 
   /**
-   * Registers callbacks for C, and returns their function pointers. An exception must not unwind C
-   * code, so a callback that throws returns `onThrow`, and the error is stored in `failure`.
+   * Makes `callbacks` callable from C, and returns their function pointers. Exceptions must not
+   * pass through C code. If a callback throws, the error is therefore stored in `failure`, and the
+   * C caller gets the return value `onThrow`.
    */
   addCallbacks<Name extends string>(
     signatures: Signatures & Readonly<Record<Name, string>>,
@@ -144,7 +148,10 @@ export class Instance {
 
 const adapters = new WeakMap<Signatures, WebAssembly.Module>();
 
-/** Returns the adapter module for `signatures`. It is cached and shared by all instances. */
+/**
+ * Returns a WebAssembly module that lets C call JavaScript functions with the given `signatures`.
+ * The module is cached and shared by all SQLite instances.
+ */
 function adapterOf(signatures: Signatures): WebAssembly.Module {
   const known = adapters.get(signatures);
   if (known !== undefined) return known;

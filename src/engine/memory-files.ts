@@ -20,7 +20,7 @@ export class MemoryFiles implements FileSystem {
     return bytes.subarray(0, size);
   }
 
-  /** Creates or replaces a file that is not open. */
+  /** Creates a file, or replaces its content. The file must not be open. */
   write(name: string, bytes: Uint8Array): void {
     const content = new Content();
     content.resize(bytes.length);

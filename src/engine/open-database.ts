@@ -6,8 +6,8 @@ export interface OpenOptions {
   /** Opens an existing database for reading only. */
   readonly readOnly: boolean;
   /**
-   * Prevents SQL from corrupting the file, for example by writing to sqlite_schema or to shadow
-   * tables. Default true.
+   * Whether to reject SQL that could corrupt the file, such as a direct write to sqlite_schema.
+   * Default true.
    */
   readonly defensive?: boolean;
 }

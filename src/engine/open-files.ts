@@ -38,7 +38,7 @@ const DEVICE_CHARACTERISTICS = 0x1000 | 0x8000;
 const CONTROL_PRAGMA = 14;
 const CONTROL_COMMIT_PHASETWO = 22;
 
-/** The name of an internal PRAGMA that SQLite sends to a file before each write transaction. */
+/** An internal PRAGMA. SQLite passes this name to xFileControl before each write transaction. */
 const HINT = 'experimental_pragma_20251114';
 
 /** Maps the `sqlite3_file` structs of one SQLite instance to their open `VirtualFile` objects. */
@@ -111,7 +111,7 @@ export class OpenFiles {
         at(address).unlock(level);
         return RESULT.ok;
       },
-      // SQLite calls this only if the database has a journal file.
+      // Always reports that no RESERVED lock is held. SQLite asks only if it finds a journal file.
       xCheckReservedLock: (_address, result) => {
         heap.int32[result >> 2] = 0;
         return RESULT.ok;

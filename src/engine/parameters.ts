@@ -60,7 +60,7 @@ export class Parameters {
     return RESULT.ok;
   }
 
-  /** Frees the buffer if it is large, which sets all parameters to NULL. */
+  /** If the buffer is large, resets all parameters to NULL and frees the buffer. */
   shrink(): void {
     if (this.#capacity > KEPT_BYTES_MAX) this.#clear();
   }
@@ -108,8 +108,9 @@ export class Parameters {
 }
 
 /**
- * Returns a buffer size that is enough for all texts and blobs in `values`. Each gets one extra
- * byte, so that a buffer is allocated even for empty ones. Binding a null pointer would bind NULL.
+ * Returns a buffer size that is enough for all texts and blobs in `values`. Each counts one extra
+ * byte, so that a buffer is allocated even if all are empty. Without a buffer, SQLite would get a
+ * null pointer, and would bind NULL instead of an empty value.
  */
 function bytesMax(values: readonly Value[]): number {
   let bytes = 0;

@@ -11,9 +11,12 @@ import type { GrowingHeap } from './heap.ts';
 export interface Program {
   /** Number of instructions. */
   readonly length: number;
-  /** The function name of each instruction that calls a function. */
+  /** The names of the SQL functions that the bytecode calls, one for each call instruction. */
   readonly functions: readonly string[];
-  /** The plan string of each virtual table search; for example, `M0` is an FTS5 MATCH. */
+  /**
+   * For each search of a virtual table, the string in which the table describes its query plan
+   * (SQLite's `idxStr`). For example, FTS5 uses `M0` for a MATCH.
+   */
   readonly searches: readonly string[];
 }
 

@@ -11,8 +11,8 @@ export const CHANGE = { delete: 9, insert: 18, update: 23 } as const;
 const MAIN = 0x6e69616d;
 
 /**
- * A row that SQLite is about to change, valid while its listener runs; see
- * https://www.sqlite.org/c3ref/preupdate_count.html.
+ * A row that SQLite is about to change. The object is valid only during SQLite's preupdate hook;
+ * see https://www.sqlite.org/c3ref/preupdate_count.html.
  */
 export class RowChange {
   /** Whether the row is deleted, inserted or updated, as a code from `CHANGE`. */
@@ -139,7 +139,8 @@ class ChangedRow implements RowSource {
     if (column === this.#column) return this.#value;
     const { heap, results } = this.#instance;
     const code = this.#get(this.#connection, column, results);
-    // Only I/O errors need handling. If memory runs out, SQLite fails the statement itself.
+    // SQLite ignores an I/O error here, so set a flag that makes the statement fail. An
+    // out-of-memory error needs no flag, because SQLite then fails the statement itself.
     if ((code & 0xff) === RESULT.ioerr) this.#instance.hasUnreadableRow = true;
     this.#column = column;
     this.#value = code === 0 ? heap.word(results) : 0;

@@ -3,13 +3,16 @@ import type { Connection } from './connection.ts';
 import type { Instance } from './instance.ts';
 import type { Statement } from './statement.ts';
 
-/** Test values: every type, both signs, integers over 32 and 53 bits, static and computed texts. */
+/**
+ * A query that returns test values of every SQLite type. They include negative numbers, integers
+ * that need more than 32 and more than 53 bits, and both literal and computed strings.
+ */
 export const VALUES = `SELECT NULL, 1, -1, 4294967296, -9007199254740993, 0.5, -1e300, '', 'text',
   'ü€', x'', x'00ff', zeroblob(3), 'a' || 'b', printf('%100d', 7), abs(-2), 1 + 0.5`;
 
 /**
- * Checks that reading a row directly from the heap (`value-layout.ts`) returns the same values as
- * the public API. Stores the result in `instance.valuesAreReadable`.
+ * Checks that reading a row directly from SQLite's memory gives the same values as calling SQLite's
+ * public API. Sets `instance.valuesAreReadable` to true if the values match.
  */
 export function testValueLayout(instance: Instance, connection: Connection): void {
   const { statement } = connection.prepare(VALUES);

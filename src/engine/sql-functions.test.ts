@@ -12,7 +12,7 @@ function made(name: string, given: Partial<SqlFunction>): SqlFunction {
   return { name, kind: 'scalar', arity: 1, ...flags, call: unused, begin: unused, ...given };
 }
 
-/** An aggregate that concatenates texts; its inverse drops the first one. */
+/** A window aggregate that concatenates strings. `inverse` removes the oldest string. */
 function joined(log: string[] = []): Aggregation {
   return {
     step: ([text]) => {
@@ -43,7 +43,8 @@ test('a function receives and returns every type', () => {
     seen,
     values.map((value) => [value]),
   );
-  // This value grows the heap, which invalidates existing views of it.
+  // A value this large forces the WebAssembly memory to grow, which invalidates all typed arrays
+  // that point into that memory. The function call must still work.
   const large = 'x'.repeat(20_000_000);
   assert.equal(select(connection, 'SELECT same(?)', large)[0]?.[0], large);
 });

@@ -7,7 +7,7 @@ import type { Value } from './parameters.ts';
 /** The declaration of an SQL function; see https://www.sqlite.org/c3ref/create_function.html. */
 export interface FunctionDeclaration {
   readonly name: string;
-  /** `window`: an aggregate that can also remove rows from its state. */
+  /** The type of function. A window function is an aggregate that can also undo adding a row. */
   readonly kind: 'scalar' | 'aggregate' | 'window';
   /** The number of arguments, or -1 for any number. */
   readonly arity: number;
@@ -26,8 +26,9 @@ export interface Aggregation {
 }
 
 /**
- * A user-defined SQL function. An `SqliteError` that it throws becomes the statement's error. Any
- * other exception is stored in `Sqlite.failure`, as for every callback.
+ * A user-defined SQL function. If it throws an `SqliteError`, the statement fails with that error.
+ * If it throws anything else, the statement fails with a generic error, and the original exception
+ * is available as `Sqlite.failure`.
  */
 export interface SqlFunction extends FunctionDeclaration {
   /** Calls a scalar function. An integer result must fit in 64 bits. */
@@ -47,8 +48,8 @@ const DIRECT_ONLY = 0x80000;
 const FAILURE = new SqliteError(RESULT.error, 'a user-defined SQL function failed');
 
 /**
- * An aggregation that does nothing. It replaces one that has thrown, because SQLite asks for the
- * final value even after an error.
+ * A placeholder that does nothing. SQLite asks an aggregate function for its final value even after
+ * the function has thrown an error. This placeholder receives that call instead.
  */
 const FAILED: Aggregation = { step: () => {}, inverse: () => {}, value: () => null };
 
@@ -145,7 +146,10 @@ export class SqlFunctions {
     });
   }
 
-  /** Returns the serial number of the current row group. Creates its aggregation on first use. */
+  /**
+   * Returns the key in `#groups` for the group of rows that SQLite is now aggregating. The first
+   * call for a group also creates its `Aggregation`.
+   */
   #numberOf(context: number): number {
     const { c, heap } = this.#instance;
     const address = c.sqlite3_aggregate_context(context, 4);

@@ -22,7 +22,10 @@ export interface SqliteOptions {
    */
   readonly heapBytesMax: number;
   readonly files: FileSystem;
-  /** Returns the time for SQL's 'now', in milliseconds since 1970. The local time zone is UTC. */
+  /**
+   * Returns the time for SQL's 'now', in milliseconds since 1970. SQL's 'localtime' modifier always
+   * uses UTC.
+   */
   readonly clock: () => number;
   /** Source of random bytes. Default: the operating system's. */
   readonly random?: (into: Uint8Array) => void;
@@ -57,7 +60,7 @@ export class Sqlite {
     this.#running = start(options);
   }
 
-  /** The heap that is passed to files when they are opened. It is replaced after a crash. */
+  /** SQLite's WebAssembly memory. A new heap is created when SQLite restarts after a crash. */
   get heap(): Heap {
     return this.#running.instance.heap;
   }

@@ -18,7 +18,7 @@ export interface Column {
 const STATUS_REPREPARED = 5;
 const STATUS_MEMORY_USED = 99;
 
-/** Offset of the conflict action (`errorAction`) in SQLite's statement struct, `Vdbe`. */
+/** Offset of `errorAction` (the ON CONFLICT behavior) in SQLite's statement struct, `Vdbe`. */
 const ERROR_ACTION = 148;
 /** The value of `errorAction` for ON CONFLICT FAIL and RAISE(FAIL). */
 const FAIL = 3;
@@ -37,8 +37,8 @@ const STATEMENT_JOURNAL = { byte: 152, bit: 0x20 } as const;
  */
 export class Statement implements RowSource {
   /**
-   * Whether the statement writes to no file directly. This can be true for BEGIN, PRAGMA and
-   * ATTACH; EXPLAIN has the value of the explained statement. See
+   * Whether SQLite reports the statement as read-only. It may do so for statements with side
+   * effects, such as BEGIN, PRAGMA and ATTACH. `EXPLAIN x` is read-only only if `x` is. See
    * https://www.sqlite.org/c3ref/stmt_readonly.html.
    */
   readonly isReadOnly: boolean;
@@ -87,7 +87,7 @@ export class Statement implements RowSource {
     this.columnCount = c.sqlite3_column_count(address);
   }
 
-  /** This statement's SQL, starting at the end of the previous statement. */
+  /** The SQL text of this statement, including any whitespace and comments that precede it. */
   get sql(): string {
     return this.#instance.heap.cString(this.#instance.c.sqlite3_sql(this.#open()));
   }
@@ -113,7 +113,10 @@ export class Statement implements RowSource {
     return readProgram(this.#instance.heap, this.#open());
   }
 
-  /** Whether an execution is in progress. False while `step` re-prepares the statement. */
+  /**
+   * Whether the statement has started executing and has not finished. It is false while SQLite
+   * recompiles the statement, which `step` does after a schema change, for example.
+   */
   get isRunning(): boolean {
     return this.#instance.c.sqlite3_stmt_busy(this.#open()) !== 0;
   }
@@ -126,8 +129,8 @@ export class Statement implements RowSource {
   }
 
   /**
-   * Binds values by position; parameters without a value are NULL. Call it before the
-   * first `step` or after `reset`; `reset` clears large values.
+   * Binds values by position; parameters without a value are NULL. Call it before the first `step`,
+   * and again after each `reset`, because `reset` may clear the bound values.
    *
    * A number is bound as a REAL, and a bigint as an INTEGER. A string is stored in full even if it
    * contains NUL, but most SQL functions stop at that character. Lone surrogates become U+FFFD.
@@ -171,9 +174,9 @@ export class Statement implements RowSource {
   }
 
   /**
-   * Fails a statement whose change listener could not read a row. In autocommit mode, the commit
-   * hook rolls the statement back. In a transaction the caller must roll back, as after any I/O
-   * error.
+   * Fails the statement because an I/O error occurred while a row-change callback was reading a
+   * row. SQLite itself ignores such errors. In autocommit mode, the statement is rolled back
+   * automatically. Inside a transaction, the caller must roll back.
    */
   #failUnreadable(): never {
     const { cause } = this.#instance.error(this.#db, RESULT.ioerr);
@@ -244,7 +247,10 @@ export class Statement implements RowSource {
     return this.#instance.heap.bytes;
   }
 
-  /** Returns the value's SQLite flags, or 0 if the memory layout is unknown or there is no row. */
+  /**
+   * Reads the type flags of a column's value directly from SQLite's memory. Returns 0 if there is
+   * no current row, or if direct reads do not work with this build of SQLite.
+   */
   #flagsOf(column: number): number {
     if (this.#values === 0) return 0;
     return this.#instance.heap.word(this.#values + VALUE.bytes * column + VALUE.flags);

@@ -63,7 +63,7 @@ test('an exception in any file method is recorded in Sqlite.failure', () => {
     try {
       connection.exec('DELETE FROM t WHERE length(a) > 10; PRAGMA cache_size=0; SELECT * FROM t');
     } catch {
-      // Whether SQLite reports an error depends on the method.
+      // SQLite ignores the failure of some file methods, so `exec` may or may not throw.
     }
     assert.equal(sqlite.failure?.message, `${method} is broken`);
     isBroken = false;

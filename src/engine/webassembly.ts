@@ -1,10 +1,10 @@
 /**
- * The part of the language's WebAssembly interface that the product uses. Neither TypeScript's
+ * Type declarations for the part of the WebAssembly API that quorlite uses. Neither TypeScript's
  * `es2024` nor `@types/node` declares it, and the `dom` library would add browser globals.
  * See https://webassembly.github.io/spec/js-api/.
  */
 declare global {
-  // oxlint-disable-next-line typescript/no-namespace -- the name that the standard gives
+  // oxlint-disable-next-line typescript/no-namespace -- the standard defines this namespace
   namespace WebAssembly {
     /** Compiled code. It can be posted to other threads, which then do not compile it again. */
     class Module {

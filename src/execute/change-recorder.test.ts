@@ -244,7 +244,8 @@ test('a write is rolled back if the old values of a row cannot be read in time',
       let isLate = false;
       const files = new PatchedFiles((name, file) => ({
         read: (...where) => {
-          // The last page holds the end of the long value. Only the recorder needs to read it.
+          // Simulate a timeout on the file's last page, which holds the end of the row's blob. The
+          // DELETE does not need that page, but the recorder reads it to get the old value.
           if (isLate && name === 'test.db' && where.includes(file.size() - 4096))
             throw new OverBudget();
           return file.read(...where);

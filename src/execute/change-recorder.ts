@@ -48,7 +48,7 @@ export class ChangeRecorder {
   #statement = 0;
   #savepoints: Savepoint[] = [];
 
-  /** The recording is split into pieces of about `pieceBytes`. */
+  /** `pieceBytes` is the approximate size of each buffer in which recorded changes are returned. */
   constructor(pieceBytes: number) {
     this.#writer = new ChangesWriter(pieceBytes);
   }
@@ -118,7 +118,7 @@ export class ChangeRecorder {
     this.settle();
   }
 
-  /** Ends the recorded transaction if SQLite is no longer in a transaction. */
+  /** If SQLite's transaction has ended, appends an end marker to the changes recorded for it. */
   settle(): void {
     if (this.#connection?.inTransaction === true) return;
     this.#savepoints = [];

@@ -43,8 +43,8 @@ export class Client {
   }
 
   /**
-   * Runs a request, or resumes it at `from`. The outcome is `Unfinished` if the request exceeds its
-   * budget.
+   * Runs a request. If the request exceeds a limit in `options.budget`, it stops early and the
+   * result is `Unfinished`. To resume the request, pass that result as `from`.
    */
   try(said: readonly TestStatement[], options: Options = {}, from?: Unfinished): Done | Unfinished {
     const { protocol = 'rqlite', mayStayOpen = false } = options;

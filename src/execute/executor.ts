@@ -21,7 +21,7 @@ export class Executor {
   readonly #writer: RowsWriter;
   /** The connection's total change count before the current statement. */
   #changesBefore = 0;
-  /** Start time of the current SQL text, or null if the client did not request timings. */
+  /** When the current SQL string began to execute, or null if no timings were requested. */
   #startedAt: number | null = null;
 
   constructor(session: Session, work: Work, limits: Limits, writer: RowsWriter) {
@@ -48,7 +48,8 @@ export class Executor {
     const { isRead, pragma, statement } = compiled;
     const { connection, guard, watch } = this.#session;
     if (this.#work.describes === true) {
-      // Do not prepare a PRAGMA again: SQLite executes parts of it while preparing.
+      // `#describe` prepares the statement a second time. Avoid that for a PRAGMA, because merely
+      // preparing a PRAGMA can have side effects.
       if (pragma === null) this.#describe(statement.sql);
       else this.#writeDescription(statement);
       return used;
@@ -142,9 +143,10 @@ export class Executor {
       const message = `cannot ${control.toLowerCase()} - the request runs as one transaction`;
       throw new SqliteError(RESULT.error, message);
     }
-    // Some statements must not start on the main thread. Temporary objects and per-request PRAGMAs
-    // exist only on this connection, so they would be lost if the request moved to a worker later.
-    // Recording the rows of CREATE TABLE … AS may take too long.
+    // Throwing `OverBudget` moves the request from the main thread to a worker, which has its own
+    // connection. Temporary objects and per-request PRAGMAs would be lost in a later move, so move
+    // before they take effect. Also move if the rows that CREATE TABLE … AS copies must be recorded
+    // as changes, because that can be slow.
     const isLong = this.#session.recorder !== null && schemaChange?.copies === true;
     if (this.#limits.budget !== null && (createsTemporary || pragma?.kind === 'request' || isLong))
       throw new OverBudget();
@@ -183,8 +185,8 @@ export class Executor {
   }
 
   /**
-   * Whether this request may change database settings such as `PRAGMA foreign_keys`. If it may not,
-   * the PRAGMA is ignored. An error would break drivers that send it on every connect.
+   * Whether this request may change database settings such as `PRAGMA foreign_keys`. If not, the
+   * PRAGMA is ignored rather than rejected, because some drivers send it whenever they connect.
    */
   get #maySet(): boolean {
     return !this.#session.connection.inTransaction && this.#work.rights === undefined;
@@ -201,8 +203,8 @@ export class Executor {
     const { budget, resultBytesMax, rowsMax } = this.#limits;
     const writer = this.#writer;
     const bytesMax = Math.min(resultBytesMax, budget?.resultBytesMax ?? Infinity);
-    // Fail before the statement starts if earlier results have used up the size limit. An interrupt
-    // alone is not enough, because a statement that returns one row finishes without noticing it.
+    // If earlier results already exceed the size limit, do not start this statement. `#interrupt`
+    // only asks SQLite to stop, and a one-row statement would finish anyway, so throw as well.
     if (writer.length > bytesMax) {
       this.#interrupt();
       throw new SqliteError(RESULT.interrupt, 'interrupted');
@@ -218,7 +220,7 @@ export class Executor {
     writer.close(this.#changesOf(isRead ? this.#session.numbers : this.#session.countChanges()));
   }
 
-  /** Interrupts a statement whose result is too large, which rolls back its changes. */
+  /** Interrupts the statement because its result is too large. SQLite undoes its changes. */
   #interrupt(): void {
     const { budget, resultBytesMax, rowsMax } = this.#limits;
     const isBudget = budget !== null && this.#writer.length > budget.resultBytesMax;

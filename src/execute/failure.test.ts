@@ -41,8 +41,8 @@ test('namesOfCode() returns the same names as the bundled SQLite build', () => {
   const { resultCodes } = JSON.parse(heap.cStringOrNull(list?.() ?? 0) ?? '') as {
     readonly resultCodes: Readonly<Record<string, number>>;
   };
-  // Check only codes that a client can receive. Skip non-errors, and the extended I/O errors, which
-  // stop the node.
+  // Check only the error codes that a client can receive. The SQLITE_IOERR_* codes are not among
+  // them, because an I/O error stops the node.
   const errors = Object.entries(resultCodes).filter(
     ([name, code]) => (code & 0xff) > 0 && (code & 0xff) < 27 && !name.startsWith('SQLITE_IOERR_'),
   );

@@ -27,7 +27,8 @@ export function describeFailure(
   if (!(cause instanceof SqliteError) || cause.cause !== undefined) throw cause;
   const { code, primary } = cause;
   if (primary === RESULT.ioerr) throw cause;
-  // If we stopped the statement, report our reason instead of "interrupted" or "not authorized".
+  // If quorlite stopped the statement, report why. SQLite's own message would only say
+  // "interrupted" or "not authorized".
   const { reason } = session.watch;
   if (reason instanceof OverBudget) throw reason;
   if (reason !== null) return { message: reason, code: null };

@@ -36,8 +36,8 @@ test('run() hides internally attached databases from clients', () => {
     "SELECT * FROM pragma_table_info('secret', 'ours')",
   ])
     assert.match(JSON.stringify(client.run([sql])), /"unknown database ours"/, sql);
-  // Cache a statement while `secret` is the client's own table, and then drop that table. The name
-  // now resolves to the internal table, so the cached statement must be denied.
+  // The client creates its own table `secret` and queries it, which caches the SELECT. Once that
+  // table is dropped, `secret` means the hidden `ours.secret`, so the cached SELECT must fail.
   client.run(['CREATE TABLE secret(a)', 'SELECT a FROM main.secret', 'SELECT a FROM secret']);
   client.run(['DROP TABLE main.secret']);
   assert.match(JSON.stringify(client.run(['SELECT a FROM secret'])), /unknown database/);

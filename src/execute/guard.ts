@@ -56,9 +56,9 @@ const VACUUM_PREFIX = 'vacuum_';
 const SYNTAX = /^(?:near ".*": syntax error|incomplete input|unrecognized token: .*)$/s;
 
 /**
- * A statement is rejected if preparing it uses more than this, which is half of SQLite's stack.
- * This prevents a stack overflow from deeply nested triggers, foreign keys or views. Nesting within
- * the SQL text has separate limits.
+ * The most stack space that SQLite may use to prepare a statement: half of its stack. A statement
+ * that needs more is rejected, so that deeply nested triggers, foreign keys or views cannot
+ * overflow the stack.
  */
 export const STACK_BYTES_MAX = 262_144;
 
@@ -185,12 +185,15 @@ export class Guard {
   }
 
   /**
-   * Checks that the views through which the last statement reads forbidden tables have no
-   * double-quoted string literals. SQLite treats "x" as a column if one of that name is in scope,
-   * so a client could change what the view returns by defining a column x in an outer query.
-   * `prepare` must prepare its SQL with double-quoted string literals disabled.
+   * A view can give a client limited access to a table that is otherwise forbidden. This method
+   * checks that no such view in the last statement has a string literal in double quotes.
    *
-   * @throws {SqliteError} if a view cannot be prepared on its own
+   * SQLite reads "x" as a column name whenever a column x is in scope. A client could therefore
+   * replace the literal with any value, by defining a column x in an outer query.
+   *
+   * The `prepare` callback must reject SQL that has double-quoted string literals.
+   *
+   * @throws {SqliteError} if `prepare` rejects a view
    */
   checkViews(prepare: (sql: string) => void): void {
     for (const view of this.#tables?.views ?? [])
@@ -237,9 +240,10 @@ export class Guard {
   }
 
   #decide(action: number, first: string, second: string | null, place: string | null): number {
-    // For ALTER TABLE, `first` is the database, and `place` is the column to drop.
+    // SQLite normally passes the database name in `place`, but for ALTER TABLE it is in `first`.
     const database = action === ACTION.alterTable ? first : place;
-    // Clients cannot ATTACH, so any other database is internal.
+    // Clients cannot ATTACH, so every database besides `main` and `temp` is internal. Of the
+    // internal databases, allow only the scratch database of VACUUM.
     if (database !== null && database !== 'main' && database !== 'temp')
       return database.startsWith(VACUUM_PREFIX) ? OK : this.#deny(`unknown database ${database}`);
     const observed = this.#observed;
@@ -270,8 +274,9 @@ export class Guard {
   }
 
   /**
-   * Checks an action against the client's table rights. Once the statement is running, table
-   * accesses are not checked, because virtual tables must be able to use their shadow tables.
+   * Checks an action against the client's table rights. Table accesses are checked only while the
+   * client's statement is being prepared. While it runs, a virtual table such as FTS5 may query its
+   * own internal tables, and that must be allowed.
    */
   #isPermitted(
     action: number,
@@ -288,13 +293,15 @@ export class Guard {
 
   /**
    * Handles an authorizer call that arrives while a statement is being executed. SQLite is then
-   * either preparing an internal statement, or re-preparing the client's after a schema change.
+   * either preparing an internal statement, or preparing the client's statement again because the
+   * schema has changed.
    */
   #decideDuringExecution(): number {
     if (!this.#watch.isIdle) return OK;
     this.isStale = true;
-    // The re-prepared statement may be slower or use other tables. If the request has a budget or
-    // table rights, deny it, so that the caller prepares the statement again with all checks.
+    // After the schema change, the statement may do more work or use other tables. If the request
+    // has a limit on either, deny the action. The caller then prepares the statement again, which
+    // repeats all checks.
     return this.#watch.giveUp() || this.#rights !== null ? DENY : OK;
   }
 
@@ -313,8 +320,8 @@ export class Guard {
 
   #pragma(name: string, value: string | null): number {
     const use = usePragma(name, value);
-    // No client statement is being prepared, so a running statement has issued this PRAGMA, as
-    // SELECT * FROM pragma_optimize does.
+    // If `#observed` is null, the PRAGMA was issued from inside a running statement. For example,
+    // SELECT * FROM pragma_optimize issues PRAGMA optimize.
     if (this.#observed === null) return use.kind === 'native' || value === null ? OK : IGNORE;
     this.#observed.pragma = use;
     return use.kind === 'native' || use.kind === 'upkeep' ? OK : IGNORE;

@@ -101,7 +101,7 @@ test('run() detects slow functions in triggers, constraints and generated column
       client.try([['INSERT INTO t(a) VALUES (?)', 'a'.repeat(length)]], { budget: PLENTY }).kind;
     assert.equal(insert(2000), 'done');
     client.run([schema]);
-    // The INSERT was prepared and cached before the schema changed.
+    // The INSERT was cached before the schema change, but the slow function must still be detected.
     assert.deepEqual([insert(1), insert(2000)], ['done', 'unfinished'], schema);
   }
 });
@@ -153,7 +153,8 @@ test('run() under a budget can modify a virtual table, but not search it', () =>
 });
 
 test('run() never interrupts a statement that has already committed', () => {
-  // SQLite calls the progress handler even after the statement is complete.
+  // Statements are interrupted from SQLite's progress handler. SQLite may call that handler after a
+  // statement has committed. Interrupting then would make the retry insert the row a second time.
   const insert: TestStatement = ['INSERT INTO t VALUES (abs(?))', 1n];
   const statements = Array.from({ length: 100 }, () => insert);
   const kinds = Array.from({ length: 16 }, (_, ms) => {
@@ -307,7 +308,7 @@ test('run() returns the same results however often a request is suspended and re
         let text = -1;
         while (outcome.kind === 'unfinished') {
           client = new Client(client.files);
-          // Drop the budget if it was too small to finish even one SQL text.
+          // If the last attempt did not advance to the next statement, retry without a step limit.
           const isStuck = text === outcome.place.text;
           ({ text } = outcome.place);
           outcome = client.try(

@@ -7,7 +7,7 @@ export type Unsuccessful = readonly (readonly [text: number, outcome: 'error' | 
 export class Outcomes {
   readonly #unsuccessful: Map<number, 'error' | 'skipped'>;
 
-  /** `before` holds the outcomes of the SQL texts that another connection has already run. */
+  /** When a request is resumed, `before` lists the SQL texts that failed or were skipped so far. */
   constructor(before: Unsuccessful) {
     this.#unsuccessful = new Map(before);
   }
@@ -17,7 +17,7 @@ export class Outcomes {
     this.#unsuccessful.set(text, outcome);
   }
 
-  /** Returns the SQL texts before the index `text` that failed or were skipped. */
+  /** Returns the failed and skipped SQL texts whose index in the request is less than `text`. */
   before(text: number): Unsuccessful {
     return [...this.#unsuccessful].filter(([at]) => at < text);
   }

@@ -19,7 +19,10 @@ export type PragmaUse =
   /** The PRAGMA changes a setting of this connection until the request ends. */
   | { readonly kind: 'request'; readonly name: string; readonly isOn: boolean };
 
-/** PRAGMAs that are passed to SQLite even when they have an argument. */
+/**
+ * PRAGMAs that SQLite executes with the client's argument. For most PRAGMAs not listed here,
+ * quorlite ignores the argument.
+ */
 const NATIVE = new Set([
   'application_id',
   'foreign_key_check',
@@ -87,15 +90,16 @@ const CHANGES = new Set([
 ]);
 
 /**
- * Returns how much of the database a PRAGMA reveals or changes. The result `table` means only the
- * table that `value` names.
+ * Returns how much of the database a PRAGMA reveals or changes. `value` is the PRAGMA's argument.
+ * The result 'table' means that the PRAGMA concerns only the table named in that argument.
  */
 export function reachOf(name: string, value: string | null): PragmaReach {
   const folded = name.toLowerCase();
   if (ABOUT_TABLES.has(folded) && value !== null) return 'table';
   if (folded === 'optimize' || (CHANGES.has(folded) && value !== null)) return 'database';
   const use = usePragma(name, value);
-  // Turning deferral off makes SQLite forget pending foreign key violations, so they could commit.
+  // Turning `defer_foreign_keys` off makes SQLite forget the violations that it has deferred. The
+  // transaction could then commit invalid references, so this counts as changing the database.
   if (folded === 'defer_foreign_keys' && use.kind === 'request' && !use.isOn) return 'database';
   if (use.kind !== 'native') return 'nothing';
   return ABOUT_CONNECTIONS.has(folded) ? 'nothing' : 'schema';

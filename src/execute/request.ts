@@ -2,9 +2,9 @@
  * Executes one client request on one connection. A request is a list of SQL texts, and each SQL
  * text may contain several statements.
  *
- * Invariant: at the resume point, no transaction is open and all earlier statements are committed.
- * Everything after that point can still be rolled back, so another connection can take over the
- * request from there.
+ * Another connection may have to take over an unfinished request. It continues at the "resume
+ * point", which is the most recent position in the request where no transaction was open. All work
+ * before that point is committed, and all work after it can still be rolled back.
  */
 
 import { must } from '../base/assert.ts';
@@ -64,7 +64,7 @@ export class Request {
   readonly #timings: boolean;
   /** Whether the request is wrapped in one transaction, for atomicity or for a consistent read. */
   readonly #isAtomic: boolean;
-  /** The position in the request at which this connection started. */
+  /** The position in the request where execution began, or resumed, on this connection. */
   readonly #start: Place;
   /** The index of the current SQL text in the request. */
   #text = 0;
@@ -164,7 +164,7 @@ export class Request {
 
   /** Whether the statement has no condition, or its condition holds. */
   #isWanted({ condition }: Statement): boolean {
-    // If the request resumes in the middle of an SQL text, the condition held when the text began.
+    // `#from > 0` means that this SQL text has partly run, so its condition was already checked.
     if (condition === undefined || this.#from > 0) return true;
     const isAutocommit = this.#opened === null;
     return this.#outcomes.meet(condition, { next: this.#text, isAutocommit });
@@ -299,8 +299,9 @@ export class Request {
   #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
-      // A transaction may stay open only on a worker thread, and only if nothing ran there before
-      // its BEGIN. Otherwise roll it back, so that the caller resumes the request at the BEGIN.
+      // A transaction may stay open only on a worker thread (where `budget` is null), and only if
+      // this run of the request started with that transaction. Otherwise, throwing `OverBudget`
+      // rolls it back, and the caller starts a new run at its BEGIN on a worker thread.
       const place = this.#resumePoint?.place ?? this.#start;
       const isFirst = place.text === this.#start.text && place.from === this.#start.from;
       if (budget !== null || !isFirst) throw new OverBudget();

@@ -7,12 +7,16 @@ import { Session } from './session.ts';
 import { SHORT_TEXT_LENGTH } from './statements.ts';
 import type { Done, Limits, Settings, Unfinished, Work } from './work.ts';
 
-/** The fixed overhead of preparing a statement counts as this many extra characters of SQL. */
+/**
+ * The cost of preparing statements is estimated from the length of their SQL. This many characters
+ * are added per statement, to account for its fixed overhead.
+ */
 const STATEMENT_LENGTH = 20;
 
 /**
- * Runs clients' requests on a connection. It takes over the connection's authorizer, progress
- * handler and limits.
+ * Runs clients' requests on a connection. The runner installs its own SQLite authorizer, progress
+ * handler and limits on that connection. If a request exceeds its budget, `run` returns it
+ * unfinished, and another runner (`other` below) can resume it.
  *
  * ```ts
  * const runner = new Runner(sqlite.open('main.db', { readOnly: false }));
@@ -36,7 +40,7 @@ export class Runner {
     this.#session = new Session(connection, now, recorder);
   }
 
-  /** Applies database settings that a request on another connection has changed. */
+  /** Applies database settings, such as `foreign_keys`, to this connection. */
   set settings(settings: Settings) {
     this.#session.set(settings);
   }

@@ -3,9 +3,10 @@ import type { Connection } from '../engine/connection.ts';
 import type { Schema } from './table-guard.ts';
 
 /**
- * The database name to put before a table-valued function such as `json_each` in internal queries.
- * Without it, a client's table of the same name would hide the function. No database has this name,
- * so SQLite finds no table there, and it ignores the database name when it looks for a function.
+ * A dummy database name, for calling table-valued functions in internal queries. A plain
+ * `json_each` would refer to a client's table, if one had that name. `built_in.json_each` cannot
+ * match a table, because the database does not exist. It still matches the function, because SQLite
+ * ignores the database name for functions.
  */
 export const BUILT_IN = 'built_in';
 

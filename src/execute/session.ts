@@ -72,12 +72,13 @@ export class Session {
     return changesKeys || changesTriggers;
   }
 
-  /** Starts a request, with an optional budget and the client's table rights. */
+  /** Starts a request, with optional resource limits (`budget`) and table permissions. */
   enter(budget: Budget | null, rights: TableRights | null): void {
     this.watch.reset(budget);
     this.guard.rights = rights;
-    // By default, SQLite re-prepares some statements for each new parameter value. Turn that off if
-    // there is a budget or table rights, because a re-prepared statement must be checked again.
+    // By default, SQLite prepares some statements again for each new parameter value. Turn that off
+    // if the request has resource limits or restricted table access. For such a request, the
+    // statement would have to be checked against those restrictions each time it is prepared.
     this.connection.hasFixedPlans = budget !== null || rights !== null;
     this.limitValues(budget?.valueBytesMax ?? this.valueBytesMax);
   }
@@ -139,7 +140,8 @@ export class Session {
     if (!this.#hasTemporary) return;
     this.#hasTemporary = false;
     // SQLite drops all temporary objects when `temp_store` changes, so change it and restore it.
-    // Do not select it from `pragma_temp_store`, because a client can create a table of that name.
+    // Read the current value with a PRAGMA statement. `SELECT * FROM pragma_temp_store` would be
+    // unsafe, because a client could create its own table with that name.
     const current = textFrom(this.connection, 'PRAGMA temp_store');
     const other = current === '2' ? '1' : '2';
     this.connection.exec(`PRAGMA temp_store = ${other}; PRAGMA temp_store = ${current}`);
@@ -165,7 +167,10 @@ export class Session {
     this.connection.lastInsertRowid = numbers.lastInsertRowid;
   }
 
-  /** Resets the counters, so that a restricted client cannot see another client's last rowid. */
+  /**
+   * Resets the change count and the last inserted rowid. This keeps a client with restricted table
+   * access from seeing the values that another client's write left behind.
+   */
   resetCounters(): void {
     this.numbers = NO_CHANGES;
     this.connection.lastInsertRowid = 0n;

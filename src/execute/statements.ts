@@ -12,7 +12,10 @@ import { schemaOf, textFrom } from './schema.ts';
  */
 const BYTES_MAX = 8_388_608;
 
-/** Maximum length of SQL that is prepared on the main thread. Longer SQL takes milliseconds. */
+/**
+ * Maximum length of SQL that is prepared on the main thread. Preparing longer SQL would block that
+ * thread for milliseconds.
+ */
 export const SHORT_TEXT_LENGTH = 20_000;
 
 /** One prepared statement from a client's SQL text. */
@@ -155,6 +158,7 @@ export class Statements {
       return answer === null ? null : { ...answer, end, bytes: 0 };
     }
     const isAlone = from === 0 && sql.slice(end).trim() === '';
+    // PRAGMAs are never cached, because SQLite executes parts of them while preparing.
     const isKept =
       isAlone && pragma === null && sql.length <= HASHED_LENGTH_MAX && this.#guard.rights === null;
     const isChange = control !== null || pragma?.kind === 'setting' || pragma?.kind === 'upkeep';
@@ -164,12 +168,11 @@ export class Statements {
       end: isAlone ? sql.length : end,
       isRead: statement.isExplain || (statement.isReadOnly && !isChange),
       valueBytesMax: safeValueBytes(statement.program),
-      // PRAGMAs are never cached, because SQLite executes parts of them while preparing.
       bytes: isKept ? statement.heapBytes + 2 * sql.length : 0,
     };
   }
 
-  /** Prepares a statement, enforcing the client's table rights. */
+  /** Prepares a statement, and checks that the client may access the tables that it uses. */
   #prepare(sql: string, from: number): { result: Prepared; observed: Observed } {
     const prepared = this.#prepareAndCheck(sql, from);
     if (!this.#guard.usesForbiddenTables) return prepared;

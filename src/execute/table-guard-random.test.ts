@@ -19,7 +19,8 @@ const SCHEMA = [
   'CREATE VIRTUAL TABLE hidden USING fts5(text, n)',
   'CREATE VIEW some AS SELECT id, text, n FROM notes WHERE id < 3',
   'CREATE VIEW behind AS SELECT * FROM secret',
-  // The view `part` shows the same rows of `mixed` in both databases; the hidden rows differ.
+  // The test compares two databases. Their `mixed` tables differ only in rows that the view `part`
+  // filters out.
   'CREATE TABLE mixed(id INTEGER PRIMARY KEY, text TEXT, n INT)',
   'CREATE INDEX mixed_text ON mixed(text)',
   "INSERT INTO mixed VALUES (1, 'd', 3), (2, 'e', 4)",
@@ -83,7 +84,8 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     "'a'",
     'id = 1',
     'max(n)',
-    // Raises an integer overflow on a row with the secret text, which would reveal that row.
+    // Fails with an integer overflow if it is evaluated on a row with the secret text 'xyzzy'. The
+    // error would tell the client that such a row exists.
     "CASE text WHEN 'xyzzy' THEN abs(-9223372036854775808) ELSE 1 END",
     "text || 'x'",
     'CASE id WHEN 1 THEN n END',

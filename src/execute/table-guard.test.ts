@@ -171,7 +171,7 @@ test('a restricted client can use the tables that it has rights for', () => {
     assert.match(runAs(shared, sql, reader), DENIED, sql);
 });
 
-/** Statements to reject for a client with rights on `towns`, a view of `city` with triggers. */
+/** Statements that try to read the forbidden table `secret` while writing to the view `towns`. */
 const REFUSED_BEHIND_VIEW = [
   "DELETE FROM towns WHERE (SELECT word FROM secret WHERE id = 7) = 'xyzzy'",
   'DELETE FROM towns WHERE id = 7 RETURNING (SELECT word FROM secret)',
@@ -283,7 +283,8 @@ test('shadow tables are accessible only through their virtual table', () => {
   const one = client();
   const rights = { reads: ['docs'], writes: [] };
   const search = "SELECT * FROM docs WHERE docs MATCH 'x*'";
-  // A connection reads the shadow tables when it uses the virtual table for the first time.
+  // Use a new connection. On its first use of the virtual table `docs`, SQLite itself reads the
+  // shadow tables that hold the data of `docs`. Those internal reads must be allowed.
   assert.match(runAs(new Client(one.files), search, rights), /"xyzzy"/);
   for (const name of ['docs_data', '"DOCS_data"', 'main.[docs_data]']) {
     const other = new Client(one.files);

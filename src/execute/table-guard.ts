@@ -17,7 +17,7 @@ import type { ResultColumn } from '../result/rows-writer.ts';
 import { namesIn } from '../sql/names.ts';
 import { reachOf } from './pragmas.ts';
 
-/** Action codes of https://www.sqlite.org/c3ref/c_alter_table.html. */
+/** SQLite's authorizer action codes; see https://www.sqlite.org/c3ref/c_alter_table.html. */
 const PRAGMA = 19;
 const READ = 20;
 const FUNCTION_CALL = 31;
@@ -26,9 +26,9 @@ const FUNCTION_CALL = 31;
 const WRITES: ReadonlySet<number> = new Set([9, 18, 23]);
 
 /**
- * Authorizer action codes that are always allowed, because they do not access a shared table
- * themselves: CREATE and DROP of temporary indexes and tables, SELECT, transactions, savepoints and
- * recursive queries.
+ * Authorizer action codes that are always allowed: CREATE and DROP of temporary indexes and tables,
+ * SELECT, transactions, savepoints and recursive queries. If one of these actions reads a table,
+ * SQLite reports the read as a separate action.
  */
 const HARMLESS: ReadonlySet<number> = new Set([3, 4, 12, 13, 21, 22, 32, 33]);
 
@@ -72,9 +72,9 @@ export class TableGuard {
   readonly #writes: Names;
   readonly #accesses: Access[] = [];
   /**
-   * Whether SQLite has called the authorizer for this statement. It does not for a REINDEX or DROP
-   * IF EXISTS that has nothing to do. Such statements are denied, because their success would
-   * reveal that an object does not exist.
+   * Whether SQLite has called the authorizer for this statement. SQLite makes no call for a REINDEX
+   * or DROP IF EXISTS that finds no object to act on. Such statements are denied, because their
+   * success would tell the client that the object does not exist.
    */
   #isAsked = false;
   /** Whether a view or trigger uses tables that the client may not access directly. */
@@ -87,7 +87,10 @@ export class TableGuard {
     this.#writes = namesOf(writes);
   }
 
-  /** Whether the client may use a PRAGMA. Table-valued PRAGMAs are checked during execution. */
+  /**
+   * Whether the client may use a PRAGMA. For a function such as `pragma_table_info()`, this check
+   * happens when the statement runs, not when it is prepared.
+   */
   permitsPragma(name: string, value: string | null): boolean {
     const reach = reachOf(name, value);
     if (reach === 'table') return this.#mayRead(foldName(value ?? ''));
@@ -113,8 +116,9 @@ export class TableGuard {
   }
 
   /**
-   * Whether the client may execute the prepared statement `sql`. EXPLAIN gets no access through
-   * views and triggers, because it would reveal their definitions.
+   * Whether the client may execute the prepared statement `sql`. A statement may normally reach
+   * forbidden tables through a view or trigger. An EXPLAIN statement may not, because its output
+   * would reveal the definition of the view or trigger.
    */
   permits(sql: string, isExplain: boolean, schema: () => Schema): boolean {
     const doubtful = this.#accesses.filter((access) => !this.#isGranted(access));
@@ -136,17 +140,18 @@ export class TableGuard {
       const exists = known.tables.has(table) || known.views.has(table) || BUILT_IN.test(table);
       if (FUNCTION.test(table) && !exists) return true;
       if (column !== '' || user !== null) return false;
-      // SQLite reports an access without a column, as in count(*), as if the client made it. Allow
-      // it if a permitted view uses the table, or if the name is not in the schema, which means
-      // that it is a common table expression.
+      // This access names no column, as in count(*). SQLite attributes such an access to the client
+      // even if a view made it. So allow it if a permitted view uses the table. Also allow a name
+      // that is not in the schema, because that name must be a common table expression.
       if (database !== null) return within.has(table);
       return !exists;
     });
   }
 
   /**
-   * Returns a constraint error without its table and column names if a trigger may have caused it
-   * in a table that the client may not write.
+   * Returns the constraint error message to show to the client. A trigger can violate a constraint
+   * of a table that the client may not write. If that may have happened, the table and column names
+   * are removed from the message.
    */
   describeConstraint(message: string): string {
     const [, problem, table = ''] = /^(.*?(?: failed| column)):? ([^.]*)/.exec(message) ?? [];
@@ -154,7 +159,7 @@ export class TableGuard {
     return isOther && problem !== undefined ? problem : message;
   }
 
-  /** Returns `columns` without the names of source tables that the client may not read directly. */
+  /** Returns `columns`, with `table` set to null wherever the client may not read that table. */
   describeColumns(columns: readonly ResultColumn[]): readonly ResultColumn[] {
     if (!this.usesForbiddenTables) return columns;
     return columns.map((column) =>
@@ -184,7 +189,10 @@ export class TableGuard {
     return isWrite ? this.#writes.has(table) : this.#mayRead(table);
   }
 
-  /** Whether this is a permitted virtual table, such as FTS5, accessing its own shadow table. */
+  /**
+   * Whether the access is allowed as an internal access by a virtual table. Virtual tables such as
+   * FTS5 store their data in shadow tables. The client needs rights only on the virtual table.
+   */
   #isShadow({ table, isWrite }: Access, sql: string, { shadows }: Schema): boolean {
     // Deny SQL that mentions the shadow table, because reading it could reveal deleted rows.
     if (!shadows.has(table) || withoutQuotes(sql).includes(withoutQuotes(table))) return false;
@@ -193,15 +201,18 @@ export class TableGuard {
   }
 
   /**
-   * Returns the names of the triggers and views that may use tables on the client's behalf. These
-   * are the triggers, the views that the client may read, and the views that any of them use.
+   * Returns the names of the objects that may access tables even if the client itself may not:
+   * - triggers;
+   * - views that the client may read;
+   * - views used by another object in this list.
    */
   #trustedObjects({ views, triggers }: Schema): Names {
     const changed = new Set<string>();
     for (const { table, user, isWrite } of this.#accesses)
       if (isWrite && user === null) changed.add(table);
     const shown = new Set([...views].filter((name) => !changed.has(name)));
-    // Skip a trigger that has the same name as a view, as their accesses cannot be told apart.
+    // SQLite identifies the view or trigger that makes an access only by name. Do not trust a
+    // trigger that shares its name with a view, because the view would then be trusted too.
     const users = new Set([...triggers].filter((name) => !views.has(name)));
     for (const view of shown) if (this.#mayRead(view)) users.add(view);
     for (let size = 0; size < users.size;) {
@@ -222,8 +233,9 @@ function namesOf(names: readonly string[]): Names {
 }
 
 /**
- * Whether `sql` contains WITH or the qualifier `main`. With either of them, a client could make its
- * own table access look like that of a view.
+ * Whether `sql` contains WITH or `main`, which can disguise a client's table access as a view's.
+ * WITH can define a common table expression that has the name of a view. With the qualifier `main`,
+ * SQLite reports `SELECT count(*) FROM main.t` in the same way as if a view had read `t`.
  */
 function mayShadowNames(sql: string): boolean {
   for (const { text, quote } of namesIn(sql))
@@ -249,8 +261,8 @@ function resolvesConflicts(sql: string): boolean {
 }
 
 /**
- * Whether `sql` has a USING or NATURAL join. SQLite does not report the columns that such a join
- * compares to the authorizer.
+ * Whether `sql` has a USING or NATURAL join. Such a join reads the columns that it compares, but
+ * SQLite does not call the authorizer for those reads.
  */
 export function joinsByName(sql: string): boolean {
   for (const { text, quote } of namesIn(sql))

@@ -136,7 +136,7 @@ test('run() executes VACUUM only outside a transaction', () => {
   assert.match(JSON.stringify(client.run(["VACUUM INTO 'x.db'"])), /take a backup/);
 });
 
-/** The budget of a request on the main thread. */
+/** Resource limits for a request that runs on the main thread. */
 const BUDGET = {
   ms: 1000,
   steps: 100_000,

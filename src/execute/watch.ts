@@ -55,8 +55,8 @@ export class Watch {
   /** Steps between two calls of the progress handler. */
   #stride = STEPS;
   /**
-   * When the limits were first checked for the current statement. This serves as its start time, so
-   * that statements that finish before the first check never have to read the clock.
+   * The approximate start time of the current statement. It is set when the limits are first
+   * checked, which saves reading the clock for statements that finish sooner.
    */
   #startedAt: number | null = null;
   /** When the limits were first checked for the current request. The time budget starts then. */
@@ -74,7 +74,7 @@ export class Watch {
     return this.#reason;
   }
 
-  /** Starts a new request, with or without a budget. */
+  /** Starts a new request. `budget` limits its work on the main thread. Workers pass null. */
   reset(budget: Budget | null): void {
     this.#steps = 0;
     this.#requestStartedAt = null;

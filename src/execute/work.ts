@@ -34,9 +34,7 @@ export interface Limits {
  * returned as `Unfinished`, so that a worker thread can resume it.
  */
 export interface Budget {
-  /**
-   * Maximum number of SQLite bytecode steps. Each statement is charged 50 more for its overhead.
-   */
+  /** Maximum number of SQLite bytecode steps. Each statement counts as 50 extra steps. */
   readonly steps: number;
   /** Time limit for the whole request. */
   readonly ms: number;
@@ -44,8 +42,8 @@ export interface Budget {
   readonly valueBytesMax: number;
   readonly resultBytesMax: number;
   /**
-   * Whether a page read was aborted because the budget ran out. SQLite does not always report a
-   * failed read as an error, so the caller has to ask.
+   * Whether a page read was aborted because the budget ran out. This must be checked explicitly,
+   * because SQLite does not always report a failed read as an error.
    */
   readonly isSpent: () => boolean;
 }
@@ -86,7 +84,7 @@ export interface Place {
   readonly text: number;
   /** The character offset of the statement in the SQL text. */
   readonly from: number;
-  /** Number of positional values that earlier statements of the text have consumed. */
+  /** The number of positional parameter values used by earlier statements in this SQL text. */
   readonly used: number;
 }
 
@@ -100,10 +98,11 @@ export interface Counters {
 export const NO_CHANGES: Counters = { lastInsertRowid: 0n, changes: 0 };
 
 /**
- * A request that stopped early and must be resumed. Either it exceeded its budget, or it reached a
- * transaction that stays open after the request, which has to run separately. Everything before
- * `place` is committed, and nothing after it has taken effect. Any `Runner`, on any thread, can
- * resume the request there.
+ * A request that was paused and must be resumed. A request pauses when it exceeds its `Budget`. It
+ * also pauses before it begins a transaction that it will leave open.
+ *
+ * The statements before `place` are committed, and the rest have had no effect. Any thread can
+ * resume the request at `place`.
  */
 export interface Unfinished {
   readonly kind: 'unfinished';
@@ -113,7 +112,10 @@ export interface Unfinished {
    */
   readonly results: Uint8Array;
   readonly numbers: Counters;
-  /** Earlier SQL texts that failed or were skipped, for evaluating conditions. */
+  /**
+   * The request's SQL texts that have failed or been skipped so far. A later SQL text may have a
+   * condition that depends on these outcomes.
+   */
   readonly unsuccessful: Unsuccessful;
   /** The new database settings, or null if the request has not changed them. */
   readonly settings: Settings | null;

@@ -65,8 +65,8 @@ function declare(
 }
 
 /**
- * Returns a function that converts an SQL argument for user code. It turns a bigint into a number
- * if that is exact, unless the option `integers` is `bigint`.
+ * Returns a function that converts an SQL argument for user code. By default, a bigint becomes a
+ * number if no precision is lost. With `integers: 'bigint'`, nothing is converted.
  */
 function argumentConverter({ integers = 'number' }: FunctionOptions): (value: Value) => Value {
   if (integers === 'bigint') return (value) => value;

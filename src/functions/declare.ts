@@ -38,7 +38,7 @@ const DECLARING = programFile('functions/declaring');
  * Lists the functions that the module at `url` exports. A worker loads the module, because user
  * code must not block the main thread.
  *
- * @throws {QuorliteError} `configuration`, with the file and what is wrong with it
+ * @throws {QuorliteError} `configuration` if the module cannot be loaded or is invalid
  */
 export async function declareFunctions(url: string): Promise<FunctionsFile> {
   const workerData: DeclaringData = { url, module: loadModule() };

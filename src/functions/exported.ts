@@ -1,4 +1,4 @@
-/** Types of the exports that define SQL functions. */
+/** Types for user-defined SQL functions, which the user exports from a JavaScript module. */
 
 import type { Value } from '../command/command.ts';
 

@@ -10,9 +10,9 @@ interface Sample {
 }
 
 /**
- * Measures how long other nodes have been unreachable, by checking the connection on each call of
- * `of()`. A long gap between calls restarts the measurement, because the other node may have been
- * reachable in between. Such gaps occur while this node is suspended or is not the leader.
+ * Measures how long other nodes have been unreachable. The connection to a node is checked only
+ * when the caller asks about that node. After a long gap between two checks, the measurement
+ * restarts at zero, because the node may have been reachable in between.
  */
 export class Absence {
   readonly #clock: Clock;

@@ -30,8 +30,9 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
   if (peer.cluster !== null && view.cluster !== null && peer.cluster !== view.cluster) {
     return (
       `wrong-cluster: Cannot join: node ${peer.id} belongs to cluster ${peer.cluster}, ` +
-      `node ${view.id} to cluster ${view.cluster}. Check its join addresses. If its own ` +
-      'cluster is lost, start it with an empty data directory to join this one'
+      `but node ${view.id} belongs to cluster ${view.cluster}. Check the join addresses of ` +
+      `${peer.id}. If the old cluster of ${peer.id} no longer exists and you want to move the ` +
+      'node, start it with an empty data directory'
     );
   }
   const member = view.config?.members.find(({ id }) => id === peer.id);

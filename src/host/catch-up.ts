@@ -34,14 +34,14 @@ export interface CatchUpPort {
     timeoutMs: number,
     done: (answer: { readonly body: Uint8Array } | { readonly error: string }) => void,
   ): void;
-  /** Prevents compaction of the log entries after the snapshot while it is being sent. */
+  /** Keeps the log entries after `index` until `unpin`, because follower `to` will need them. */
   pin(to: NodeId, index: Index): void;
   unpin(to: NodeId): void;
-  /** Reports the end of a transfer. After a failure, the consensus core requests a new one. */
+  /** Reports the end of a transfer. If it failed, the consensus core requests another transfer. */
   finished(to: NodeId, ok: boolean): void;
 }
 
-/** A snapshot transfer to one follower that is in progress. */
+/** An ongoing transfer of a snapshot to one follower. */
 interface Transfer {
   readonly to: NodeId;
   readonly snapshot: Snapshot;
@@ -140,7 +140,8 @@ export class CatchUp {
       this.#end(transfer.to, transfer.reader, error);
       return;
     }
-    // Ask for the follower's offset: the chunk may have arrived and only the response been lost.
+    // The chunk may have arrived even though no response did. Send an empty chunk, which asks the
+    // follower how many bytes it has received.
     this.#clock.after(RETRY_MS, () => {
       this.#send(transfer, { offset: 0, length: 0, lost: lost + 1 });
     });

@@ -24,7 +24,7 @@ import type { Usage } from './usage.ts';
 const FOUNDERS = ['a:1', 'b:1', 'c:1'];
 /** Idle time after which a replication group is closed to free its memory. */
 export const SLEEP_AFTER_MS = 5000;
-/** The id of the database group that tests open in addition to the cluster's own group 0. */
+/** The id of a second Raft group that tests can open. The first, group 0, always exists. */
 export const SECOND: GroupId = 2;
 
 /** A test cluster with in-memory disks, an in-memory network and one manually advanced clock. */

@@ -54,8 +54,8 @@ export class Contacts {
   }
 
   /**
-   * Records that a leader is known. Returns true on the first call, after which the caller should
-   * call `connect` to drop the join addresses.
+   * Records that a leader is known. Returns true on the first call. The caller should then call
+   * `connect`, so that this node stops dialing the addresses that it used to find the cluster.
    */
   onLeader(): boolean {
     const isNew = !this.#hasLeader;
@@ -63,14 +63,20 @@ export class Contacts {
     return isNew;
   }
 
-  /** Changes this node's handshake and drops all connections, so that peers get the new one. */
+  /**
+   * Sets the handshake message that this node sends on each new connection. Closes all existing
+   * connections, so that peers reconnect and receive the new message.
+   */
   greetAgain(hello: Hello): void {
     this.#transport.setHello(hello);
     for (const { id } of this.#transport.connected())
-      this.#transport.disconnect(id, 'the handshake of this node changed');
+      this.#transport.disconnect(id, 'this node must reconnect to send an updated handshake');
   }
 
-  /** Connects to `members` (ignoring repeated ids) and, if needed, to the join addresses. */
+  /**
+   * Connects to `members`. If an id occurs twice, its first occurrence is used. Until this node has
+   * found its cluster, it also connects to the addresses that were configured for joining.
+   */
   connect(members: readonly Member[]): void {
     const self = this.#self;
     // The address in a peer's handshake is newer than the one in the configuration.
@@ -88,7 +94,7 @@ export class Contacts {
     this.#transport.connect([...peers, ...others.map((address) => ({ id: null, address }))]);
   }
 
-  /** Counts a reconnecting member in the join metrics, although it sends no join request. */
+  /** Called when a peer connects. If it is a member that reconnects, the metrics count a join. */
   onConnected(hello: Member): void {
     const known = this.#lost.get(hello.id);
     this.#lost.delete(hello.id);

@@ -13,9 +13,12 @@ export interface MemberView {
 }
 
 /**
- * Returns the next configuration change that brings the voters in line with the members' roles, or
- * an empty list. A standby is promoted to replace a lost or leaving voter, or to make the number of
- * voters odd. It is demoted when a regular voter has caught up and can take its place.
+ * Returns the next steps that promote, demote or remove members according to their assigned roles.
+ * The list is empty if there is nothing to do.
+ *
+ * A standby is a spare member that normally does not vote. It is promoted to replace an unreachable
+ * or leaving voter, or to make the number of voters odd. It is demoted again when a regular voter
+ * has caught up and can take its place.
  */
 export function nextSteps(config: Config, view: MemberView): readonly ConfigStep[] {
   const { members, voters, learners } = config;

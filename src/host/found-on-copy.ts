@@ -5,7 +5,7 @@ import type { SnapshotMark, Write } from '../raft/effects.ts';
 import type { Index } from '../raft/entry.ts';
 import type { LocalSnapshot, SnapshotStore } from '../storage/snapshots.ts';
 
-/** Writes a database copy to the new file `path` and returns its log index. */
+/** Copies a database to the new file `path`. Returns the last log index that the copy includes. */
 export type WriteCopy = (path: string) => Promise<Index>;
 
 /** The initial content of the first database of a new cluster. */
@@ -16,8 +16,9 @@ export interface InitialData {
 }
 
 /**
- * Stores a snapshot durably and returns the first journal write of a group that starts from it.
- * Only one node does this; the other members receive the snapshot through normal replication.
+ * Prepares a new replication group that starts with existing data. Saves the data as a snapshot,
+ * and returns the group's first journal write, which refers to that snapshot. Only one member calls
+ * this function. The others receive the snapshot through replication.
  */
 export async function foundingWriteOnCopy(
   group: GroupId,

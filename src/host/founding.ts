@@ -23,9 +23,10 @@ export function foundingWrite(members: readonly Member[]): Write {
 }
 
 /**
- * Returns the first journal write for a cluster whose first database is created by a single node,
- * `founder`. Entry 1 lists only that node, and entry 2 lists all `members`. It is safe to mark both
- * as committed, because no other node can become leader before it has received them.
+ * Returns the first journal write of a cluster that `founder` creates on behalf of all `members`.
+ * It holds two membership entries: the first lists only `founder`, and the second lists all
+ * `members`. Both are marked as committed at once. No other leader can overwrite them, because the
+ * other nodes cannot be elected until they have received both entries.
  */
 export function foundingWriteOfOne(founder: Member, members: readonly Member[]): Write {
   const write = foundingWrite([founder]);
@@ -33,7 +34,7 @@ export function foundingWriteOfOne(founder: Member, members: readonly Member[]):
   return { ...write, entries: [...write.entries, ...others], commit: 2 };
 }
 
-/** Returns the log of a new group that contains only its first write. */
+/** Builds the initial state of a new replication group from the group's first journal write. */
 export function foundedGroup(write: Write): RestoredGroup {
   const { installed: mark, entries, commit } = write;
   const hardState = must(write.hardState, () => 'The first write of a new group has no term');
@@ -75,10 +76,12 @@ export function planJoin(options: Parameters<typeof foundersOf>[0]): JoinPlan {
 }
 
 /**
- * Returns the addresses of a new cluster's initial members, sorted and separated by commas. They
- * are the `--join` addresses and the node's own. Returns '' if `expect` is 0. The cluster is
- * created only when all listed nodes are connected and present the same list, so one list can never
- * produce two clusters.
+ * Returns the addresses of a new cluster's initial members: `self` and `join`, sorted and separated
+ * by commas. `expect` is the expected number of initial members. If it is 0, the result is ''.
+ *
+ * The cluster is created only when all listed nodes are connected and have the same list. This
+ * prevents two subsets of the nodes from each creating a cluster.
+ *
  * @throws {QuorliteError} `configuration` if the number of addresses differs from `expect`
  */
 export function foundersOf(options: {
@@ -93,10 +96,10 @@ export function foundersOf(options: {
   if (addresses.length === expect) return addresses.join(',');
   throw new QuorliteError(
     'configuration',
-    `Cannot wait for ${expect} initial members: the number of nodes in ` +
-      `--join, including this node, is ${addresses.length} (${addresses.join(', ')}). ` +
-      'On every initial member, set --join to ' +
-      'the advertised addresses (--peer-advertise) of all initial members, and set ' +
-      '--bootstrap-expect to their number',
+    `Cannot create a cluster of ${expect} nodes: ` +
+      'the number of nodes in --join, including this node, ' +
+      `is ${addresses.length} (${addresses.join(', ')}). ` +
+      'On every node, set --join to the --peer-advertise addresses of all initial members. ' +
+      'Set --bootstrap-expect to the number of initial members',
   );
 }

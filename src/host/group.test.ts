@@ -28,7 +28,8 @@ test('a restarted node recovers every group and reports which may have lost entr
   before.storage.journal.damaged(SECOND, 'a test', () => {});
   before.stop();
   const { members } = leader.replica(SECOND).raft.config;
-  // Drop all packets from `c`, so that the other nodes see only its handshake.
+  // Drop all messages from `c` except its connection handshake. The handshake alone must tell the
+  // other nodes which groups may have lost entries.
   cluster.network.drop = (from) => from === 'c';
   const after = cluster.start('c', { join: [], bootstrapExpect: 0 }, before.disk);
   after.open(SECOND, members);

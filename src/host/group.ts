@@ -18,13 +18,16 @@ export interface GroupEvents {
   fatal(error: Error): void;
   onConfig(config: Config): void;
   onLeadership(leadership: Leadership): void;
-  /** Called when the local log may have lost acknowledged entries, and when it is repaired. */
+  /**
+   * Called with true when this node's log may have lost entries that the node had acknowledged.
+   * Called with false when the log is complete again.
+   */
   onRecovering(recovering: boolean): void;
 }
 
 /**
- * One replicated log and its database on this node. Combines the replica, membership changes and
- * snapshot transfers. Addresses and liveness are tracked per node, not per group.
+ * This node's part of one replicated database. It holds the local replica, and handles membership
+ * changes and snapshot transfers for that database.
  */
 export class Group {
   readonly id: GroupId;
@@ -39,7 +42,7 @@ export class Group {
       readonly absence: Absence;
       /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
       readonly isNeeded: (id: NodeId) => boolean;
-      /** Returns this node's replica of the group that defines the cluster's members. */
+      /** Returns this node's replica of the Raft group that tracks the cluster's membership. */
       readonly clusterReplica: () => Replica | undefined;
       readonly events: GroupEvents;
     },
@@ -63,7 +66,7 @@ export class Group {
         onLeadership: (leadership) => {
           logger.info?.('Leadership changed', { group, ...leadership });
           events.onLeadership(leadership);
-          // Only Raft leaders manage their members. For a chain, the chain coordinator does that.
+          // A Raft leader manages membership. Chain replication leaves that to its coordinator.
           if (!this.replica.isChain) this.membership.onChange();
         },
         onSnapshotNeeded: (request) => {
@@ -116,7 +119,7 @@ export class Group {
   #onRecovering({ journal, logger }: NodePorts, events: GroupEvents, recovering: boolean): void {
     const group = this.id;
     if (recovering) {
-      logger.warn?.('Acknowledged entries may be lost; waiting for the leader', { group });
+      logger.warn?.('This node may have lost log entries; the leader must resend them', { group });
       journal.damaged(group, 'the group committed entries this node does not have', () => {});
     } else {
       logger.info?.('The log of this node is complete again', { group });

@@ -5,7 +5,10 @@ import type { GroupId, NodeId } from '../base/ids.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from './cluster.suite.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 
-/** Starts three nodes with the group `SECOND`, which has one write and is closed when idle. */
+/**
+ * Starts three nodes, opens the replication group `SECOND` on each, and writes to it once. The
+ * nodes close this group whenever it is idle.
+ */
 function withSecond(): TestCluster {
   const cluster = new TestCluster();
   const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;

@@ -70,30 +70,30 @@ const SETTLE_LOOK_MS = 10;
 const SETTLE_LOOKS = 100;
 
 /**
- * Maximum number of groups that one periodic check brings up to date or tries to unload. The work
- * is spread out until the next check, because each group can block the thread for a millisecond.
+ * Maximum number of groups that are processed per check interval. Processing a group means applying
+ * its pending log entries or trying to unload it, which can block the thread for a millisecond.
  */
 const KEPT_UP_PER_LOOK = 128;
 
 /** Interval between checks for groups whose members differ from the cluster's. */
 const ALIGN_MS = 100;
 
-/** Timeout of the ping with which a non-voter wakes a group on the voters. */
+/** Timeout of the ping that a non-voter sends to make the voters load an idle group. */
 const WAKE_MS = 5000;
 
 /** Maximum number of packets queued for a group that is being opened. The rest are dropped. */
 const WAITING_MAX = 256;
 
 /**
- * Manages all replication groups of a node, except the cluster group. An idle group "sleeps", which
- * means that it is closed and only the tail of its log stays in memory. It wakes when a client or
- * another member needs it.
+ * Manages a node's replication groups, except the one that defines the cluster's members. An idle
+ * group "sleeps": it is closed, and only the tail of its log stays in memory. It wakes when a
+ * client or another member needs it.
  *
- * A group sleeps on all members together, once each has stored every entry (`sleep.ts`). So
- * whichever member wakes first can become leader.
+ * A group goes to sleep only when all members have stored every log entry (`sleep.ts`). Their logs
+ * are then equal, so whichever member wakes first can win an election.
  */
 export class Groups {
-  /** Whether every group that has node `id` as a member is registered. The catalog sets this. */
+  /** Whether this node knows of all groups that node `id` belongs to. Callers may replace this. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
@@ -146,17 +146,17 @@ export class Groups {
       isRemoved: false,
     };
     this.#groups.set(group, hosted);
-    // A group that may have lost entries must be awake for its leader to repair it.
+    // If this node may have lost log entries, open the group so that the leader can resend them.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
     else if (this.#members.length > 0 && hasOthers(hosted, this.#members)) {
-      // The group still lists a node that is leaving. Update it now, so that the node can leave.
+      // A node cannot leave the cluster while this group lists it, so update the members now.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }
     return hosted.usage;
   }
 
-  /** Wakes the group and prevents it from sleeping again. */
+  /** Loads the group into memory and keeps it there, even when it is idle. */
   keepAwake(group: GroupId): void {
     const hosted = this.#groups.get(group);
     if (hosted === undefined || hosted.staysAwake) return;
@@ -200,11 +200,11 @@ export class Groups {
     const hosted = this.#groups.get(group);
     this.#groups.delete(group);
     this.#port.remove(group);
-    // Deliver the queued calls, so that their senders get an error response.
+    // Process the queued requests. The group is gone, so their senders get an error response.
     if (hosted !== undefined) this.#deliver(hosted);
   }
 
-  /** Wakes a group for a local client. `onAwake` is called unless the group is already in use. */
+  /** Makes a group available to local clients, then calls `onAwake`. No-op if already available. */
   wake(group: GroupId): void {
     const hosted = this.#groups.get(group);
     if (hosted === undefined) return;
@@ -245,7 +245,7 @@ export class Groups {
     if (hosted !== undefined) this.#use(hosted);
   }
 
-  /** Sets the cluster's members and starts applying them to every group. */
+  /** Records the cluster's members, and starts changing every group to have the same members. */
   follow(members: readonly Member[]): void {
     this.#members = members;
     for (const { open } of this.#groups.values()) open?.group.membership.follow(members);
@@ -253,7 +253,7 @@ export class Groups {
     this.#align();
   }
 
-  /** Whether `id` is a committed member of any group, as far as this node knows. */
+  /** Whether node `id` is in the committed configuration of any group known to this node. */
   hasMember(id: NodeId): boolean {
     return [...this.#groups.values()].some((hosted) => {
       const core = hosted.open?.group.replica.core;
@@ -295,7 +295,7 @@ export class Groups {
     });
   }
 
-  /** Opens a group's state machine. A witness stores no data, and gets a stub at `index`. */
+  /** Opens a group's state machine, or a stub if this node is a witness (stores only logs). */
   #openMachine(hosted: HostedGroup, index: Index, done: (machine: Machine) => void): void {
     if (this.#port.isWitness) {
       done(new WitnessMachine(index, this.#port.clock, () => logStartOf(hosted)));
@@ -334,7 +334,7 @@ export class Groups {
     this.#lookSoon();
   }
 
-  /** Starts an election, or wakes the voters if this node cannot vote. */
+  /** Starts an election. A non-voter cannot, so it pings the voters to make them load the group. */
   #lead({ id: group, replica: { raft } }: Group): void {
     raft.campaignNow();
     if (raft.role !== 'learner') return;
@@ -342,7 +342,7 @@ export class Groups {
     for (const voter of raft.config.voters) this.#port.calls.call(voter, question, () => {});
   }
 
-  /** Delivers a group's queued packets. Any that it cannot handle yet are queued again. */
+  /** Delivers a group's queued packets. Packets that the group is not ready for are requeued. */
   #deliver({ waiting }: HostedGroup): void {
     for (const { from, packet } of waiting.splice(0)) this.#port.deliver(from, packet);
   }
@@ -396,7 +396,7 @@ export class Groups {
     return progress.every(({ match }) => match >= last);
   }
 
-  /** Puts a group to sleep if it is idle on all members. */
+  /** Unloads a group from memory if all its members agree that it is idle. */
   #offer(hosted: HostedGroup): void {
     const { replica } = must(hosted.open, () => 'The group is not awake').group;
     hosted.isOffered = true;
@@ -423,7 +423,7 @@ export class Groups {
     });
   }
 
-  /** Handles the leader's request to prepare the group for sleep. */
+  /** Handles the leader's request to save an idle group to disk before the group is unloaded. */
   #settleFor(group: GroupId, done: (at: Position | null) => void): void {
     const hosted = this.#groups.get(group);
     if (hosted?.stage === 'asleep') {
@@ -433,7 +433,7 @@ export class Groups {
     } else done(null);
   }
 
-  /** Saves a group's data to disk. `done` gets its last log position, or null if it is busy. */
+  /** Saves a group to disk. `done` gets the last log position, or null if the group is busy. */
   #settle(hosted: HostedGroup, done: (at: Position | null) => void): void {
     const { open } = hosted;
     const { clock } = this.#port;

@@ -20,10 +20,14 @@ export interface Flushable {
 }
 
 /**
- * Runs the replicas of one process, which share a disk, a network and a clock. Work is batched in
- * turns. A turn runs after the events of an event loop iteration (`Clock.defer`), or immediately if
- * requests are not concurrent. It drains each replica with pending work, sends the messages that
- * need no disk write, and then writes and syncs the journal once for all replicas.
+ * Runs the replicas of one process, which share a disk, a network and a clock.
+ *
+ * Work is done in batches, called turns. In a turn, the host first lets each replica process its
+ * pending work. Next, it sends the messages that need not wait for a disk write. Finally, it writes
+ * and syncs the journal once for all replicas.
+ *
+ * A turn normally waits for the end of the event loop iteration, so that concurrent requests share
+ * the turn. If requests arrive one at a time, the turn does not wait.
  */
 export class Host {
   readonly #clock: Clock;
@@ -122,7 +126,10 @@ export class Host {
     this.#arm(turned);
   }
 
-  /** Reads `#closed` through a call, since TypeScript cannot see that a callback may change it. */
+  /**
+   * Returns `#closed`. After one direct check of the field, TypeScript assumes that it stays false,
+   * although a callback may have set it. Calling a method avoids that assumption.
+   */
   #stopped(): boolean {
     return this.#closed;
   }

@@ -15,9 +15,9 @@ import type { Usage } from './usage.ts';
 export interface GroupPlan {
   readonly group: GroupId;
   /**
-   * The group's initial members. Each of them must be given the same list, from which it writes the
-   * first log entry. All other nodes receive that entry through replication. The list is empty if a
-   * single node creates the group.
+   * The nodes that create the group together. They must all be given the same list, because each of
+   * them writes the list as its first log entry. The list is empty if one node creates the group
+   * alone and replicates it to the others.
    */
   readonly founders: readonly Member[];
   /** Whether the group stays in memory when idle. */
@@ -30,7 +30,7 @@ export interface HostedGroup {
   readonly usage: Usage;
   staysAwake: boolean;
   stage: 'asleep' | 'waking' | 'awake' | 'leaving';
-  /** The group's log while the group is asleep; null if this node has no log for it yet. */
+  /** The group's log, kept here while `stage` is 'asleep'. Null if this node has no log yet. */
   log: RestoredGroup | null;
   open: {
     readonly group: Group;
@@ -63,14 +63,14 @@ export function isBehind({ open, isUsed }: HostedGroup): boolean {
   return !isUsed && replica !== undefined && hasCommands(replica, replica.applied);
 }
 
-/** Returns the index before the first log entry. The group must be awake. */
+/** Returns the index just before the first log entry. The group must be open. */
 export function logStartOf({ open }: HostedGroup): Index {
   return must(open, () => 'The group is not awake').group.replica.core.first - 1;
 }
 
 /**
- * Returns the members of a Raft group, as far as this node knows them. Returns an empty list for an
- * open chain, because a chain's members are stored in the catalog.
+ * Returns the members of a Raft group, as far as this node knows them. If the group is running with
+ * chain replication instead, returns an empty list, because the catalog stores its members.
  */
 export function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
   const core = open?.group.replica.core;
@@ -90,7 +90,10 @@ export function membersIn(log: RestoredGroup | null): readonly Member[] {
   return config?.members ?? [];
 }
 
-/** Whether both lists contain the same members, compared by data directory id. */
+/**
+ * Whether both lists have the same members. A member is identified by its `incarnation`, the unique
+ * id of its data directory.
+ */
 export function isEqual(left: readonly Member[], right: readonly Member[]): boolean {
   const incarnations = new Set(left.map(({ incarnation }) => incarnation));
   return left.length === right.length && right.every((one) => incarnations.has(one.incarnation));

@@ -48,10 +48,12 @@ export interface JoinerOptions {
 }
 
 /**
- * Brings a node with an empty data directory into a cluster. The founders (initial members) wait
- * until all nodes with the same founder list are connected. The one with the lowest id then creates
- * the cluster, durably, with all founders as voters. Every other node sends join requests to its
- * peers until it is accepted.
+ * Brings a node with an empty data directory into a cluster.
+ *
+ * The initial members of a new cluster are called founders, and must all be configured with the
+ * same list of founders. Once they are all connected, the founder with the lowest id creates the
+ * cluster, with all founders as voters. Every other node sends join requests to its peers until it
+ * is accepted.
  */
 export class Joiner {
   readonly #options: JoinerOptions;

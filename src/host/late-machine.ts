@@ -18,7 +18,7 @@ export class LateMachine implements Machine {
   #onFatal: (error: Error) => void = () => {};
   #onDamaged: () => void = () => {};
 
-  /** `durable` is the index that was on disk when this process closed the state machine. */
+  /** `durable` is the index of the last log entry that the state machine has saved to disk. */
   constructor(durable: Index, open: OpenMachine) {
     this.durable = durable;
     this.#open = open;
@@ -51,8 +51,8 @@ export class LateMachine implements Machine {
       this.#machine = machine;
       machine.onFatal = this.#onFatal;
       machine.onDamaged = this.#onDamaged;
-      // A different index means that the files were modified while the state machine was closed.
-      // Report that as damage before any waiting caller uses the data.
+      // The state machine should reopen at the log index that it last saved. If it does not, its
+      // files were modified while it was closed. Report that before any caller uses the data.
       if (machine.applied !== this.durable) this.#onDamaged();
       for (const wait of this.#waiting?.splice(0) ?? []) wait(machine);
     });

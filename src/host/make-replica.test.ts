@@ -115,7 +115,7 @@ test('makeReplica() durably records that the log lost applied entries', () => {
   const disk = diskWith(foundingWrite([SELF]));
   assert.equal(reasonOn(disk), null);
   assert.equal(start(disk, 5).raft.status().recovering, true);
-  assert.match(reasonOn(disk) ?? '', /ahead of the log/);
+  assert.match(reasonOn(disk) ?? '', /missing from the log/);
   assert.equal(
     start(disk, 1).raft.status().recovering,
     true,
@@ -175,7 +175,7 @@ test('makeReplica() does not apply overwritten entries that reappear after journ
   }
 });
 
-/** Corrupts the journal frame whose entries contain `byte`, including the frame's header. */
+/** Finds a journal frame by searching for the value `byte`, and corrupts its header and data. */
 function loseFrame(disk: MemoryDisk, byte: number): void {
   for (const name of disk.list('/data/journal')) {
     const segment = `/data/journal/${name}`;

@@ -37,7 +37,7 @@ export interface ReplicaEvents {
   onDamaged(): void;
 }
 
-/** A new replica, and the snapshot whose installation a crash interrupted, if any. */
+/** The result of `makeReplica`. `unfinished` is set if a crash interrupted a snapshot install. */
 export interface MadeReplica {
   readonly replica: Replica;
   /** The snapshot that must still be loaded into the state machine, or null. */
@@ -65,9 +65,10 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
   if (start.lost !== null)
     logger.warn?.('Waiting for a copy of the data from another node', { reason: start.lost });
   if (start.restored.recovering && (parts.restored?.recovering ?? null) === null) {
-    // The log and the database do not match, which the journal cannot detect on its own. Mark the
-    // group as damaged in the journal, so that the node still knows after a restart.
-    journal.damaged(group, start.lost ?? 'the state is ahead of the log', () => {});
+    // The Raft log does not match the database. Record the damage in the journal (the log storage
+    // on disk), so that the node still knows about it after a restart.
+    const reason = start.lost ?? 'the database has applied entries that are missing from the log';
+    journal.damaged(group, reason, () => {});
     journal.flush();
   }
   const core = makeCore(parts, start.restored);
@@ -129,9 +130,9 @@ export interface Start {
 }
 
 /**
- * Compares the log with the state machine at startup. If the state machine is behind, the missing
- * entries are reapplied. If they are no longer in the log, it needs a snapshot, from disk or from
- * another node. If the state machine is ahead, the log must have lost entries.
+ * Compares the log with the state machine at startup. A state machine that is behind catches up
+ * from the log. If the log no longer has the needed entries, a snapshot must be loaded from disk or
+ * from another node. A state machine that is ahead shows that the log has lost entries.
  */
 export function reconcile(
   group: RestoredGroup | null,
@@ -143,11 +144,11 @@ export function reconcile(
   const entries = group?.entries ?? [];
   const last = mark.index + entries.length;
   const commit = Math.max(group?.commit ?? 0, mark.index);
-  assert(commit <= last, () => `Restored commit ${commit} beyond the last entry ${last}`);
+  assert(commit <= last, () => `The saved commit index ${commit} exceeds the last index ${last}`);
   const recovering = (group?.recovering ?? null) !== null;
   const base = { hardState, mark, entries, commit };
   if (applied > last) {
-    // The state machine is ahead of the log, so the log has lost acknowledged entries.
+    // The state machine has applied entries that are not in the log, so the log has lost them.
     return whole({ ...base, applied: last, recovering: true }, null);
   }
   if (applied >= mark.index) return whole({ ...base, applied, recovering }, null);

@@ -6,7 +6,7 @@ export function memberOf(hello: Member): Member {
   return { id, incarnation, peerAddress, clientAddress, role, zone };
 }
 
-/** Whether two members have the same id and data directory. */
+/** Whether two members have the same node id and the same data directory id (`incarnation`). */
 export function isSame(left: Member, right: Member): boolean {
   return left.id === right.id && left.incarnation === right.incarnation;
 }

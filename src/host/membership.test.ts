@@ -202,7 +202,7 @@ test('a node can rejoin with a new data directory only after its removal has com
   };
   agree();
   join();
-  assert.match(told.join(), /c is already a member with another data directory/);
+  assert.match(told.join(), /member named c exists with another data directory/);
   clock.advance(1100);
   agree();
   join();

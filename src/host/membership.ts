@@ -85,8 +85,9 @@ export class Membership {
   }
 
   /**
-   * Whether a node is in the committed configuration. Compares data directories, because a removed
-   * node may return with the same id and a new directory.
+   * Whether a node is in the committed configuration. The node is identified by `incarnation`, the
+   * unique id of its data directory. The node id is not enough, because a removed node may return
+   * with the same node id and a new directory.
    */
   isMember({ incarnation }: Member): boolean {
     const { settledConfig } = this.#replica.raft;
@@ -107,13 +108,15 @@ export class Membership {
   }
 
   /**
-   * Removes `id` from the cluster. The node stays a member until every database has removed it,
-   * because a database may need its vote to do so. Leader only; an unknown id is not an error.
+   * Removes node `id` from the cluster. First, each database removes the node from its own members.
+   * That change may need the node's vote, so the node stays in the cluster until all databases are
+   * done. Call this only on the leader. An unknown id is not an error.
    */
   remove(id: NodeId, deadline: number, done: (outcome: MembershipOutcome) => void): void {
     const { members } = this.config;
     const known = members.find((member) => member.id === id);
-    // Wait for pending changes, so that concurrent removals see which members remain.
+    // Wait until any earlier membership change is committed. Only then is it certain which members
+    // would remain after this removal.
     if (known === undefined || this.#isPending) {
       this.#settle(deadline, done, () => {
         this.remove(id, deadline, done);
@@ -134,8 +137,8 @@ export class Membership {
   }
 
   /**
-   * Updates a member's record from its handshake. Called when a member connects and when the leader
-   * changes.
+   * Updates a member's details, such as its addresses and role, to those that it sent in its
+   * connection handshake (`hello`). Called when a member connects and when the leader changes.
    */
   onHello(hello: Member): void {
     const known = this.config.members.find(({ id }) => id === hello.id);
@@ -147,9 +150,9 @@ export class Membership {
   }
 
   /**
-   * Sets the target members; the leader applies the differences one at a time. A node with a new
-   * data directory counts as a new member, and is added after the old one is removed. An empty list
-   * is ignored, because it means that this node does not know the cluster's members yet.
+   * Sets the members that this group should have. The leader then adds, updates or removes members
+   * one at a time. If a node has a new data directory, the node is removed and then added again. An
+   * empty list is ignored, because it means that this node does not know the cluster's members yet.
    */
   follow(members: readonly Member[]): void {
     if (this.#replica.isChain || members.length === 0) return;
@@ -185,10 +188,10 @@ export class Membership {
   }
 
   /**
-   * Adds, updates or removes one member, to bring the group closer to the target members. Removals
-   * normally come first, because a new member may reuse an old id. After a failure the retry uses
-   * the opposite order (`joinsFirst`), because the last voter cannot be removed until its successor
-   * has joined.
+   * Adds, updates or removes one member, to bring the group closer to the members in `#wanted`.
+   * Removals normally come first, because a new member may reuse the id of an old one. But removing
+   * the only voter fails until another member has joined. So after each failure, the retry switches
+   * between removing first and adding first (`joinsFirst`).
    */
   #follow(joinsFirst = false): void {
     const wanted = this.#wanted;
@@ -217,8 +220,9 @@ export class Membership {
   }
 
   /**
-   * Checks with a linearizable read that `member` is leaving the cluster or has left it. Without
-   * the read, a node whose member list is outdated would remove the members that joined later.
+   * Checks with a linearizable read that `member` is leaving the cluster or has left it. This
+   * node's list of cluster members may be outdated. Without the check, a member that has just
+   * joined could be missing from that list and be removed by mistake.
    */
   #confirmLeaving(member: Member, done: (isConfirmed: boolean) => void): void {
     const cluster = this.#clusterReplica();
@@ -236,8 +240,8 @@ export class Membership {
   /** Whether a connected learner is waiting to be promoted. */
   #isWaiting(): boolean {
     const { members, learners, voters } = this.config;
-    // Check every voter, without stopping at the first lost one. A node's measured downtime
-    // restarts at zero unless the node is checked regularly.
+    // Use `filter`, not `some`, so that `#isLost` is called for every voter. That call tracks how
+    // long a node has been unreachable, and starts again from zero unless it is made regularly.
     const lost = voters.filter((id) => this.#isLost(id));
     const isPlaceFree = lost.length > 0 || voters.length % 2 === 0;
     return members.some(({ id, role }) => {
@@ -255,8 +259,8 @@ export class Membership {
     return {
       isCurrent: (id) => this.#absence.of(id) === 0 && this.#isClose(id),
       isLost: (id) => this.#isLost(id),
-      // Wait a moment after a configuration or leader change before removing a node. It may be a
-      // member of a new database that this node has not heard of yet.
+      // Wait a moment after a configuration or leader change before removing node `id`. That node
+      // may be a member of a new database that the leader has not heard of yet.
       isFree: (id) => settledMs >= WATCH_MS && !this.#isNeeded(id),
     };
   }
@@ -273,9 +277,11 @@ export class Membership {
   }
 
   /**
-   * If this leader is leaving the cluster, transfers leadership to a voter that stays. The
-   * databases stop replicating to a leaving node, so it could not tell which members they still
-   * need. Returns whether a transfer was started.
+   * If this leader is leaving the cluster, transfers leadership to a voter that stays. Returns
+   * whether a transfer was started.
+   *
+   * The leader must know the members of every database, to decide when a node can be removed. A
+   * leaving node cannot know them, because the databases stop replicating to it.
    */
   #yield(): boolean {
     const { members, voters } = this.config;
@@ -374,8 +380,8 @@ export class Membership {
   }
 
   /**
-   * Whether a refused membership change should be retried. That is the case until the deadline, if
-   * another change is pending or the leader is not ready yet.
+   * Whether a refused membership change should be retried. The deadline must not have passed, and
+   * the cause must be temporary: another change is pending, or the leader is not ready yet.
    */
   #mayRetry(outcome: ProposalOutcome, deadline: number): boolean {
     if (outcome.kind !== 'refused') return false;
@@ -384,7 +390,7 @@ export class Membership {
   }
 }
 
-/** Whether a member's role allows it to remain or become a voter with data. */
+/** Whether a member's role lets it both store data and vote, now or after a promotion. */
 function canVote({ role }: Member): boolean {
   return role === 'voter' || role === 'standby';
 }

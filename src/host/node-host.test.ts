@@ -28,7 +28,7 @@ const CONFIG = { ...EMPTY_CONFIG, voters: ['a', 'b', 'c'], members: MEMBERS };
 const MARK = { index: 50, term: 1, config: CONFIG };
 const DIRECTORY = '/data/snapshots';
 
-/** A state machine at entry 5, whose restore completes only when the test allows it. */
+/** A state machine that has applied 5 log entries. `restore` completes on a call of `takeOver`. */
 class SlowMachine extends IdleMachine {
   readonly restored: string[] = [];
   takeOver: (applied: number) => void = () => {};
@@ -200,8 +200,9 @@ test('NodeHost does not treat a peer as removed if its addition was rolled back'
     founders: '',
     recovering: [],
   };
-  // Leader `b` adds `d` and then fails. The next leader, `c`, overwrites that entry. This node must
-  // still admit `d`, because `c` may have added it again in an entry that has not arrived yet.
+  // Leader `b` appends an entry that adds node `d` to the cluster. The next leader, `c`, overwrites
+  // that entry. This node must still accept connections from `d`, because `c` may have added `d`
+  // again in an entry that has not arrived yet.
   const previous = { index: 50, term: 1 };
   hear({ from: 'b', term: 2, previous, entries: [config(51, 2, withD)], commit: 50 });
   const noop: Entry = { index: 51, term: 3, kind: 'noop', data: NO_BYTES };

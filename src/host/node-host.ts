@@ -46,9 +46,9 @@ const REFUSAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.
 
 /** Runs one cluster node: joins or bootstraps the cluster, runs its groups, and admits peers. */
 export class NodeHost implements TransportEvents {
-  /** All groups except the cluster group. */
+  /** All replication groups, except the one that defines the cluster's members. */
   readonly groups: Groups;
-  /** Layouts, leases and coordination for the groups that use chain replication. */
+  /** Manages the groups that use chain replication, including their node order and leases. */
   readonly chains: Chains;
   /** Handles requests to add a node to the cluster or to remove one. */
   readonly requests: ClusterRequests;
@@ -141,9 +141,9 @@ export class NodeHost implements TransportEvents {
   }
 
   /**
-   * Resumes membership, or starts joining or bootstrapping a cluster. The transport must already be
-   * reachable at `peerAddress`. Returns false if the node must first wait for other nodes or for
-   * the cluster's initial data.
+   * Starts the node. If it has no cluster yet, it begins to join or create one. The transport must
+   * already be reachable at `peerAddress`. Returns false if startup has to wait for other nodes or
+   * for the cluster's initial data.
    */
   start(peerAddress: Address): boolean {
     this.#peerAddress = peerAddress;
@@ -179,7 +179,7 @@ export class NodeHost implements TransportEvents {
     this.#connect();
   }
 
-  /** Deletes the first database if an interrupted bootstrap left it behind. */
+  /** Deletes any database left behind by an interrupted attempt to create a cluster. */
   #forgetFirst(): void {
     const { journal, snapshots } = this.#ports;
     this.#isNew = true;
@@ -187,7 +187,7 @@ export class NodeHost implements TransportEvents {
     snapshots.forget(FIRST_GROUP);
   }
 
-  /** Initializes a registered group from the database copy that `write` produces. */
+  /** Gives a new group its initial data. The `write` callback writes that data to a file. */
   async found(group: GroupId, write: WriteCopy): Promise<void> {
     const { snapshots, journal } = this.#ports;
     const first = await foundingWriteOnCopy(group, foundersIn(this.config), snapshots, write);
@@ -204,7 +204,7 @@ export class NodeHost implements TransportEvents {
     for (const { replica } of this.#awake.values()) replica.refuseWrites(refuse);
   }
 
-  /** Leaves chains and transfers leadership where possible, then calls `done`. */
+  /** Takes this node out of replication chains, tries to transfer leadership, then calls `done`. */
   handOver(timeoutMs: number, done: () => void): void {
     const replicas = [...this.#awake.values()].map(({ replica }) => replica);
     this.chains.leave(() => handOver(replicas, { clock: this.#ports.clock, timeoutMs }, done));
@@ -257,8 +257,8 @@ export class NodeHost implements TransportEvents {
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
     if (code === 'not-member') this.#roster.onRefused();
-    // Stop the node, unless the peer merely belongs to another cluster and this node has other
-    // members to work with. In that case, only one of its addresses is wrong.
+    // These rejections are fatal, with one exception. If this node's cluster has several members,
+    // `wrong-cluster` may only mean that another cluster now uses one member's address.
     const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
     if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
   }
@@ -355,7 +355,7 @@ export class NodeHost implements TransportEvents {
     this.#bootstrap(foundingWriteOfOne(this.self, members));
   }
 
-  /** Creates a cluster. Its first entry is made durable before other nodes learn of it. */
+  /** Creates a cluster. Makes the first log entry durable before announcing the cluster. */
   #bootstrap(write: Write): void {
     const { journal, logger } = this.#ports;
     journal.append(CLUSTER_GROUP, write, () => {
@@ -458,7 +458,7 @@ export class NodeHost implements TransportEvents {
     return opened;
   }
 
-  /** Refreshes member addresses, which may have changed while there was no leader. */
+  /** Handles a leader change. Rechecks member addresses, because only a leader can update them. */
   #onLeader({ membership }: Group, leader: NodeId | null): void {
     for (const hello of [this.self, ...this.#ports.transport.connected()])
       membership.onHello(hello);
@@ -466,7 +466,7 @@ export class NodeHost implements TransportEvents {
     if (leader !== null && this.#contacts.onLeader()) this.#connect();
   }
 
-  /** Applies the cluster's members, except the leaving ones, to every group. */
+  /** Updates every group to have the same members as the cluster, minus nodes that are leaving. */
   #onMembers(): void {
     const { members } = this.#newRoster();
     this.groups.follow(members.filter(({ role }) => role !== 'leaving'));

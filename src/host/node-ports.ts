@@ -15,7 +15,10 @@ import type { JoinPlan } from './founding.ts';
 import type { Group } from './group.ts';
 import type { Participation } from './participation.ts';
 
-/** The replication group that defines the cluster's members. Its database is the catalog. */
+/**
+ * The replication group that manages cluster membership. Its database, called the catalog, holds
+ * the cluster's metadata.
+ */
 export const CLUSTER_GROUP: GroupId = 0;
 
 /** The group of the first database, which is created together with the cluster. */
@@ -92,8 +95,8 @@ export interface NodeHostOptions extends Participation {
 }
 
 /**
- * Whether a node stores only the log of `group`, and not its data. For a witness, that is true of
- * every group except the catalog.
+ * Whether a node stores only the log of `group`, and not its database. A node with the role
+ * `witness` does this for every group except `CLUSTER_GROUP`, which holds the cluster's metadata.
  */
 export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boolean {
   return role === 'witness' && group !== CLUSTER_GROUP;
@@ -101,7 +104,7 @@ export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boole
 
 /** Events that the node reports to its owner. */
 export interface NodeHostEvents {
-  /** Called once the node is a cluster member; `group` is the cluster group. */
+  /** Called once the node is a cluster member. `group` is the Raft group for membership. */
   onEntered(group: Group): void;
   /** Called when a group becomes available to clients. */
   onAwake(group: Group): void;

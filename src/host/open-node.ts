@@ -32,7 +32,7 @@ import { SystemClock, SystemRandom } from './system.ts';
 /** How long a leader that is shutting down waits for another node to take over. */
 const HAND_OVER_MS = 2000;
 
-/** The snapshot chunk size: large enough to be efficient, small enough not to delay messages. */
+/** Snapshots are sent in chunks of this size. Larger chunks would delay other messages. */
 const SNAPSHOT_PIECE_BYTES = 1024 * 1024;
 
 /** Fixed settings that operators cannot change. */
@@ -90,10 +90,10 @@ export interface SystemPorts {
   readonly transport: TransportFactory;
 }
 
-/** The location and dependencies of a group's database. */
+/** What is needed to open a database: its directory, the file system and a clock. */
 export interface MachinePlace {
   readonly directory: string;
-  /** Whether this process closed the database earlier, so it needs no crash recovery. */
+  /** True if this process closed the database cleanly earlier. No crash recovery is needed then. */
   readonly isSettled: boolean;
   readonly disk: Disk;
   readonly clock: Clock;
@@ -114,14 +114,16 @@ export interface OpenedNode {
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
   checkFreeSpace(bytes: number): void;
   /**
-   * Starts the node. `events.onEntered` is called once it is a cluster member. Returns false if it
-   * must first wait for other nodes.
+   * Starts the node. Returns false if the node must wait for other nodes before it can become a
+   * cluster member. The `events.onEntered` callback runs when the node has become a member.
    */
   start(): boolean;
   /**
-   * Removes this node from the cluster and all databases, unless it is the only member. Call `stop`
-   * afterwards. If a removed node is started again, it starts as a new node. Returns null on
-   * success, or an error of the form `code: message` if the node may still be a member.
+   * Ends this node's membership of the cluster and of every database's replication group, unless it
+   * is the only member. Call `stop` afterwards. At its next start, a removed node starts empty.
+   *
+   * Returns null on success. Otherwise returns an error as `code: message`, and the node may still
+   * be a member.
    */
   leaveCluster(): Promise<string | null>;
   stop(): Promise<void>;
@@ -181,7 +183,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
     },
     options.events,
   );
-  // Apply the current disk space status. Changes reported before `host` was created were ignored.
+  // Disk space may have run low before `host` existed. If so, make `host` refuse writes now.
   host.refuseWrites(space.low);
   late.host = host;
   undo.defer(() => host.close());
@@ -219,7 +221,10 @@ function makeMachines(
   });
 }
 
-/** Holds the host once it is created, and any fatal error that occurred earlier. */
+/**
+ * Lets a disk error be reported while the node is still being opened. Until the `NodeHost` is
+ * created, `host` is null and the first error is saved in `failure`.
+ */
 interface Late {
   host: NodeHost | null;
   failure: Error | null;
@@ -283,7 +288,8 @@ function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
   const self = ownAddress(options);
   const plan = planJoin({ self, join, expect });
   const { rejoin } = storage.directory;
-  // A node that bootstrapped alone and later left must rejoin, not create a second cluster.
+  // If this node has left a cluster, `rejoin` holds the addresses of that cluster's members. The
+  // node must then join them again, even if its options tell it to create a single-node cluster.
   const isAlone = plan.isAlone || plan.founders === self;
   if (isAlone && rejoin.length > 0) return { ...EMPTY_JOIN_PLAN, join: rejoin };
   if (!plan.isAlone || options.role !== 'witness') return plan;
@@ -293,9 +299,9 @@ function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
 
 /**
  * Checks that the node has not switched to or from the witness role since it joined. A witness
- * stores no data, and the other members rely on knowing which nodes do.
+ * votes but stores no data, and the other members must know which nodes have the data.
  *
- * @throws {QuorliteError} `configuration` when it would become a witness, or cease to be one
+ * @throws {QuorliteError} `configuration` if the node would become a witness, or cease to be one
  */
 function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
   const { incarnation } = storage.directory;
@@ -309,7 +315,7 @@ function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
   );
 }
 
-/** Returns the advertised peer address, as far as it is known before the port is bound. */
+/** Returns the configured address at which other nodes reach this node, or '' if there is none. */
 function ownAddress({ peerAdvertise, peerAddress }: OpenNodeOptions): Address {
   return peerAdvertise ?? peerAddress ?? '';
 }
@@ -395,8 +401,9 @@ async function makeTransport(
       zone,
       version,
       entryFormat,
-      // The handshake must list the initial members from the start. A peer may connect before
-      // `host.start()` updates the handshake, and it is sent only once per connection.
+      // The cluster's initial members. `host.start()` also sets this field, but that is too late
+      // for a peer that connects earlier, because each peer gets this handshake only once per
+      // connection.
       founders: parts.founders,
       recovering: [],
       peerAddress: ownAddress(options),

@@ -13,7 +13,7 @@ import type { RestoredGroup } from './node-ports.ts';
 export interface StorageOptions {
   readonly disk: Disk;
   readonly path: string;
-  /** The node id. If null, the id stored in the directory is used, or else `defaultId`. */
+  /** The node id. If null, the stored id is used. If none is stored, `defaultId` is used. */
   readonly id: NodeId | null;
   readonly defaultId: NodeId;
   readonly version: string;

@@ -2,7 +2,10 @@ import type { Role } from '../base/role.ts';
 import type { Joining } from './join.ts';
 import type { ReapLimits } from './reaper.ts';
 
-/** Authorizes a new node's join request. Calls `done` with null (allowed) or `code: message`. */
+/**
+ * Decides whether a new node may join. Calls `done` with null to allow it, or with an error text of
+ * the form `code: message` to refuse it.
+ */
 export type JoinGuard = (joining: Joining, done: (refusal: string | null) => void) => void;
 
 /** A node's role, and its settings for joining, admitting and removing members. */

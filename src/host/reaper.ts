@@ -51,8 +51,8 @@ export class Reaper {
   }
 
   /**
-   * Returns the members that have been unreachable for too long. Every member is checked each time,
-   * because a node's measured downtime restarts at zero unless it is checked regularly.
+   * Returns the members that have been unreachable for too long. It queries the downtime of every
+   * member on each call, because `absence` resets a downtime that has not been queried recently.
    */
   #due(): readonly Member[] {
     const { absence, limits, led } = this.#options;

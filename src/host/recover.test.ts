@@ -49,7 +49,10 @@ function openDisk(disk: MemoryDisk): StoredNode & { readonly failed: Promise<nev
   };
 }
 
-/** Recovers the node on `disk` as a single-node cluster, with databases at index `applied`. */
+/**
+ * Recovers the node on `disk` as a single-node cluster. `applied` is the index of the last log
+ * entry that each database is assumed to contain.
+ */
 async function recover(disk: MemoryDisk, applied = 0): Promise<void> {
   const stored = openDisk(disk);
   const { storage, failed } = stored;
@@ -130,8 +133,8 @@ test('makeClusterAlone() can be repeated after a crash at any disk operation', a
       }
     }
   }
-  // A crash may leave only the cluster group with its old voters, because it is written last. That
-  // outcome is allowed, but need not occur.
+  // Recovery updates the groups one after another. A crash in between leaves one group with the old
+  // voters (abc) and the other with the new voter (a). This outcome is allowed but not required.
   seen.delete('new abc a');
   assert.deepEqual([...seen].sort(), ['new a a', 'new abc abc', 'old abc abc']);
 });

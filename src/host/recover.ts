@@ -49,9 +49,9 @@ export function examineGroup(
  * Durably turns this node into a single-node cluster. All log entries are kept and committed,
  * because any of them may have been acknowledged.
  *
- * The cluster id is changed first, so that old members can no longer connect and see the new
- * configurations. The cluster group's configuration is written last. If the call is interrupted,
- * the node therefore cannot become the cluster's leader, and the call can be repeated.
+ * The cluster id is changed first, so that the former members can no longer connect. Then this node
+ * is made the only member of each Raft group. The group that manages the cluster comes last, so the
+ * node cannot lead the cluster until all groups are done. An interrupted call can be repeated.
  */
 export async function makeClusterAlone(
   storage: NodeStorage,
@@ -76,7 +76,10 @@ export async function makeClusterAlone(
   return cluster;
 }
 
-/** Returns this node's member record. Its addresses are refreshed when it becomes leader. */
+/**
+ * Returns this node's member record. The addresses in the record may be stale or empty. The node
+ * updates them when it becomes the leader.
+ */
 function memberOf(storage: NodeStorage): Member {
   const { node: id, incarnation } = storage.directory;
   const members = membersIn(storage.restored(CLUSTER_GROUP));

@@ -14,7 +14,7 @@ import type { JoinGuard } from './participation.ts';
 /** The state that a cluster member needs to handle join and remove requests. */
 export interface MemberContext {
   readonly cluster: ClusterId;
-  /** The replica of the cluster group. */
+  /** This node's replica of the Raft group that manages cluster membership. */
   readonly replica: Replica;
   readonly membership: Membership;
 }
@@ -57,8 +57,8 @@ export class ClusterRequests {
   }
 
   /**
-   * Removes node `id` from the cluster, which waits until no database needs it. Calls `done` with
-   * null on success, or with an error of the form `code: message`.
+   * Removes node `id` from the cluster. The removal waits until no database depends on that node.
+   * Calls `done` with null on success, or with an error of the form `code: message`.
    */
   remove(id: NodeId, timeoutMs: number, done: (error: string | null) => void): void {
     this.#take(TOPIC.remove, { id, timeoutMs }, done);
@@ -67,7 +67,7 @@ export class ClusterRequests {
   #take(topic: number, fields: Fields, answer: Answer): void {
     const inside = this.#port.inside();
     if (inside === null) {
-      answer('not-ready: This node is not part of a cluster itself yet', NO_BYTES);
+      answer('not-ready: The contacted node is not part of a cluster yet', NO_BYTES);
       return;
     }
     const request = requestOf({ topic, fields, answer }, this.#ports.clock);
@@ -94,8 +94,8 @@ export class ClusterRequests {
       answer(null, encodeJoinAnswer({ cluster, members: membership.config.members }));
     };
     if (membership.isMember(member)) {
-      // The node is already listed, typically as an initial member of a new cluster. Start an
-      // election soon, because its vote may complete the majority needed to elect the first leader.
+      // The joining node is already a member, typically of a new cluster that has no leader yet.
+      // Start an election soon, because a majority of the voters may now be running.
       replica.raft.campaignSoon();
       this.#port.schedule();
       accept();

@@ -41,7 +41,10 @@ export class SleepAgreement {
   readonly #calls: Calls;
   readonly #channel: GroupId;
 
-  /** The protocol's messages are addressed to the group `channel`, which must always be open. */
+  /**
+   * Every request between nodes is addressed to a group. This class addresses all its requests to
+   * the group `channel`, so that group must never be unloaded.
+   */
   constructor(calls: Calls, channel: GroupId, handlers: SleepHandlers) {
     this.#calls = calls;
     this.#channel = channel;
@@ -55,7 +58,7 @@ export class SleepAgreement {
     });
   }
 
-  /** Asks `members` whether the group may sleep; calls `done` with true if all agree. */
+  /** Asks `members` whether an idle group may be unloaded. Calls `done` with true if all agree. */
   offer(members: readonly NodeId[], sleeping: Sleeping, done: (agreed: boolean) => void): void {
     let missing = members.length;
     let agreed = true;
@@ -88,8 +91,8 @@ export function hasCommands({ raft }: Replica, after: Index): boolean {
 }
 
 /**
- * Returns the end of the log if the group can sleep now, otherwise null. The applied index is
- * checked only if the state machine is open (`hasMachine`).
+ * Returns the position of the last log entry if the group can be unloaded now, otherwise null. If
+ * the state machine is open (`hasMachine`), one condition is that it has applied all entries.
  */
 export function sleepPosition(replica: Replica, hasMachine: boolean): Position | null {
   const { raft } = replica;
@@ -136,7 +139,7 @@ function onSettle(body: Uint8Array, { settle }: SleepHandlers, answer: Answer): 
     answer(
       isEqual
         ? null
-        : 'not-ready: The group is in use, or its log differs from the log of the leader',
+        : 'not-ready: Cannot unload the database: this replica is busy or differs from the leader',
       NO_BYTES,
     );
   });

@@ -93,7 +93,8 @@ export class SnapshotReceiver {
     const { partial } = received;
     if (piece.bytes.length > 0) {
       const { offset, bytes } = piece;
-      // The transport has already verified these bytes, so it is safe to compute the CRC here.
+      // `append` requires a checksum, but the piece carries none. Computing it here is safe,
+      // because the network layer has already checked these bytes for corruption.
       partial.append({ offset, bytes, crc: checksum(bytes) });
     }
     if (partial.isFull) this.#accept(partial, piece.mark, answer);

@@ -204,8 +204,8 @@ test('repair() keeps asking the leader for a recent enough snapshot until one ar
   const asked = questions[0] ?? assert.fail();
   assert.deepEqual([asked.to, asked.topic, asked.group], ['c', TOPIC.copy, GROUP]);
   assert.equal(new ByteReader(asked.body).u53(), MARK.index);
-  // A damaged node refuses a snapshot older than its applied index. It installs one at that index,
-  // although its log already has those entries.
+  // The node has applied its log up to `MARK.index`, so it refuses an older snapshot. It accepts a
+  // snapshot at exactly that index, because it needs to replace its damaged database.
   assert.equal(fixture.receive(MARK.index - 1), 'refused');
   assert.deepEqual([questions.length, fixture.events], [3, []]);
   assert.equal(fixture.receive(MARK.index), 'installed');

@@ -21,13 +21,13 @@ import { decodeAnswer, decodePiece, encodeAnswer, encodePiece } from './snapshot
 /** Interval at which a node with a damaged database asks the leader for a snapshot. */
 const ASK_MS = 500;
 
-/** Timeout for a witness to reset its log to a snapshot position. */
+/** Timeout for sending a snapshot to a witness, a node that stores the log but no database. */
 const MARK_MS = 5000;
 
 /** How many snapshots of a group stay on disk. Each is as large as the database. */
 const SNAPSHOTS_KEPT = 2;
 
-/** The placeholder hash of the empty snapshot sent to a witness. */
+/** The placeholder hash of an empty snapshot, which is sent to nodes that store no database. */
 const NO_HASH = '0'.repeat(64);
 
 /** The result of requesting a snapshot, which is either the snapshot or an error message. */
@@ -103,7 +103,7 @@ export class SnapshotTraffic {
     this.#store.verify(snapshot, (error) => {
       if (this.#closed) return;
       if (error !== null) {
-        // The snapshot is damaged. After a restart, the node requests a new one.
+        // The snapshot is damaged, so stop the node. When restarted, it requests a new snapshot.
         this.#onUnusable(error);
         return;
       }
@@ -130,8 +130,8 @@ export class SnapshotTraffic {
   }
 
   /**
-   * Sends a witness an empty snapshot. A witness stores no data, so it only needs the position at
-   * which the leader's log begins.
+   * Sends an empty snapshot to a witness. A witness stores the log but no database, so it only
+   * needs to learn the position at which the leader's log begins.
    */
   #sendMark(to: NodeId): void {
     const start = this.#replica.core.first - 1;
@@ -147,7 +147,10 @@ export class SnapshotTraffic {
     });
   }
 
-  /** Requests a snapshot at the applied index or later, so that reads never go back in time. */
+  /**
+   * Asks the leader for a snapshot that includes every entry this node has applied. With an older
+   * snapshot, clients could read older data than they have already seen.
+   */
   #askForCopy(): void {
     const { leader } = this.#replica.leadership;
     if (leader === null || this.#replica.isLeader) return;
@@ -199,8 +202,8 @@ export class SnapshotTraffic {
   }
 
   /**
-   * Provides a snapshot at index `minimum` or later, for which all following entries are still in
-   * the log. Reuses the newest stored snapshot if it qualifies.
+   * Passes a snapshot to `done`. Its index is at least `minimum`, and the log still contains every
+   * entry after that index. A new snapshot is taken only if no stored one meets these conditions.
    */
   #provide(minimum: Index, done: (outcome: Provided) => void): void {
     const least = Math.max(minimum, this.#replica.core.first - 1);
@@ -225,7 +228,7 @@ export class SnapshotTraffic {
       if (mark === null) {
         this.#store.abandon(local);
         const reason = outcome.ok
-          ? 'the last entry of the snapshot is no longer in the log'
+          ? 'the log no longer contains the entry at which the snapshot was taken'
           : outcome.reason;
         this.#taken({ error: reason });
         return;
@@ -265,8 +268,9 @@ export class SnapshotTraffic {
         repairing: () => this.#replica.damaged,
         applied: () => this.#replica.applied,
         tooOld: () => {
-          // Ask for a newer snapshot explicitly. This node's database is ahead of its log, but the
-          // leader knows only about the log, and would keep offering the same old snapshot.
+          // The offered snapshot is older than this node's database, so ask for a newer one.
+          // Otherwise the leader would keep offering it: the leader knows only where this node's
+          // log ends, and not that the database is further ahead.
           this.#askForCopy();
         },
         install: (mark, path, done) => {

@@ -4,8 +4,8 @@ import type { Logger } from '../base/logger.ts';
 import type { Disk } from '../storage/disk.ts';
 
 /**
- * The interval between free space checks, per GiB of free space. It is also the minimum interval. A
- * disk with more free space takes longer to fill, so it is checked less often to save CPU.
+ * The minimum interval between free space checks. A disk with more free space takes longer to fill,
+ * so the interval is multiplied by the number of free GiB, up to `LOOK_MS_MAX`.
  */
 const CHECK_INTERVAL_MS = 250;
 const LOOK_MS_MAX = 5000;
@@ -33,8 +33,8 @@ export interface SpaceWatchOptions {
 }
 
 /**
- * Monitors free disk space. The journal can handle a full disk, but the node must stop if a
- * database cannot grow. So writes are rejected before the disk fills up, and reads keep working.
+ * Monitors free disk space, so that the node can reject writes before the disk is full. Otherwise a
+ * write to a database file would fail, and the node would have to stop and could not serve reads.
  */
 export class SpaceWatch {
   readonly #options: SpaceWatchOptions;

@@ -21,13 +21,19 @@ export interface SurvivorOptions<M extends Machine> {
   readonly version: string;
   readonly logger: Logger;
   readonly openMachine: (place: MachinePlace) => Promise<M>;
-  /** Reads the database names by group id. The name is null while a database is being created. */
+  /**
+   * Reads the catalog, which lists all databases, and returns a map from group id to database name.
+   * The name is null for a database that is still being created.
+   */
   readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, string | null>>;
 }
 
 /** The state of a database as found on a node's disk. */
 export interface KeptDatabase extends KeptGroup {
-  /** The database name. Null for the catalog itself, and if the catalog lists no name. */
+  /**
+   * The database name. Null for the catalog (the internal database that lists the others), and for
+   * a database that has no name in the catalog.
+   */
   readonly name: string | null;
 }
 
@@ -38,7 +44,7 @@ export interface Survivor {
   /** The cluster members known to this node. */
   readonly members: readonly NodeId[];
   readonly databases: readonly KeptDatabase[];
-  /** Turns this node into a single-node cluster. Must be repeated if interrupted. */
+  /** Turns this node into a single-node cluster. If the call is interrupted, call it again. */
   makeCluster(): Promise<ClusterId>;
   close(): Promise<void>;
 }
@@ -133,6 +139,6 @@ function nothingIn(directory: string): QuorliteError {
   return new QuorliteError(
     'configuration',
     `Cannot recover ${directory}: it holds no cluster data. Set --data to the data directory of ` +
-      'a former cluster member. Other nodes can join with quorlite serve --join',
+      'a former cluster member. To add an empty node to a cluster, use quorlite serve --join',
   );
 }

@@ -41,7 +41,8 @@ export class Transfers {
     const { to } = fields;
     const replica = this.#replica;
     if (replica.isChain) {
-      answer('membership: A chain has no elections. Set its "order" to choose the head', NO_BYTES);
+      const text = 'Cannot transfer leadership of a database that uses chain replication';
+      answer(`membership: ${text}. Set the chain's "order" to choose its first node`, NO_BYTES);
       return;
     }
     atLeader(replica, request, this.#ports, () => {
@@ -60,7 +61,10 @@ export class Transfers {
   }
 }
 
-/** Transfers leadership away from `replicas`; calls `done` on completion or timeout. */
+/**
+ * Asks each of `replicas` that is a leader to transfer its leadership to another node. Calls `done`
+ * when they have all stepped down, or after `timeoutMs`.
+ */
 export function handOver(
   replicas: readonly Replica[],
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },

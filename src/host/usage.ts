@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 
-/** Tracks a group's active local requests and its idle time. */
+/** Counts the requests running on this node for one Raft group, and measures its idle time. */
 export class Usage {
   readonly #clock: Pick<Clock, 'now'>;
   #count = 0;

@@ -10,8 +10,9 @@ import type { Machine, SnapshotOutcome } from '../replica/machine.ts';
 const REFUSAL_MS = 10_000;
 
 /**
- * The state machine of a witness. It stores no data, executes no commands and only tracks the
- * applied index, which a restart resets to the start of the log.
+ * The state machine of a witness, a node that votes but stores no database. It executes no commands
+ * and only tracks the index of the last applied entry. After a restart, that index begins again at
+ * the start of the log.
  */
 export class WitnessMachine implements Machine {
   readonly digest: string = '';
@@ -54,7 +55,9 @@ export class WitnessMachine implements Machine {
 
   snapshot(_path: string, done: (outcome: SnapshotOutcome) => void): void {
     this.#clock.after(REFUSAL_MS, () => {
-      const reason = 'a witness has no data: start the nodes that have the newest entries';
+      const reason =
+        'this node is a witness and stores no database, so it cannot create a snapshot; ' +
+        'start a node that has an up-to-date copy of the database';
       done({ ok: false, reason });
     });
   }

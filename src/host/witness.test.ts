@@ -6,8 +6,8 @@ import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from './cluster.su
 import { CLUSTER_GROUP } from './node-ports.ts';
 
 /**
- * Starts a cluster in which `a` and `b` store data and `c` is a witness. Node `a` leads the group
- * `SECOND`, which is closed when idle.
+ * Starts a cluster in which nodes `a` and `b` store data, and `c` is a witness, which votes but has
+ * no database. Also opens a second Raft group, `SECOND`, with `a` as its leader.
  */
 function withWitness(trailingBytes = 1e6): TestCluster {
   const cluster = new TestCluster('witness', trailingBytes);
@@ -18,7 +18,7 @@ function withWitness(trailingBytes = 1e6): TestCluster {
   return cluster;
 }
 
-/** Waits until a node leads the second group. */
+/** Waits until node `id` is the leader of the Raft group `SECOND`, and returns that node. */
 function leads(cluster: TestCluster, id: NodeId): TestNode {
   const node = cluster.node(id);
   cluster.until(() => node.replicas.get(SECOND)?.isReady === true);

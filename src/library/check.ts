@@ -16,7 +16,7 @@ export interface OptionNames {
   readonly electionTimeout: string;
   readonly httpVerifyClient: string;
   readonly peerVerifyClient: string;
-  /** Option names that replace the HTTP option names in errors about the gRPC server. */
+  /** The names of the gRPC server's options, where they differ from those of the HTTP server. */
   readonly grpc?: Partial<OptionNames>;
 }
 

@@ -19,6 +19,6 @@ test('guardOf() answers not-ready until the users are loaded, then checks them',
   assert.equal(await asked(null), null);
   users.follow([parseUser({ username: 'ann', password: 'a', perms: ['join'] })]);
   assert.equal(await asked('ann:a'), null);
-  assert.match((await asked(null)) ?? '', /^unauthorized: A node without a user may not join/);
+  assert.match((await asked(null)) ?? '', /^unauthorized: An anonymous node may not join/);
   assert.match((await asked('ann:b')) ?? '', /^unauthorized: unknown user or wrong password/);
 });

@@ -38,7 +38,7 @@ async function accessOf(users: Users, joinAs: string | null): Promise<Access> {
 }
 
 function refusalOf(joinAs: string | null, [permission]: readonly Permission[]): string {
-  const who = joinAs === null ? 'A node without a user' : `The user ${joinAs.split(':', 1)[0]}`;
+  const who = joinAs === null ? 'An anonymous node' : `The user ${joinAs.split(':', 1)[0]}`;
   return (
     `${who} may not join: joining requires the permission ${permission}, ` +
     'or the same --cluster-secret on all nodes'

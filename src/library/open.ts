@@ -54,8 +54,8 @@ export interface OpenOptions extends Partial<Defaults> {
     readonly config?: string;
   };
   /**
-   * The node's role; `voter` by default. A replica only serves reads, a standby takes over the vote
-   * of an unreachable voter, and a witness votes but stores no data.
+   * The node's role; `voter` by default. A `replica` serves reads but does not vote. A `standby` is
+   * promoted to voter when a voter becomes unreachable. A `witness` votes but stores no data.
    */
   readonly role?: Role;
   /**
@@ -79,8 +79,8 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly id?: string;
 
   /**
-   * Serves the database over HTTP. Off by default. A non-loopback address requires `auth`, or
-   * `allowAnonymous` if the node is protected by other means.
+   * Serves the database over HTTP. Off by default. To listen on a non-loopback address, you must
+   * either set `auth` or permit unauthenticated clients with `allowAnonymous`.
    */
   readonly http?: {
     readonly listen: Address;

@@ -19,7 +19,7 @@ export interface HttpSettings {
   readonly listen: Address;
   /** The address advertised to clients and other nodes; null for the bound address. */
   readonly advertise: Address | null;
-  /** Additional host names that clients may use for this node. */
+  /** Names to accept in the `Host` header, besides the hosts in `listen` and `advertise`. */
   readonly allowHosts: readonly string[];
   /** The allowed CORS origin; `*` allows all origins, null allows none. */
   readonly allowOrigin: string | null;

@@ -49,8 +49,9 @@ export interface NodeSettings extends Omit<
   /** Path of the configuration file for restoring a backup into a new cluster, or null. */
   readonly autoRestore: string | null;
   /**
-   * Where to send the row changes of the database `main`, in the format of rqlite's `-cdc-config`
-   * flag. If null, the database's own settings apply.
+   * Where to send the row changes of the database `main`: a URL, `stdout`, or the path of a
+   * configuration file, as in rqlite's `-cdc-config` flag. If null, the change data capture
+   * settings of that database apply.
    */
   readonly cdcConfig: string | null;
   /** Service discovery settings; null to use the `join` addresses. */
@@ -147,8 +148,8 @@ function runServices(
   let failure: Error | null = null;
   const stopped = node.stopped.then(async (reason) => {
     await server.stop(0);
-    // `not-member` means that the cluster has already removed this node. That happens if the node
-    // crashed while it was leaving, or was unreachable for too long.
+    // `not-member` means that the cluster has already removed this node, for example because the
+    // node was unreachable for too long. `leaveCluster` is still needed to record that on disk.
     const isRemoved = reason instanceof QuorliteError && reason.code === 'not-member';
     if (isRemoved && settings.leavesOnStop) await leaveCluster(node, logger);
     return reason ?? failure;
@@ -224,11 +225,13 @@ function credentialsOf(joinAs: string | null, users: Users): string | null {
   if (joinAs === null || joinAs.includes(':')) return joinAs;
   const password = users.find(joinAs)?.password ?? null;
   if (password !== null && !isHashed(password)) return `${joinAs}:${password}`;
-  const reason = password === null ? 'no password for this user' : 'only a hash of the password';
+  const reason =
+    password === null
+      ? 'the --auth file has no password for this user'
+      : 'the --auth file has only a hash of the password';
   throw new QuorliteError(
     'configuration',
-    `Cannot join as ${joinAs}: the --auth file has ${reason}. Specify the ` +
-      'user as name:password',
+    `Cannot join as ${joinAs}: ${reason}. Specify the user as name:password`,
   );
 }
 

@@ -4,7 +4,7 @@ import { libsqlCodeOf, QuorliteError } from '../base/errors.ts';
 /** An error compatible with `LibsqlError` of libSQL's clients. */
 export class LibsqlError extends Error {
   override readonly name = 'LibsqlError';
-  /** SQLite's primary code, such as `SQLITE_CONSTRAINT`, or quorlite's, such as `NO_LEADER`. */
+  /** A primary SQLite error code (`SQLITE_CONSTRAINT`) or a quorlite error code (`NO_LEADER`). */
   readonly code: string;
   /** SQLite's extended code, such as `SQLITE_CONSTRAINT_UNIQUE`. */
   readonly extendedCode?: string;

@@ -26,9 +26,9 @@ export class VacuumedFile extends TemporaryFile {
 
 /** The inputs of a backup. */
 export interface BackupSource {
-  /** Reads the database pages. It must keep seeing the same snapshot until the backup ends. */
+  /** Reads the database pages, from one snapshot that must not change until the backup ends. */
   readonly reader: PageReader;
-  /** Opens a connection to the snapshot being backed up. It must allow `VACUUM INTO`. */
+  /** Connects to the snapshot being backed up. The connection must allow `VACUUM INTO`. */
   readonly connect: () => Connection;
   readonly vacuumed: () => VacuumedFile | null;
 }

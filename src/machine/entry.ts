@@ -1,22 +1,25 @@
 /**
  * An entry of the log, little endian:
  *
- *     u8     format                1, or 2 with replies
- *     u8     flags                 1 begins a transaction, 2 ends it, 4 nodes keep this state
+ *     u8     format                2 if the entry has optional fields, otherwise 1
+ *     u8     flags                 1 begins a transaction, 2 ends a transaction,
+ *                                  4 nodes take a snapshot here, to compare their databases
  *     u8     compression           0 none, 1 zstd
  *     u8     cipher                0 none; others are not defined yet
  *     u53    clock                 milliseconds since 1970 on the leader, in eight bytes
- *     u8     settings              after the entry: 1 foreign_keys, 2 recursive_triggers, 4 closed
+ *     u8     settings              flags in effect after the entry: 1 foreign_keys,
+ *                                  2 recursive_triggers, 4 the database is being replaced
  *     16 B   state                 digest of the previous entry
- *     varint header bytes          length of the fields below; unknown later fields are skipped
+ *     varint header bytes          total length of the optional fields, which are indented below;
+ *                                  readers skip any further fields that they do not know
  *       replies                    stored replies for retries (kept-replies.ts); format 2 only
- *       varint group               the group that closed the database, if settings bit 4 is set
+ *       varint group               group id of the replacement database; only with setting 4
  *       u8     compression         compression of the changed rows; absent if not recorded
  *       varint rows                the changed rows (changes/layout.ts), possibly compressed
  *     body                         changed byte ranges (pages/ranges.ts), possibly compressed
  *
  * The digest of an entry is the first half of the SHA-256 of its bytes, 32 hexadecimal digits. As
- * each entry holds the previous digest, equal digests mean equal sequences.
+ * each entry holds the previous digest, two logs that end with the same digest are identical.
  */
 
 import { hash } from 'node:crypto';
@@ -38,7 +41,7 @@ const ENTRY_FORMAT_LEAST = 1;
 const HEADER_AT = 29;
 const DIGEST_BYTES = 16;
 
-/** The variable part of a header that has no optional fields: just the length, 0. */
+/** Written when an entry has no optional header fields. The byte is their total length, 0. */
 const NO_FIELDS = Uint8Array.of(0);
 
 /** The empty reply list, for entries in which no request has an idempotency key. */
@@ -81,7 +84,10 @@ export interface EntryHeader {
   readonly settings: number;
   /** Digest of the state that this entry must be applied to. */
   readonly base: string;
-  /** The replies to this entry's requests that have an idempotency key, for answering retries. */
+  /**
+   * A reply for each request in this entry that has an idempotency key. If a client retries such a
+   * request, it gets the stored reply.
+   */
   readonly replies: readonly KeptReply[];
   /** The rows that the entry changes, or null if they were not recorded. */
   readonly rows: PackedBody | null;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { DIRECTORY, temporaryDirectory } from '../pages/state.suite.ts';
 import { clock, LONG, madeGroup, type TestGroup, TestNode, workOf } from './group.suite.ts';
 
-/** Creates a group whose leader has checkpointed, then damages the given `pages` on its disk. */
+/** Creates a replica group, writes the leader's database to disk, and corrupts `pages` there. */
 function damagedGroup(...pages: readonly number[]): TestGroup {
   const group = madeGroup();
   group.write(['CREATE TABLE u (a)', LONG, LONG]);

@@ -90,7 +90,7 @@ class HeldWork implements LongWork {
 
 /** Options of `TestNode`. */
 export interface TestNodeOptions {
-  /** A disk that contains the state to open. */
+  /** The disk from which the node loads its database. */
   readonly disk: MemoryDisk;
   /** The memory limit for cached and changed database pages. */
   readonly memoryBytes: number;

@@ -7,7 +7,7 @@ import type { Index } from '../raft/entry.ts';
 import type { Cancellation } from '../storage/hash-file.ts';
 import { type Done, runTask } from '../storage/task.ts';
 
-/** How long a state is kept for comparison with other nodes. */
+/** How long a database snapshot is kept for comparison with the snapshots of other nodes. */
 const HOLD_MS = 60_000;
 
 /**
@@ -41,7 +41,10 @@ export class HeldStates {
     this.#states.set(index, { pages, timer });
   }
 
-  /** Verifies every page of `main.db`, then hashes and releases the snapshot kept for `index`. */
+  /**
+   * Checks the database file for corruption. Then computes the hash of the snapshot that was taken
+   * at log index `index`, and releases that snapshot.
+   */
   hash(index: Index, done: Done<string>): void {
     const state = this.#states.get(index);
     if (state === undefined) {

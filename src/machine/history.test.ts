@@ -19,7 +19,10 @@ const CREATE = [
 const numbers = (count: number): string =>
   `WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${count})`;
 
-/** Generators of test SQL. The last few statements need a worker thread and several log entries. */
+/**
+ * Functions that generate test SQL. The last few write so much data that they run on a worker
+ * thread and produce several log entries.
+ */
 const STATEMENTS: readonly ((some: number) => string)[] = [
   (some) => `INSERT INTO t (b) VALUES (${some})`,
   (some) => `INSERT INTO t (b) VALUES (printf('%.*c', ${some * 10}, 'x'))`,

@@ -57,8 +57,9 @@ export function importFile(options: Import, done: (error: Error | null) => void)
     return;
   }
   const clockMs = Math.floor(clock.calendar());
-  // The file contains no stored replies. Passing `index` to `KeptReplies` makes retries from
-  // clients that predate the import fail instead of being executed again.
+  // An imported file has no record of which client requests were already executed.
+  // `KeptReplies(index)` marks all requests before the import as unknown. A retry of such a request
+  // then fails, instead of possibly being executed twice.
   const mark = { index, ...factsOf({ ...FIRST_STATE, clockMs }, new KeptReplies(index)) };
   runTask(writeCopy({ disk, clock, path }, pages, mark), cancellation, ({ error }) => {
     file.close();
@@ -81,7 +82,7 @@ class PlainPages implements BaseFile {
     }
     const pageBytes = header.readUInt16BE(PAGE_SIZE_AT);
     if (header[RESERVED_AT] !== 0) {
-      throw refused('its pages have reserved bytes, as with encryption. Load a SQL dump instead');
+      throw refused('its pages reserve space for a SQLite extension. Load a SQL dump instead');
     }
     if (pageBytes !== PAGE_BYTES) {
       throw refused(
@@ -96,7 +97,8 @@ class PlainPages implements BaseFile {
         'its text is UTF-16, but must be UTF-8. Load the output of "sqlite3 FILE .dump" instead',
       );
     }
-    // Very old SQLite versions did not store the page count in the header.
+    // The page count in the header is valid only if these two fields match, because very old SQLite
+    // versions did not update it. If they differ, compute the page count from the file size.
     const isValid = header.readUInt32BE(COUNTER_AT) === header.readUInt32BE(VALID_FOR_AT);
     const pageCount = isValid ? header.readUInt32BE(PAGE_COUNT_AT) : size / PAGE_BYTES;
     if (pageCount === 0 || !Number.isInteger(pageCount) || size < pageCount * PAGE_BYTES) {

@@ -13,12 +13,12 @@ export class KeptChanges {
   readonly #history: ChangeHistory;
   readonly #clock: Clock;
   readonly #limits: () => DatabaseLimits;
-  /** The row changes collected so far for a transaction whose last entry is not committed yet. */
+  /** The row changes of the current transaction so far. It can span several log entries. */
   #parts: ChangeRecord[] = [];
-  /** Whether an entry of the current transaction changed rows without recording them. */
+  /** Whether some row changes of the current transaction are missing from its log entries. */
   #isUnknown = false;
 
-  /** `main` must be open. @throws {QuorliteError} `disk` */
+  /** The database file `main` must be open. @throws {QuorliteError} `disk` on an I/O error */
   constructor(main: MainFile, clock: Clock, limits: () => DatabaseLimits) {
     this.#history = new ChangeHistory(main.place, main.mark?.index ?? 0);
     this.#clock = clock;
@@ -48,14 +48,15 @@ export class KeptChanges {
     this.#history.begin(index);
   }
 
-  /** The index after which all changes are available, or null if changes are not kept. */
+  /** The history has all changes after this log index. Null if change capture is off. */
   get after(): Index | null {
     return this.#limits().changes ? this.#history.after : null;
   }
 
   /**
-   * Returns the log index after which a new subscriber should start reading. That is `applied`,
-   * unless a transaction is partly applied. Then it is the index before the transaction's changes.
+   * Returns the log index after which a new subscriber should start reading. Normally that is
+   * `applied`. If only some log entries of a transaction have been applied, the result is the index
+   * just before its first change, so that the subscriber receives the whole transaction.
    */
   startAfter(applied: Index): Index {
     return (this.#parts[0]?.index ?? applied + 1) - 1;

@@ -42,7 +42,7 @@ test('find() rejects requests whose replies the client has acknowledged', () => 
 test('find() distinguishes an evicted client from a new one', () => {
   const kept = new KeptReplies();
   const reply = new Uint8Array(16_000);
-  // 600 clients with one large reply each exceed the size limit.
+  // Store one large reply for each of 600 clients. The total exceeds the size limit.
   for (let at = 1; at <= 600; at++)
     kept.add(at, [keep(keyOf(1, { client: `c${at}`, since: at }), reply)]);
   assert.equal(found(kept, keyOf(1, { client: 'c1' })), 'forgotten');
@@ -51,7 +51,7 @@ test('find() distinguishes an evicted client from a new one', () => {
   const long = keep(keyOf(1, { client: 'long', since: 600 }), new Uint8Array(20_000));
   kept.add(601, [long]);
   assert.equal(found(kept, long.key), 'already-done');
-  // This request was executed before its client was evicted, but commits afterwards.
+  // Client c1 has been evicted. A late commit of its request 2 must not make request 1 look new.
   kept.add(602, [keep(keyOf(2, { client: 'c1' }), reply)]);
   assert.equal(found(kept, keyOf(1, { client: 'c1' })), 'forgotten');
 });

@@ -1,11 +1,11 @@
 /**
- * Replies to requests with an idempotency key, so that a retry gets the original reply and is not
- * executed twice. They are part of the replicated state: entries carry them, and every node evicts
- * the same replies at the same entry.
+ * Stores the replies to requests that have an idempotency key, so that a retry gets the original
+ * reply and is not executed twice. The replies are replicated in log entries. To limit memory,
+ * every node evicts the same inactive clients at the same log index.
  *
- * A client without stored replies is either new or was evicted. To tell which, `#forgotten` records
- * the highest log index at which any evicted client wrote. A client that generated its id after
- * that index must be new.
+ * If no replies are stored for a client, the client is either new or was evicted. To tell which,
+ * each request carries a log index from just before its client was created. If no evicted client
+ * wrote after that index, the client must be new.
  */
 
 import type { ByteReader } from '../base/bytes.ts';
@@ -18,14 +18,15 @@ import type { Index } from '../raft/entry.ts';
 const CLIENTS_MAX = 32_768;
 
 /**
- * Maximum total size of stored replies and keys. It is low because every checkpoint rewrites them.
+ * Maximum total size of the stored replies and their keys. The limit is low because all of them are
+ * written to disk again at every checkpoint.
  */
 const BYTES_MAX = 8_388_608;
 
 /** Maximum size of a stored reply. If a reply is larger, nodes record only that its request ran. */
 const REPLY_BYTES_MAX = 16_384;
 
-/** Estimated overhead per client and per reply. */
+/** Estimated bytes of bookkeeping for each client and each reply, counted in the total size. */
 const FRAME_BYTES = 32;
 
 /** A reply and the key of its request. `results` is null if the reply was not kept. */
@@ -37,7 +38,7 @@ export interface KeptReply {
 interface Client {
   /** Log index of the client's last request. */
   at: Index;
-  /** The client has received the replies to all requests with smaller numbers. */
+  /** A request number. The client has received the replies to all requests numbered below it. */
   received: number;
   readonly replies: Map<number, KeptReply>;
 }
@@ -49,8 +50,8 @@ export class KeptReplies {
   #bytes = 0;
 
   /**
-   * `forgotten` is the log index up to which replies may be missing. A client that generated its id
-   * before that index cannot be assumed to be new.
+   * `forgotten` is the log index up to which replies may have been discarded. A client that existed
+   * before that index may have executed requests, even if no reply is stored for it.
    */
   constructor(forgotten: Index = 0) {
     this.#forgotten = forgotten;
@@ -72,8 +73,9 @@ export class KeptReplies {
   /** Adds the replies of a committed entry, and evicts the oldest clients if over a limit. */
   add(index: Index, replies: readonly KeptReply[]): void {
     for (const reply of replies) {
-      // A client can be evicted between the execution and the commit of its request. Do not add it
-      // again, or retries of its other requests would look new and be executed twice.
+      // A client's replies can be evicted while one of its requests waits to commit. Do not store
+      // that request's reply. If we did, the client's record would look complete, so a retry of an
+      // evicted request would be taken for a new request and executed again.
       const { client, since } = reply.key;
       if (this.#clients.has(client) || since >= this.#forgotten) this.#add(index, reply);
     }
@@ -173,7 +175,10 @@ export function readReplies(reader: ByteReader): readonly KeptReply[] {
   return replies;
 }
 
-/** Returns the stored results for a retry, or an error if they are gone or the key was reused. */
+/**
+ * Returns the stored results for a retried request. Returns an error if the results were not
+ * stored, or if the client reused the idempotency key for a different request.
+ */
 export function repeated(
   { key, results }: KeptReply,
   again: RequestKey,
@@ -189,10 +194,12 @@ export function repeated(
 }
 
 /**
- * Handles a retried part of a multi-part request when that part has no stored reply. If a later
- * part has one, this part already ran, inside a transaction that the later part ended. An empty
- * reply means that the transaction was rolled back. Returns the error for the client, or null if
- * the part may be executed.
+ * Checks whether one part of a multi-part request already ran, although it has no stored reply.
+ * Returns the error for the client if the part ran, or null if it may be executed.
+ *
+ * When several parts form a transaction, a reply is stored only for the part that ends it. A stored
+ * reply for a later part therefore proves that this part ran. If that reply is empty, the
+ * transaction was rolled back.
  */
 function foundLater({ since, number }: RequestKey, { replies }: Client): QuorliteError | null {
   if (since !== ALONE) return null;

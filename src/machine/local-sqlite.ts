@@ -23,29 +23,29 @@ import type { TimeLimitedBase } from './time-limited-base.ts';
 const REQUEST_MS = 10;
 
 /**
- * A request with a larger text or blob than this moves to a worker thread, because SQLite's
- * functions cannot be interrupted. `instr` or `replace` takes 50 ms on two values of 16 KB, and
- * minutes on values of 1 MB.
+ * A request moves to a worker thread if it uses a text or blob larger than this. An SQL function
+ * cannot be interrupted, so a call on large values would block the main thread. For example,
+ * `instr` or `replace` can take 50 ms on arguments of 16 KB, and minutes on arguments of 1 MB.
  */
 const VALUE_BYTES_MAX = 16_384;
 
 /**
- * SQLite bytecode steps that a read may take before it moves to a worker thread. A lookup by key
- * takes 100 steps, and 500 steps take 10 µs. Moving to a worker costs 50 µs.
+ * A read moves to a worker thread after this many SQLite bytecode steps. They take about 40 µs,
+ * which is close to the 50 µs that the move costs. A lookup by key needs only about 100 steps.
  */
 const READ_STEPS = 2_000;
 const READ_RESULT_BYTES_MAX = 65_536;
 
 /**
- * SQLite bytecode steps that a write may take before it moves to a worker thread. This many take a
- * few milliseconds, and are enough to write a thousand rows.
+ * A write moves to a worker thread after this many SQLite bytecode steps. The limit corresponds to
+ * a few milliseconds, which is enough to write a thousand rows.
  */
 const WRITE_STEPS = 200_000;
 const WRITE_RESULT_BYTES_MAX = 1_048_576;
 
 /** Maximum number of SQL texts that are remembered as needing a worker thread. */
 const TEXTS_MAX = 1000;
-/** A longer SQL text than this is not remembered as needing a worker thread. */
+/** Maximum length of an SQL text that is remembered as needing a worker thread. */
 const TEXT_LENGTH_MAX = 1000;
 
 /** Options of `LocalSqlite`. */
@@ -62,8 +62,8 @@ export interface LocalSqliteOptions {
 }
 
 /**
- * Runs short requests in SQLite on the main thread. A request that exceeds its budget is
- * interrupted, and can continue on a worker thread.
+ * Runs short requests in SQLite on the main thread. A request that takes too long or handles too
+ * much data is interrupted, and can continue on a worker thread.
  */
 export class LocalSqlite {
   readonly #versions: PageVersions;
@@ -109,19 +109,18 @@ export class LocalSqlite {
   }
 
   /**
-   * Executes a write on top of all earlier changes, committed or not. Its page changes are
-   * collected later by `PageVersions.seal`. Returns null if the write was not started and must run
-   * entirely on a worker thread.
+   * Executes a write on top of all earlier changes, committed or not. The changed pages go into the
+   * next log entry. Returns null if the write was not started and must run on a worker thread.
    *
-   * @throws if the changes made since the last entry are lost
+   * @throws after a failure that loses all changes that are not yet part of a log entry
    */
   write(work: Work, settings: number): Done | Unfinished | null {
     const { maxBytes, changes } = this.#limits();
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
     this.#maxBytes = maxBytes;
     this.#records = changes;
-    // An earlier unrecorded write matters only if it left page changes for the next log entry. It
-    // may have left none, for example because it moved to a worker thread.
+    // Track whether the next log entry will include a write that ran with row recording turned off.
+    // If no page changes are pending, earlier writes add nothing to that entry and do not count.
     this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
     return this.#run(this.#writing, work, this.#writeLimits, settings);
   }
@@ -191,7 +190,7 @@ export class LocalSqlite {
       if (text !== undefined && this.#sqlite.functionCalls > functionCalls) this.#remember(text);
       return outcome;
     } catch (error) {
-      // Close both connections, because a crash of the SQLite instance invalidates all of them.
+      // SQLite may have crashed, which makes the read and write connections unusable. Close both.
       this.reset();
       throw error;
     } finally {
@@ -200,8 +199,8 @@ export class LocalSqlite {
   }
 
   /**
-   * Sends the SQL `text` directly to a worker thread from now on, because it called a user-defined
-   * function. If a schema change removes that call, the detour is unnecessary but harmless.
+   * Records that the SQL `text` called a user-defined function. Later requests with the same text
+   * go directly to a worker thread.
    */
   #remember(text: string): void {
     if (text.length > TEXT_LENGTH_MAX) return;
@@ -209,7 +208,10 @@ export class LocalSqlite {
     this.#forThreads.add(text);
   }
 
-  /** Opens the connection. Returns false if reading `main.db` needs to move to a worker thread. */
+  /**
+   * Opens the connection, which reads the database file. Returns false if that read was too slow or
+   * found a damaged page. The request must then run on a worker thread.
+   */
   #opens(runner: LazyRunner): boolean {
     try {
       runner.open();

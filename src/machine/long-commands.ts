@@ -22,7 +22,7 @@ export interface LongCommand {
   readonly from: Unfinished | null;
   readonly deadline: number;
   readonly key: RequestKey | null;
-  /** The client waiting for the result; see `ExecutionOptions.reader`. */
+  /** The client waiting for the result. Used to detect that the client has disconnected. */
   readonly reader: Reader | undefined;
 }
 
@@ -47,7 +47,10 @@ export interface LongCommandsOptions {
 export class LongCommands {
   readonly #options: LongCommandsOptions;
   #next: LongCommand | null = null;
-  /** Keeps alive the database version that the worker's command or open transaction is based on. */
+  /**
+   * Prevents the release of the database version on which the worker thread started its current
+   * command or transaction.
+   */
   #pin: Pin | null = null;
   /** Incremented when this node stops leading, so that late results of a worker are ignored. */
   #term = 0;

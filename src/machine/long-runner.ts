@@ -37,14 +37,14 @@ const CHANGED_BYTES_MAX = 33_554_432;
 const LOG_BYTES_MAX = 268_435_456;
 
 /**
- * Limits the page cache to 8 MB. SQLite sorts as much data as fits in the cache in one step that
- * cannot be interrupted, and sorting 8 MB takes 60 ms.
+ * Limits the page cache to 8 MB, so that a large sort can be interrupted promptly. SQLite sorts in
+ * batches of the cache size, and cannot be interrupted during a batch. An 8 MB batch takes 60 ms.
  */
 const PRAGMAS = 'PRAGMA cache_size = -8000; PRAGMA temp_store = file;';
 
 /**
- * Extra time added to the request timeout. If the statement timeout is equally long, it then fires
- * first and gives the client a more specific error.
+ * Extra time added to the request timeout. When the statement timeout and the request timeout are
+ * equal, this makes the statement timeout fire first. Its error message is more specific.
  */
 const SLACK_MS = 50;
 
@@ -82,7 +82,7 @@ export class LongRunner {
    * explicitly and unused ones would pile up until garbage collection.
    */
   #memory: SharedArrayBuffer | null = null;
-  /** The `term` of the previous write job. A different term invalidates the cached pages. */
+  /** The Raft term of the previous write. When the term changes, cached pages are discarded. */
   #term = 0;
   /** The database size limit that is set on the write connection. */
   #maxBytes = 0;
@@ -126,8 +126,8 @@ export class LongRunner {
   }
 
   /**
-   * Provides connections to the file `name`. Their use is not tracked, because a worker has only
-   * two connections and never needs to evict one.
+   * Returns a connection factory for the file `name`. The `used` and `closed` hooks do nothing,
+   * because a worker has only two connections and never needs to close an idle one.
    */
   #connectionsTo(name: string, readOnly: boolean): Connections {
     return {
@@ -138,9 +138,9 @@ export class LongRunner {
   }
 
   /**
-   * Runs a read on a committed state, within `timeoutMs`.
+   * Runs a read-only request on a snapshot of committed data, with a time limit of `timeoutMs`.
    *
-   * @throws if storage failed, or the state is no longer available
+   * @throws if storage failed, or the snapshot is no longer available
    */
   read(job: LongRead, timeoutMs: number): Uint8Array {
     const { at, channel } = job;
@@ -154,8 +154,8 @@ export class LongRunner {
   }
 
   /**
-   * Streams a backup of the snapshot `at` through `channel`. Returns an empty array, because all
-   * bytes have been sent by then.
+   * Streams a backup of the snapshot `at`. All data goes through `channel`, so the returned array
+   * is always empty.
    */
   backup({ at, content, channel }: LongBackup): Uint8Array {
     const send = sendTo(channel);
@@ -185,8 +185,9 @@ export class LongRunner {
   }
 
   /**
-   * Executes a write, or continues the open transaction. If the changes need several log entries,
-   * it calls `onExecuted` to report that the SQL has finished and only encoding remains.
+   * Executes a write, or continues the open transaction. `onExecuted` is called only for a large
+   * write that needs several log entries. It signals that the SQL has finished, although the
+   * entries are still being encoded.
    */
   write(job: LongWrite, timeoutMs: number, onExecuted = (): void => {}): Written {
     const writer = job.continues ? this.#open : this.#begin(job);
@@ -244,7 +245,11 @@ export class LongRunner {
     return this.#files.writer;
   }
 
-  /** @throws {QuorliteError} `too-large` */
+  /**
+   * Returns the recorded row changes, compressed, and clears the recorder.
+   *
+   * @throws {QuorliteError} `too-large` if the changes did not fit in the recorder
+   */
   #takeRows(): readonly PackedBody[] {
     if (this.#recorder.isFull) {
       const text = 'the request changes too many rows at once for the change stream';
@@ -293,7 +298,11 @@ function sendTo(channel: SharedArrayBuffer): SendPiece {
   };
 }
 
-/** @throws {QuorliteError} `too-large` */
+/**
+ * Encodes the changed pages as compressed log entries.
+ *
+ * @throws {QuorliteError} `too-large` if the entries exceed `LOG_BYTES_MAX` in total
+ */
 function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): PackedBody[] {
   const bodies: PackedBody[] = [];
   let bytes = 0;
@@ -305,9 +314,8 @@ function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): P
     if (packed.bytes !== body) body.buffer.transfer(0);
     bytes += packed.bytes.length;
     if (bytes > LOG_BYTES_MAX) {
-      const limit = `more than ${LOG_BYTES_MAX} bytes of log entries`;
-      const text = `the request would create ${limit}; split it into smaller requests`;
-      throw new QuorliteError('too-large', text);
+      const text = `the request would create more than ${LOG_BYTES_MAX} bytes of log entries`;
+      throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
     }
     bodies.push(packed);
   }
@@ -337,7 +345,7 @@ class Files implements FileSystem {
       this.vacuumed = new VacuumedFile(heap, this.#directory);
       return this.vacuumed;
     }
-    // An unnamed temporary file, or a journal.
+    // SQLite is opening a temporary file or a journal. Neither needs to be kept.
     return new TemporaryFile(heap, this.#directory);
   }
 

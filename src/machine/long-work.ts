@@ -7,7 +7,7 @@ import { formatFromNumber } from '../result/format.ts';
 import { createRowsWriter } from '../result/rows-writer.ts';
 import type { PackedBody } from './entry.ts';
 
-/** A read for a worker thread. It was too slow for the main thread, or cannot run there. */
+/** A read that runs on a worker thread because it is too slow or unsuitable for the main thread. */
 export interface LongRead {
   readonly kind: 'read';
   /**
@@ -36,9 +36,7 @@ export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
    * its cached pages, which may hold changes that were never committed.
    */
   readonly term: number;
-  /**
-   * The earliest time that SQL date functions may use for 'now', so that it never runs backward.
-   */
+  /** A lower bound for 'now' in SQL date functions. It keeps the time from running backward. */
   readonly clockMs: number;
   /** Maximum size of the database; 0 means no limit. */
   readonly maxBytes: number;
@@ -99,8 +97,8 @@ const BEGINS = /^\s*BEGIN\b/i;
 const ENDS = /\b(?:COMMIT|END|ROLLBACK)\b/i;
 
 /**
- * Predicts from the SQL text alone whether the request will commit nothing and leave a transaction
- * open. Even if this returns false, the request may still leave one open.
+ * Returns true if the SQL text shows that the request stays inside one transaction and leaves it
+ * open. The check is approximate, so it can also return false for such a request.
  */
 export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'continues'>): boolean {
   const { statements } = work;

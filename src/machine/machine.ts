@@ -65,7 +65,7 @@ export interface ExecutionOptions {
   readonly mayStayOpen: boolean;
   /** The idempotency key. If null, every retry is executed again. */
   readonly key: RequestKey | null;
-  /** The waiting client. If it disconnects, a transaction it would leave open is rolled back. */
+  /** The client. If it disconnects before the response, its open transaction is rolled back. */
   readonly reader?: Reader | undefined;
 }
 
@@ -98,13 +98,13 @@ export class DatabaseMachine implements Machine {
   #sequence: Sequence;
   #replies: Replies;
   #applied: Index;
-  /** Page changes from a worker thread, one item per entry. `added` applies each in turn. */
+  /** Page changes made by a worker thread and not applied yet. Each item is for one log entry. */
   #bodies: PackedBody[] = [];
   #holdsNext = false;
-  /** Blocks checkpoints while the state is incomplete or being replaced, or the disk has failed. */
+  /** If true, no checkpoint is written, because the database has failed or is being replaced. */
   #isBroken = false;
   readonly #callbacks = new PendingCallbacks();
-  /** The current PRAGMA values and `closedBy`, packed into a number. They may be uncommitted. */
+  /** The database settings, such as PRAGMA values, in one number. Includes uncommitted changes. */
   #settings: number;
 
   constructor(options: DatabaseMachineOptions) {
@@ -158,7 +158,7 @@ export class DatabaseMachine implements Machine {
     return this.#sequence.digestAt(this.#applied) ?? '';
   }
 
-  /** Returns the digest after the entry `index`, or null if that entry is too old. */
+  /** Returns the hash of the state as of log index `index`, or null if that index is too old. */
   digestAt(index: Index): string | null {
     return this.#sequence.digestAt(index);
   }
@@ -175,9 +175,9 @@ export class DatabaseMachine implements Machine {
   // Methods used only on the leader.
 
   /**
-   * Executes a command on the newest state; the replica calls this through `Pending.run`. Returns
-   * null if `finish` must complete the command: it is long, or part of an open transaction. Returns
-   * an error if its idempotency key rules out execution, or the database has moved.
+   * Executes a command and returns its results. Returns null if the command needs a worker thread;
+   * the caller must then call `finish`. Returns an error if the idempotency key is rejected, or if
+   * the database is being replaced.
    */
   execute(
     work: Work,
@@ -189,7 +189,8 @@ export class DatabaseMachine implements Machine {
     if (this.closedBy !== 0) return moved();
     const request: ExecutedWork = { ...work, mode: 'write', mayStayOpen };
     if (!this.#long.isOpen) this.#abandon();
-    // To be safe to retry, all statements must commit together. Only a worker thread ensures that.
+    // A request with an idempotency key may be retried, so it must not be committed in part. Run it
+    // on a worker thread, which makes the changes of all its statements commit together.
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || leavesOpen({ work: request, continues })) {
@@ -207,18 +208,18 @@ export class DatabaseMachine implements Machine {
       this.#long.give({ work: request, from: outcome, deadline, key, reader });
       return null;
     } catch (error) {
-      // The error is fatal, because it also lost the changes of earlier commands in this batch.
+      // This is fatal: the failure also rolled back earlier commands that are not in the log yet.
       this.#fail(error);
       return NO_BYTES;
     }
   }
 
-  /** The id of the group that is replacing this database, or 0. If set, commands are rejected. */
+  /** The group id of the database that will replace this one, or 0. If not 0, writes fail. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
   }
 
-  /** Sets `closedBy`; the next entry replicates it. Returns whether the value changed. */
+  /** Sets `closedBy` and returns whether it changed. The next log entry replicates the value. */
   setClosedBy(by: GroupId): boolean {
     const isChanged = by !== this.closedBy;
     this.#settings = withCloser(this.#settings, by);
@@ -249,7 +250,6 @@ export class DatabaseMachine implements Machine {
     const packed = this.#bodies.shift();
     try {
       if (packed === undefined) this.#versions.sealed(index);
-      // A worker of this process packed the body, so unpacking cannot fail.
       else this.#change(index, unpackBody(packed) as Uint8Array);
     } catch (error) {
       this.#fail(error);
@@ -262,7 +262,7 @@ export class DatabaseMachine implements Machine {
       const { results, rest, settings, transaction } = written;
       if (settings !== null) this.#settings = settings;
       const result = rest === null ? results : null;
-      // `result` is null if the request paused before a BEGIN. A retry then gets an error.
+      // Store the result for retries. If it is null (not finished), a retry gets an error.
       if (key !== null && transaction === 'none') this.#replies.add(key, result);
       done({ entries: this.#makeAll(written), result, transaction });
     });
@@ -279,12 +279,12 @@ export class DatabaseMachine implements Machine {
     this.#versions.dropAfter(Math.max(this.#sequence.last.index, this.#versions.committed));
   }
 
-  /** Makes every node keep a temporary snapshot as of the next entry, for `contentHash`. */
+  /** Makes all nodes take a snapshot at the next log entry, so that their data can be compared. */
   holdNext(): void {
     this.#holdsNext = true;
   }
 
-  // Methods used on every node.
+  // The methods below are used on both the leader and the followers.
 
   apply(entries: readonly Entry[], through: Index): boolean {
     try {
@@ -331,8 +331,8 @@ export class DatabaseMachine implements Machine {
   }
 
   /**
-   * Streams a backup of the committed data to `channel`; `settle` receives the last chunk. The
-   * backup fails if its snapshot has to be discarded to free memory.
+   * Streams a backup of the committed data to `channel`, except that `settle` gets the last chunk.
+   * The backup reads from a snapshot, and fails if the node discards that snapshot to free memory.
    *
    * @throws {QuorliteError} `overloaded`
    */
@@ -344,11 +344,11 @@ export class DatabaseMachine implements Machine {
     const job: LongBackup = { kind: 'backup', at: plainState(state), content, channel };
     const end = this.#longWork.backup(job, {
       resolve: (last) => {
-        // Check the snapshot here. A worker cannot tell if it was discarded before its job began.
+        // The snapshot may have been discarded without the worker noticing. If so, fail the backup.
         const { isHeld } = state;
         state.release();
         if (isHeld) settle.resolve(last);
-        else settle.reject(new QuorliteError('timeout', 'The snapshot to back up was discarded'));
+        else settle.reject(new QuorliteError('timeout', 'The backup failed: its snapshot expired'));
       },
       reject: (error) => {
         state.release();
@@ -395,7 +395,7 @@ export class DatabaseMachine implements Machine {
     return this.#sqlite.onlyReads(statements, rights);
   }
 
-  /** Verifies `main.db`, then hashes the snapshot that `holdNext` kept at log index `index`. */
+  /** Checks the database file for damage, then hashes the snapshot taken at log index `index`. */
   contentHash(index: Index, settle: Settle<string>): void {
     this.#held.hash(index, ({ error, result }) => {
       if (error === null) settle.resolve(result);
@@ -442,7 +442,7 @@ export class DatabaseMachine implements Machine {
     return true;
   }
 
-  /** Returns the time for SQL's 'now': the wall clock, but never earlier than the last entry. */
+  /** Returns the time for SQL's 'now': the later of the wall clock and the last entry's time. */
   #calendar(): number {
     return Math.max(Math.floor(this.#options.clock.calendar()), this.#sequence.tip.clockMs);
   }
@@ -459,7 +459,7 @@ export class DatabaseMachine implements Machine {
 
   #make(body: PackedBody, fields: Pick<Fields, 'begins' | 'ends' | 'holds' | 'rows'>): Uint8Array {
     const clockMs = this.#calendar();
-    // Replies are valid only once the whole transaction commits, so its last entry carries them.
+    // Replies are logged to answer retries. Put them in the transaction's last entry.
     const replies = fields.ends ? this.#replies.take() : NO_REPLIES;
     return this.#sequence.make(body, { ...fields, clockMs, settings: this.#settings, replies });
   }

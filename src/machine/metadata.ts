@@ -5,9 +5,12 @@ import { FIRST_STATE, type State } from './sequence.ts';
 import { closedBy, settingsByte, withCloser } from './settings.ts';
 
 /*
- * Besides the log index and digest, a checkpoint stores this metadata, in order: the timestamp
- * (u53), the settings (u8), the id of the group that is replacing this database (u53, present only
- * if settings flag 4 is set), and the replies stored for retries (kept-replies.ts).
+ * The metadata of a checkpoint consists of these fields, in order:
+ *
+ * - The database's clock, in milliseconds (53-bit integer).
+ * - One byte of settings flags. The flag with value 4 means that the database is being replaced.
+ * - Only if that flag is set: the replication group id of the new database (53-bit integer).
+ * - The stored replies, which are used to answer retried requests (see kept-replies.ts).
  */
 
 /** Encodes the digest and metadata to store with a checkpoint. */

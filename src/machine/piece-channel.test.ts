@@ -56,7 +56,7 @@ test('sendPiece() waits again if it is woken while the buffer is still full', (t
   sendPiece(channel, Uint8Array.of(1));
   let wakeups = 0;
   t.mock.method(Atomics, 'wait', (header: Int32Array, field: number) => {
-    // The receiver empties the buffer only before the second wakeup.
+    // Simulate the receiver: the buffer is still full at the first wakeup, and empty at the second.
     if (++wakeups === 2) header[field] = 0;
     return 'ok';
   });

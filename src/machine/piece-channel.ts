@@ -1,18 +1,18 @@
 /**
- * Streams a result from a worker thread through shared memory. At most two pieces exist at a time,
- * because the worker blocks until the previous piece has been received.
+ * Streams a query result, piece by piece, from a worker thread through shared memory. The worker
+ * cannot send a piece until the previous piece has been received, which limits memory use.
  */
 
 import { NO_BYTES } from '../base/bytes.ts';
 
-/** The capacity of the shared buffer. A larger piece of a result is sent in several parts. */
+/** The capacity of the shared buffer. Data that does not fit is sent in several parts. */
 const PART_BYTES_MAX = 262_144;
 
 /** Index of the header field that says whether the buffer is `EMPTY` or `FULL`. */
 const STATE = 0;
 /** Index of the header field with the number of bytes in the buffer. */
 const LENGTH = 1;
-/** Index of the header field with the number of bytes of the current piece not yet sent. */
+/** Index of the header field that says how many more bytes will follow for the current piece. */
 const REST = 2;
 const HEAD_BYTES = 16;
 
@@ -24,13 +24,17 @@ export function makeChannel(): SharedArrayBuffer {
   return new SharedArrayBuffer(HEAD_BYTES + PART_BYTES_MAX);
 }
 
-/** Sends a piece, blocking until the previous one is received. For worker threads only. */
+/**
+ * Sends one piece of a result. Blocks until the receiver has taken the previous piece, so only
+ * worker threads may call this function.
+ */
 export function sendPiece(channel: SharedArrayBuffer, piece: Uint8Array): void {
   const head = new Int32Array(channel, 0, HEAD_BYTES / 4);
   const part = new Uint8Array(channel, HEAD_BYTES);
   for (let at = 0; at < piece.length; at += PART_BYTES_MAX) {
     const bytes = piece.subarray(at, at + PART_BYTES_MAX);
-    // A late notification for the previous part can end the wait while the buffer is still full.
+    // Wait until the receiver has emptied the buffer. The loop is needed because a delayed
+    // `Atomics.notify` for an earlier part can wake this thread too early.
     while (Atomics.load(head, STATE) === FULL) Atomics.wait(head, STATE, FULL);
     part.set(bytes);
     head[LENGTH] = bytes.length;
@@ -40,7 +44,7 @@ export function sendPiece(channel: SharedArrayBuffer, piece: Uint8Array): void {
   }
 }
 
-/** Yields the pieces that a worker sends, followed by the value of `last`. */
+/** Yields the pieces of a result as a worker sends them. `last` supplies the final piece. */
 export async function* receivePieces(
   channel: SharedArrayBuffer,
   last: Promise<Uint8Array>,

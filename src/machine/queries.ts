@@ -87,8 +87,10 @@ export class Queries {
 }
 
 function notKept(): QuorliteError {
-  const reason = 'its snapshot was discarded because memory ran low';
-  return new QuorliteError('transaction-ended', `Cannot continue the transaction: ${reason}`);
+  return new QuorliteError(
+    'transaction-ended',
+    'Cannot continue the transaction: its snapshot was discarded because memory ran low',
+  );
 }
 
 function nothing(): void {

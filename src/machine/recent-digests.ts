@@ -15,7 +15,7 @@ export class RecentDigests {
   #digests = Buffer.alloc(FIRST_BYTES);
   #next = 0;
 
-  /** Remembers the digest after `index`, which must be greater than all earlier indexes. */
+  /** Records the state digest as of log entry `index`. Indexes must be added in rising order. */
   add(index: Index, digest: string): void {
     const at = this.#next++ % COUNT;
     this.#indexes[at] = index;

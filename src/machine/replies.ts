@@ -34,17 +34,17 @@ export class Replies {
     return reply === undefined ? this.#kept.find(key) : repeated(reply, key);
   }
 
-  /** Records an executed request. `results` is null if its reply cannot be kept. */
+  /** Remembers a request's results for retries. If `results` is null, a retry gets an error. */
   add(key: RequestKey, results: Uint8Array | null): void {
     const reply = keep(key, results);
     this.#uncommitted.set(idOf(key), reply);
     this.#forNextEntry.push(reply);
   }
 
-  /** Removes and returns the replies for the next entry. */
+  /** Removes and returns the replies that are waiting to be stored in the next log entry. */
   take(): readonly KeptReply[] {
-    // Return a new array even if it is empty. The log entry keeps a reference to it, so a shared
-    // array would add later replies to that entry.
+    // Always return a new array, because the log entry keeps a reference to it. If this returned
+    // `#forNextEntry` itself, replies added later would appear in that entry.
     return this.#forNextEntry.splice(0);
   }
 

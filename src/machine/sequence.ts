@@ -56,8 +56,8 @@ export const FIRST_STATE: State = {
 };
 
 /**
- * Tracks this node's position in the log: the committed entries, the leader's uncommitted entries,
- * and the digests that prove that all nodes applied the same entries.
+ * Tracks the log entries that this node has applied, and the uncommitted entries that it created as
+ * leader. Also checks each entry's digest (a hash) to detect nodes whose databases have diverged.
  */
 export class Sequence {
   /** The state after the last committed entry. */

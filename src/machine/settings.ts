@@ -5,12 +5,13 @@ const FOREIGN_KEYS = 1;
 const RECURSIVE_TRIGGERS = 2;
 
 /**
- * Packed settings hold the PRAGMA flags in their two lowest bits. Dividing by this constant gives
- * the id of the group that is replacing the database, or 0 if there is none.
+ * A database's settings are packed into one number. The two lowest bits are the PRAGMA flags above.
+ * If the database is being replaced, the higher bits hold the id of the replication group that
+ * replaces it. Dividing the number by this constant extracts that id.
  */
 const CLOSED_BY = 4;
 
-/** Encodes the PRAGMA values as a number. The result marks the database as open for writes. */
+/** Encodes the PRAGMA values as the lowest bits of a number. All other bits are zero. */
 export function packSettings({ foreignKeys, recursiveTriggers }: Settings): number {
   return (foreignKeys ? FOREIGN_KEYS : 0) | (recursiveTriggers ? RECURSIVE_TRIGGERS : 0);
 }
@@ -24,21 +25,25 @@ export function unpackSettings(packed: number): Settings {
 }
 
 /**
- * A database is closed for writes while it is being replaced. Returns the id of the group that
- * replaces it, or 0 if the database is open.
+ * Reads from a database's packed settings the id of the replication group that is replacing the
+ * database. Returns 0 if there is none. A database rejects writes while it is being replaced.
  */
 export function closedBy(packed: number): GroupId {
   return Math.floor(packed / CLOSED_BY);
 }
 
-/** Returns `packed` with `group` recorded as the database's replacement; 0 means none. */
+/**
+ * Returns a copy of the database settings `packed` that names `group` as the replication group that
+ * is replacing the database. Pass 0 if the database is not being replaced.
+ */
 export function withCloser(packed: number, group: GroupId): number {
   return (packed % CLOSED_BY) + CLOSED_BY * group;
 }
 
 /**
- * Reduces packed settings to the byte stored in log entries and checkpoints. The byte has only a
- * flag for "being replaced". The id of the replacing group is stored in a separate field.
+ * Converts packed settings to the single byte that log entries and checkpoints store. If the
+ * database is being replaced, `packed` includes the id of the replication group that replaces it.
+ * That id may not fit in the byte, so the byte has a one-bit flag and the id is stored separately.
  */
 export function settingsByte(packed: number): number {
   return withCloser(packed, closedBy(packed) === 0 ? 0 : 1);

@@ -52,8 +52,8 @@ export class SharedSqlite {
   readonly #owners = new Set<ConnectionOwner>();
 
   constructor({ functions = null, random }: SharedSqliteOptions = {}) {
-    // A user-defined function cannot be interrupted and could block the event loop. On this thread,
-    // replace each one with a stub that makes the request move to a worker.
+    // A user-defined function cannot be interrupted, so it could block the main thread. Replace
+    // each function with a stub that throws. The error moves the request to a worker thread.
     const leave = (): never => {
       this.functionCalls++;
       throw new OverBudget();
@@ -128,8 +128,8 @@ export class SharedSqlite {
 }
 
 /**
- * SQLite's file system on the main thread. A database file can be found by name only while its
- * connection is being opened. Temporary files are kept in memory.
+ * The virtual file system that SQLite uses on the main thread. It looks up database files by name
+ * in `#files`, and keeps temporary files in memory.
  */
 class SharedFiles implements FileSystem {
   readonly exists = null;

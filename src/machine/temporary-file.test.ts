@@ -16,7 +16,7 @@ test('TemporaryFile reads back its writes, and leaves no file behind', () => {
     return bytes.toString('latin1', 10, 10 + count);
   };
   assert.deepEqual([look(0, 5), file.size()], ['', 0]);
-  // Offsets within the in-memory part, across its end, and beyond it.
+  // The file keeps its first 32,768 bytes in memory. Write before, across and after that boundary.
   for (const at of [3, 32_761, 32_764, 40_000]) {
     file.write(0, 10, at);
     const seen = [look(at, 5), look(at + 7, 9), look(at + 10, 1), file.size()];

@@ -6,12 +6,16 @@ import { SpillFile } from '../pages/spill-file.ts';
 let count = 0;
 
 /**
- * This many bytes at the start of a temporary file are kept in memory. The journal of a small
- * transaction fits, which avoids creating a real file. That would take longer than the transaction.
+ * This many bytes at the start of a temporary file are kept in memory. That is enough for the
+ * journal of a small transaction. Creating a disk file for such a journal would take longer than
+ * the transaction itself.
  */
 const MEMORY_BYTES = 32_768;
 
-/** A worker's file for sorts, temporary tables and journals. It never outlives the process. */
+/**
+ * A temporary file that SQLite uses on a worker thread for sorts, temporary tables and journals.
+ * The file never outlives the process.
+ */
 export class TemporaryFile implements VirtualFile {
   readonly #heap: Heap;
   readonly #start: Buffer = Buffer.alloc(MEMORY_BYTES);
@@ -19,7 +23,7 @@ export class TemporaryFile implements VirtualFile {
   readonly #file: SpillFile;
   #size = 0;
 
-  /** The file is created in `directory` by the first write beyond `MEMORY_BYTES`. */
+  /** A disk file is created in `directory` only when the data no longer fits in memory. */
   constructor(heap: Heap, directory: string) {
     this.#heap = heap;
     this.#file = new SpillFile(`${directory}/temporary-${process.pid}-${threadId}-${count++}`);

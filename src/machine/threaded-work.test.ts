@@ -104,7 +104,8 @@ test('user-defined functions run on worker threads', async (t) => {
     'data:text/javascript,export const twice = (x) => 2 * x',
   );
   const node = threadedNode(t, { functions });
-  // The second time, the statement goes directly to a worker.
+  // Run the query twice. The first run starts on the main thread and moves to a worker. The second
+  // run goes directly to a worker.
   for (const value of [21, 21]) {
     assert.match(await read(node, `SELECT twice(${value})`), /\[42\]/);
   }
@@ -142,8 +143,8 @@ test('a long write has one time limit, and statements that finish in time succee
   const node = threadedNode(t, { writeTimeoutMs: 1000 });
   const { result } = await execute(node, texts, 60_000);
   assert.match(result, /^\{\},\{"error":"[^"]*timeout: /);
-  // The request timeout stops the last two statements. It also stops the second statement if the
-  // first was slow, so there can be three such errors.
+  // Three statements are endless. The last two always fail with the request's timeout error. The
+  // first may reach its own statement timeout earlier, which has a different message.
   const stopped = result.match(/"timeout: the request was stopped after 1000 ms"/g) ?? [];
   assert.ok(stopped.length >= 2, result);
 });

@@ -9,8 +9,8 @@ import type { ThreadSlots } from './thread-slots.ts';
 import { Threads } from './threads.ts';
 
 /**
- * Maximum number of worker threads for reads. At most 64 threads can read a database's pages, and
- * some of those are needed for the main thread, other workers and workers that are being stopped.
+ * Maximum number of worker threads for reads. At most 64 threads in total can access a database.
+ * This limit leaves room for the main thread, other kinds of workers, and workers that are exiting.
  */
 const READ_WORKERS_MAX = 40;
 
@@ -87,7 +87,8 @@ export class ThreadedWork implements LongWork {
     };
     const countMax = Math.min(readWorkers, READ_WORKERS_MAX);
     this.#readers = new Threads({ ...common, countMax, finishesCancelled: true });
-    // Streams are long jobs, and a pool always reserves one thread for short jobs, so add one.
+    // Every pool reserves one thread for short jobs. Streams cannot use that thread, so this pool
+    // needs one thread more than STREAMS_MAX.
     const streams = { countMax: STREAMS_MAX + 1, waitMsMax: STREAM_WAIT_MS, areLong: true };
     this.#streams = new Threads({ ...common, ...streams, finishesCancelled: false });
     const keeps = ({ transaction }: Written): boolean => transaction === 'open';
@@ -102,10 +103,11 @@ export class ThreadedWork implements LongWork {
   }
 
   write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void {
-    // Only one write may run at a time. The previous one can still be running if this node lost
-    // leadership during it, so cancel it.
+    // Cancel the previous write, because only one may run at a time. A write can be left running
+    // when this node loses leadership.
     this.#endWrite();
-    // Apply the per-statement time limit to the whole request, because it blocks all other writes.
+    // A write request blocks all other writes while it runs. Therefore all of its statements
+    // together get only the time that is allowed for one statement.
     this.#endWrite = this.#writer.run(job, { timeoutMs, workMs: job.statementMs }, settle);
     return this.#endWrite;
   }

@@ -23,7 +23,7 @@ const TIME = { timeoutMs: 100, workMs: 50 };
 class Fixture {
   readonly clock: TestClock = new TestClock();
   readonly threads: Threads<string, string, number>;
-  /** Numbers of the running threads. */
+  /** The ids of the threads that are running. */
   readonly numbers = new Set<number>();
   /** Cancels the last job. */
   end: () => void = () => {};
@@ -146,8 +146,8 @@ test('long jobs leave one thread free for short jobs', async (t) => {
     return ended;
   });
   const short = fixture.run('a', time);
-  // Only two long jobs may run at once. The third is requeued after running for one second, and the
-  // fourth after another second.
+  // Only two of the four endless jobs may keep a thread. The third is aborted and put back in the
+  // queue after one second. The same happens to the fourth a second later.
   fixture.clock.advance(1000);
   fixture.clock.advance(1000);
   assert.match(await short, /^a /);
@@ -223,8 +223,8 @@ test('an idle thread yields its slot to another database, unless it holds state'
     [idle, keeper, waiting].map(({ threads }) => threads.count),
     [0, 1, 1],
   );
-  // This job takes the slot of the idle thread. Both remaining threads then hold state and cannot
-  // be stopped, so the next job gets no slot and times out.
+  // The three pools may have two threads in total, so this job stops the thread of `waiting`. The
+  // two threads that ran 'keep' hold state and cannot be stopped, so job 'c' times out.
   assert.match(await idle.run('keep'), /^keep 2 /);
   const late = waiting.run('c');
   waiting.clock.advance(100);

@@ -8,7 +8,7 @@ import type { ThreadSlots } from './thread-slots.ts';
 /** How long a job may overrun its time limit before its thread is terminated. */
 const GRACE_MS = 1000;
 
-/** A job counts as long after running for this time. Must not exceed `GRACE_MS`. */
+/** A job that has run for this time is treated as long-running. Must not exceed `GRACE_MS`. */
 const LONG_MS = 1000;
 
 /** A thread that is idle for this long is stopped, to free its 15 MiB of memory. */
@@ -37,8 +37,8 @@ export interface ThreadsOptions<Result, WorkerData> {
   /** The thread limit shared by all databases. */
   readonly slots: ThreadSlots;
   /**
-   * Returns whether the thread still holds state, such as an open transaction, after this result.
-   * Such a thread is not stopped to make room for another pool's thread.
+   * Returns whether the thread that produced `result` still holds state, such as an open
+   * transaction. If it holds none, it may be stopped when another pool needs a thread.
    */
   readonly keeps: (result: Result) => boolean;
   /** The module that each thread runs. It must reply to each job with an `Answered` message. */
@@ -54,13 +54,14 @@ export interface ThreadsOptions<Result, WorkerData> {
   readonly waitMsMax: number;
   readonly clock: Clock;
   /**
-   * If true, a cancelled job may run for up to `LONG_MS` in total, because letting a short job
-   * finish is cheaper than replacing its thread. If false, cancelling stops the thread at once.
+   * What happens when a running job is cancelled. If false, its thread is stopped at once. If true,
+   * the job continues until it finishes or has run for `LONG_MS`, because waiting for a short job
+   * is cheaper than starting a new thread.
    */
   readonly finishesCancelled: boolean;
   /**
-   * If true, every job is treated as long-running from the start. It then never uses the thread
-   * reserved for short jobs, and so is never aborted and restarted.
+   * If true, jobs never use the thread that the pool reserves for short jobs. If false, a job may
+   * start on that thread. If it runs there for too long, it is aborted and later restarted.
    */
   readonly areLong: boolean;
   /** If true, a new thread sends the message `started`, and its first job is timed from then. */
@@ -92,18 +93,19 @@ interface Thread<Message, Result, WorkerData> {
   readonly data: WorkerData;
   job: Job<Message, Result> | null;
   /**
-   * Fires when the job has run for `LONG_MS` or timed out, or the thread has been idle too long.
+   * While a job runs, this timer enforces its time limits. While the thread is idle, the timer
+   * stops the thread after `IDLE_MS`.
    */
   timer: Timer | null;
 }
 
 /**
- * A thread pool for work that would block the event loop. Threads start on demand, run one job at a
- * time, and are terminated and replaced when a job does not finish in time.
+ * A thread pool for work that would block the event loop. Threads start on demand and run one job
+ * at a time. If a job does not finish in time, its thread is terminated and replaced.
  *
  * In a pool of several threads, one is reserved for short jobs. A job that runs on that thread for
- * more than `LONG_MS` is aborted, and restarted when another long job finishes. Jobs must therefore
- * be safe to repeat.
+ * more than `LONG_MS` is aborted. It starts again from the beginning when one of the other threads
+ * is free. Jobs must therefore be safe to repeat.
  */
 export class Threads<Message, Result, WorkerData> {
   readonly #options: ThreadsOptions<Result, WorkerData>;
@@ -214,8 +216,8 @@ export class Threads<Message, Result, WorkerData> {
       return;
     }
     this.#give(thread, job);
-    // On a busy machine, starting a thread can take longer than a short job may run. Until the
-    // thread reports that it has started, enforce only the job's overall deadline.
+    // Starting a thread can be slow on a busy machine, and must not count as the job's running
+    // time. Until the thread reports that it has started, enforce only the job's overall deadline.
     if (isNew && this.#options.reportsStart)
       this.#bound(thread, job.deadline - this.#options.clock.now());
   }

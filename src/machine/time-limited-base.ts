@@ -2,8 +2,8 @@ import { OverBudget } from '../execute/watch.ts';
 import { type BaseFile, DamagedPage } from '../pages/base-file.ts';
 
 /**
- * Reads `main.db` on the main thread, with a time limit. During a request, a read that exceeds the
- * limit or finds a damaged page throws `OverBudget`, so that a worker thread takes over.
+ * Reads pages of the database file on the main thread, with a time limit per request. A read throws
+ * `OverBudget` if the time is up or the page is damaged. The request then moves to a worker thread.
  */
 export class TimeLimitedBase implements BaseFile {
   /** Whether a read has thrown `OverBudget` since the last call of `setLimit`. */
@@ -23,7 +23,7 @@ export class TimeLimitedBase implements BaseFile {
     return this.#base.pageCount;
   }
 
-  /** Starts a request whose reads must finish within `ms` milliseconds of the first one. */
+  /** Sets the time limit for a new request. The time is measured from the request's first read. */
   setLimit(ms: number): void {
     this.#ms = ms;
     this.#since = null;

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { PAGE_BYTES } from './base-file.ts';
 import { BodyReader, BodyWriter, isBody } from './body.ts';
 
-/** Slot 0 is a page of zeros; slots 1 and 2 are two versions of a page. */
+/** Room for three pages: a page of zeros, then the old and the new version of a changed page. */
 const memory = new SharedArrayBuffer(3 * PAGE_BYTES);
 const pages = Buffer.from(memory);
 
@@ -23,9 +23,10 @@ function writeSample(): Uint8Array {
 }
 
 test('BodyWriter matches the golden bytes', () => {
-  // A page header is 2 × the distance from the previous page, plus 1 for a new page. Page 3 has the
-  // header 2 × 3, followed by 8 changed bytes at offset 300. Page 70 is new, so it has the header 2
-  // × 67 + 1. It has no changed bytes.
+  // Each page starts with a varint: 2 × (page number - previous page number), plus 1 if the page is
+  // new. Each page ends with 00.
+  // Page 3: 06 (2 × 3), then the length 8, the offset 300 (ac02), and the 8 changed bytes.
+  // Page 70, which is new and has no changed bytes: 8701 (2 × 67 + 1).
   const golden = ['06', '08', 'ac02', Buffer.from('quorlite').toString('hex'), '00', '8701', '00'];
   assert.equal(Buffer.from(writeSample()).toString('hex'), golden.join(''));
 });
@@ -48,7 +49,7 @@ test('isBody() rejects truncated bodies and nonexistent pages', () => {
   const body = writeSample();
   assert.equal(isBody(body, 3), true);
   assert.equal(isBody(body, 2), false);
-  // The only valid prefix has 13 bytes, where the changes of page 3 end.
+  // A truncated body is valid only if it ends between two pages. The first page takes 13 bytes.
   for (let length = 1; length < body.length; length++) {
     assert.equal(isBody(body.subarray(0, length), 3), length === 13, `${length} bytes`);
   }

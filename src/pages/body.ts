@@ -5,11 +5,11 @@
  *     page = head ranges
  *     head = 2 × (page number - previous page number, initially 0) + (1 if the page is new)
  *
- * `head` is a varint. `ranges.ts` describes varints and `ranges`. Pages are in ascending order. A
- * new page consists of zeros before its ranges are applied.
+ * `head` is a variable-length integer, and `ranges` lists the changed byte ranges of the page. See
+ * `ranges.ts` for both encodings. A new page consists of zeros before its ranges are applied.
  *
- * No page can have the `head` 0 or 1. These values are reserved, so that a future format can change
- * files other than the user's database. For now they are rejected as malformed.
+ * Page numbers start at 1 and are strictly ascending, so `head` is always at least 2. The values 0
+ * and 1 are reserved for future formats, and are rejected as malformed.
  */
 
 import { PAGES_MAX } from './page-index.ts';
@@ -84,7 +84,10 @@ export class BodyReader {
     return this.#at !== -1;
   }
 
-  /** Applies the current page's validated byte ranges to the page at offset `start` of `memory`. */
+  /**
+   * Applies the current page's changes to the copy of that page at offset `start` of `memory`. The
+   * body must have been validated beforehand.
+   */
   apply(memory: Buffer, start: number): void {
     this.#at = applyRanges(this.#body, this.#at, memory, start);
   }

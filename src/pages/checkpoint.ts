@@ -1,7 +1,8 @@
 /**
- * The steps of a checkpoint. The new state is written beside the old one and synced, and one rename
- * commits it. The remaining steps are safe to repeat after a crash. docs/state.md lists the steps
- * and the effect of a crash at each.
+ * The steps of a checkpoint, which saves changed database pages to disk. The changes are first
+ * written and synced without overwriting any old data. A single file rename then commits them. The
+ * steps after the rename are safe to repeat after a crash. docs/state.md lists the steps and the
+ * effect of a crash at each.
  */
 import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -20,7 +21,7 @@ const PAGES_PER_TURN = 64;
 /** While pages are moved into `main.db`, it is synced once per this many event loop turns. */
 const TURNS_PER_SYNC = SYNC_EVERY_BYTES / PAGE_BYTES / PAGES_PER_TURN;
 
-/** Number of checksums copied per turn of the event loop: one megabyte. */
+/** Number of checksums copied per turn of the event loop. Together they occupy one megabyte. */
 const SUMS_PER_TURN = 2 ** 18;
 
 /** The database content that a checkpoint writes. */
@@ -37,9 +38,11 @@ export interface LiveFile {
 }
 
 /**
- * Writes the `changed` pages, which must be in ascending order, to a new WAL file through `log`.
- * Pages past the old end of the database go directly to `main.db`, which is safe because no reader
- * uses that part of the file yet. Returns the new page checksums.
+ * Writes the changed pages to the new WAL file `log`, and returns the new page checksums. `changed`
+ * must list the page numbers in ascending order.
+ *
+ * If the database has grown, the added pages are appended directly to `main.db` instead. That is
+ * safe because no reader uses that part of the file yet.
  */
 export function* writeChanges(
   log: PieceWriter,
@@ -77,7 +80,7 @@ function* copySums(from: PageSums, pageCount: number, clock: Clock): Task<PageSu
   return sums;
 }
 
-/** Writes the pages starting at `from` in their on-disk form, and records their checksums. */
+/** Writes page number `from` and all later pages, and records their checksums in `sums`. */
 export function* writePages(
   writer: PieceWriter,
   sums: PageSums,

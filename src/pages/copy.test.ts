@@ -21,7 +21,10 @@ import {
 const IMAGES = someImages(2, 6);
 const COPY = '/data/copy';
 
-/** Returns a disk with a snapshot file of `version`. First checkpoints each version in `saved`. */
+/**
+ * Creates a database on an in-memory disk, and checkpoints it at each version in `saved`. Then
+ * writes a snapshot of `version` to the file `COPY`, and returns the disk.
+ */
 function diskWithCopy(saved: readonly number[], version: number): MemoryDisk {
   const disk = stateDisk();
   const main = openState(disk);

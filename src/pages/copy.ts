@@ -1,7 +1,7 @@
 /**
- * Writes and opens snapshot files, which the code calls copies. A snapshot file contains `main.db`
- * followed by `main.state`. Nodes with the same data produce identical bytes. Standard SQLite can
- * open the file.
+ * Writes and opens snapshot files, which the code calls copies. A snapshot file contains the
+ * database pages, followed by their checksums and metadata. Nodes with the same data produce
+ * identical bytes. Standard SQLite can open the file.
  */
 import type { DiskFile } from '../storage/disk.ts';
 import { parentOf } from '../storage/replace-file.ts';

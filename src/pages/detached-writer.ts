@@ -10,8 +10,9 @@ import { WriterFile } from './writer-file.ts';
 /** Options of `DetachedWriter`. */
 export interface DetachedWriterOptions {
   /**
-   * Reads the database version on which a transaction starts. That version must be pinned with
-   * `PageVersions.pinNewest`, and no newer one may be added until the transaction ends.
+   * Reads the database as it was when the transaction started. The caller must keep that version
+   * available by calling `PageVersions.pinNewest`. Nothing else may write to the database until the
+   * transaction ends.
    */
   readonly reader: PageReader;
   /** A private temporary file for pages that do not fit in memory. */
@@ -49,7 +50,8 @@ export class DetachedWriter {
     this.#slots = new Slots({ memory, spillPath }, new PageIndex(makeIndex()), {
       evict: () => false,
       vacate: (slot) => this.#draft.spill(slot),
-      // No other thread reads these pages, so unused ones are freed immediately.
+      // These two callbacks free pages that were being kept for readers on other threads. There are
+      // no such readers here, so the callbacks do nothing.
       reclaim: () => {},
       forceFree: () => {},
     });
@@ -62,8 +64,10 @@ export class DetachedWriter {
   }
 
   /**
-   * Starts a transaction. Call it after `reader.begin`. If a database version that the connection
-   * has read was discarded since, close that connection first, because its caches are stale.
+   * Starts a transaction. Call it after `reader.begin`.
+   *
+   * The SQLite connection may have cached data from writes that were later rolled back. In that
+   * case, the caller must close the connection before calling this method.
    */
   begin(): void {
     this.#draft.restart(this.#reader.pageCount);
@@ -108,7 +112,7 @@ class DetachedFile extends WriterFile {
 
   override read(to: number, length: number, offset: number): number {
     if (!this.isCacheStale) return super.read(to, length, offset);
-    assert(offset === COUNTER_AT, () => 'SQLite did not check the change counter first');
+    assert(offset === COUNTER_AT, () => "SQLite's first read was not of the change counter");
     this.isCacheStale = false;
     // Return bytes that match no real header. SQLite concludes that the file has changed, and drops
     // its page cache.

@@ -12,9 +12,9 @@ const PAGE_COST_BYTES = 1024;
 
 /** Read access to the database as it was before the changes in a `Draft`. */
 export interface DraftBase {
-  /** Copies part of a page, as `PageView.read` does. */
+  /** Copies `length` bytes from file position `offset`. They must all be within one page. */
   read(offset: number, length: number, into: Uint8Array, at: number): void;
-  /** Returns the slot that holds the page, or 0 if the page can only be fetched with `read`. */
+  /** Returns the number of the storage slot that caches the page. If none does, returns 0. */
   slotOf(page: number): number;
 }
 
@@ -108,7 +108,7 @@ export class Draft {
     this.pageCount = pageCount;
   }
 
-  /** The slot of the content that was written for `page`; 0 if there is none. */
+  /** Returns the number of the storage slot with the new content of `page`, or 0 if unchanged. */
   slotOf(page: number): number {
     return this.#changed.get(page) ?? 0;
   }
@@ -151,7 +151,10 @@ export class Draft {
     return this.#body.take();
   }
 
-  /** Passes each page encoded by the last `seal` to the callback, which then owns its slot. */
+  /**
+   * Calls `take` for each page that the last `seal` call encoded, with the storage slot that holds
+   * the page's content. The caller becomes responsible for freeing these slots.
+   */
   release(take: (page: number, slot: number) => void): void {
     for (const page of this.#sealed) {
       take(page, this.slotOf(page));
@@ -161,7 +164,10 @@ export class Draft {
     if (this.#unsealed.length === 0) this.#keptPages = this.pageCount;
   }
 
-  /** Passes every changed page to `take`, which then owns its slot. */
+  /**
+   * Calls `take` for each changed page, with the storage slot that holds the page's content. The
+   * caller becomes responsible for freeing these slots.
+   */
   releaseAll(take: (page: number, slot: number) => void): void {
     for (const page of this.#changed.keys()) this.#sealed.push(page);
     this.release(take);
@@ -186,9 +192,11 @@ export class Draft {
   }
 
   /**
-   * Returns a memory slot with the old content of `page`. Returns 0 if the page is new or its old
-   * content is damaged, and the log entry then carries the whole new content. Damage is harmless
-   * here: SQLite would have failed earlier if it had needed to read the page.
+   * Loads the old content of `page`, so that the log entry can store only the difference. Returns
+   * the memory slot with that content, or 0 (a page of zeros) if the page is new or damaged.
+   *
+   * Damage can be ignored, because the new content cannot depend on the damaged content. If SQLite
+   * had tried to read the damaged page, that read would have failed.
    */
   #loadBase(page: number): number {
     if (page > this.#keptPages) return 0;
@@ -206,8 +214,8 @@ export class Draft {
   }
 
   /**
-   * SQLite never writes a page that a transaction allocates and frees again. Such pages are filled
-   * with zeros, so that every page has the same content on all nodes.
+   * Fills the new pages that SQLite did not write with zeros, so that they have the same content on
+   * all nodes. SQLite can skip writing a page that one transaction both allocates and frees.
    */
   #fillHoles(): void {
     for (let page = this.#keptPages + 1; page <= this.pageCount; page++) {

@@ -19,13 +19,13 @@ const PLAIN_FORMATS = 0x0101;
 
 /** The values needed to restore page 1 from its on-disk form. */
 export interface FirstPage {
-  /** Identifies the checkpoint. On disk it replaces the header fields `counter` and `validFor`. */
+  /** A number that identifies the checkpoint. It is written into the header of page 1 on disk. */
   readonly stamp: number;
-  /** The original file format versions (bytes 18 and 19), as a big-endian integer. */
+  /** The file format versions (header bytes 18 and 19, big-endian) as SQLite wrote them. */
   readonly formats: number;
-  /** The original change counter (bytes 24 to 27). */
+  /** The change counter (header bytes 24 to 27) as SQLite wrote it. */
   readonly counter: number;
-  /** The original version-valid-for number (bytes 92 to 95). */
+  /** The "version-valid-for" field (header bytes 92 to 95) as SQLite wrote it. */
   readonly validFor: number;
 }
 
@@ -39,13 +39,19 @@ export function toDisk(page: Uint8Array, stamp: number): FirstPage {
   return { stamp, formats, counter, validFor };
 }
 
-/** Converts page 1 for a standalone SQLite file, with or without WAL mode. */
+/**
+ * Rewrites the SQLite header in page 1 for use in a standalone database file. Resets the change
+ * counter, and enables WAL mode only if `isWal` is true.
+ */
 export function toPlain(page: Uint8Array, isWal: boolean): void {
   const formats = isWal ? WAL_FORMATS : PLAIN_FORMATS;
   put(viewOf(page), { formats, counter: 1, validFor: 1 });
 }
 
-/** Reverses `toDisk`. Returns false if the page's change counters do not match `first.stamp`. */
+/**
+ * Restores the header fields of page 1 that `toDisk` overwrote. Returns false, and changes nothing,
+ * if the page was not written by the checkpoint that `first.stamp` identifies.
+ */
 export function fromDisk(page: Uint8Array, first: FirstPage): boolean {
   const view = viewOf(page);
   const isStamped =

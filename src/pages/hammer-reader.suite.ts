@@ -46,7 +46,10 @@ const SUMS = 'SELECT sum(balance), count(*), sum(id * balance) FROM account';
 const NOTES =
   'SELECT count(*), (SELECT count(*) FROM note INDEXED BY note_k WHERE k >= 0) FROM note';
 
-/** Versions divisible by this are hashed, so that different readers hash the same versions. */
+/**
+ * Readers hash the database only when its version number is a multiple of this value. They thus
+ * pick the same versions, and their hashes can be compared.
+ */
 const HASH_EVERY = 8;
 
 class HammerReader {
@@ -124,7 +127,8 @@ class HammerReader {
   }
 
   #checkIntegrity(): void {
-    // Query the index first, or FTS5 reports its stale cached copy as corrupt.
+    // FTS5 caches parts of its full-text index, and integrity_check reports an outdated cache as
+    // corruption. Running a search first refreshes the cache.
     this.#ask(`SELECT count(*) FROM words WHERE words MATCH 'alpha'`);
     const result = this.#ask('PRAGMA integrity_check');
     // integrity_check reports an unreadable page as corruption instead of failing.

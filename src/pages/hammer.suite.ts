@@ -89,7 +89,7 @@ class TestNode {
     this.versions = new PageVersions({ base: this.file, ...rest });
   }
 
-  /** Writes about `pages` pages of the checkpoint. */
+  /** Starts or continues a checkpoint, writing about `pages` pages to the database file. */
   checkpoint(pages: number): void {
     this.#steps ??= checkpointSteps(this.versions, this.file, this.#saved);
     for (let page = 0; page < pages; page++) {
@@ -121,7 +121,8 @@ export class Hammer {
   readonly #module = loadModule();
   readonly #leader: TestNode;
   /**
-   * The first follower applies entries once they are committed; the second applies them earlier.
+   * The first follower applies each entry when it is committed. The second follower applies each
+   * entry as soon as it is appended to the log.
    */
   readonly #followers: readonly [TestNode, TestNode];
   readonly #sqlite: Sqlite;
@@ -132,7 +133,7 @@ export class Hammer {
   readonly #stop = new SharedArrayBuffer(4);
   readonly #reports: Promise<ReaderReport>[] = [];
   readonly #wrong: string[] = [];
-  /** Page memory for long transactions. */
+  /** The buffer in which a long transaction keeps the database pages that it has modified. */
   readonly #memory = new SharedArrayBuffer(32 * PAGE_BYTES);
   readonly #counts = { transactions: 0, entries: 0, dropped: 0, comparisons: 0, spilledBytes: 0 };
 
@@ -295,7 +296,7 @@ export class Hammer {
     }
   }
 
-  /** Makes one of the less frequent, larger changes, chosen at random. */
+  /** Makes a random change to the database. This covers the workload's rarer, larger operations. */
   #change(random: (bound: number) => number): void {
     const [kind, from] = [random(60), random(9000)];
     if (kind < 10)
@@ -380,7 +381,7 @@ export class Hammer {
     this.#propose(parts);
   }
 
-  /** Commits `count` batches from the log, each with all its entries. */
+  /** Commits the oldest `count` batches of transactions. A batch may span several log entries. */
   #commit(count: number): void {
     const [late, early] = this.#followers;
     for (let left = count; this.#log.length > 0 && left > 0; left--) {

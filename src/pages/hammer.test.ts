@@ -41,7 +41,7 @@ test('PageVersions stays consistent when memory is full', TIMEOUT, async () => {
   const { spilledBytes } = await hammer({
     ...LARGE_LIMITS,
     memoryBytes: MIB / 4,
-    // With so little memory, a read can fail if its thread is descheduled during a page lookup.
+    // When memory runs out, the writer reclaims pages even from a stalled reader, whose read fails.
     mayLoseSnapshot: true,
     cachePages: 10,
     bodyBytesMax: 10_000,

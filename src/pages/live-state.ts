@@ -11,8 +11,9 @@ import { type StateMark, type StoredState, writeState } from './state-record.ts'
 import { StoredPages } from './stored-pages.ts';
 
 /**
- * Makes a checkpoint prefer rewriting `main.db` after the database has shrunk. Reclaiming one
- * unused page at the end of the file is considered worth this many page writes.
+ * A checkpoint either writes only the changed pages or rewrites all of `main.db`, whichever costs
+ * less. Only a rewrite shrinks the file. In this comparison, leaving one unused page in the file
+ * costs as much as this many page writes.
  */
 const UNUSED_WEIGHT = 4;
 
@@ -99,8 +100,9 @@ export class LiveState implements BaseFile {
   }
 
   /**
-   * Completes the committed checkpoint and returns its index and metadata, or null if no checkpoint
-   * is pending. It can be retried after a disk-full error.
+   * Completes the checkpoint that `commit` wrote, and returns the checkpoint's Raft index and
+   * metadata. Returns null if no checkpoint is pending. The call can be retried if the disk was
+   * full.
    */
   *finish(): Task<StateMark | null> {
     const directory = this.#directory;
@@ -125,8 +127,9 @@ export class LiveState implements BaseFile {
     try {
       yield* moveLog(log, next, { main, sums: this.sums }, this.#directory.clock);
     } catch (error) {
-      // If the WAL is damaged, abandon this checkpoint. main.db now has a mix of old and new pages,
-      // but each matches its checksum. The next checkpoint writes all changed pages again.
+      // If the WAL is damaged, abandon this checkpoint. main.db now has a mix of old and new pages.
+      // They remain readable, because `this.sums` has the right checksum for each of them. The next
+      // checkpoint writes all changed pages again.
       if (error instanceof QuorliteError && error.code === 'corrupt') {
         this.#unfinished = null;
         log.close();
@@ -159,7 +162,10 @@ export class LiveState implements BaseFile {
     return 2 * changed.length + UNUSED_WEIGHT * unused >= pageCount ? 'whole' : 'log';
   }
 
-  /** Durably writes pages to `file`. A WAL checkpoint appends new pages directly to `main.db`. */
+  /**
+   * Durably writes a checkpoint's pages to `file`, which is either a WAL or a new database file. In
+   * the case of a WAL, pages that extend the database are appended directly to `main.db` instead.
+   */
   *#writePages(
     file: DiskFile | null,
     { pages, changed }: Change,

@@ -1,8 +1,8 @@
 /**
- * Simulates crashes at the disk calls of checkpoints and snapshot installs. Whichever unsynced data
- * is lost, recovery must find either the old or the new database, even if recovery crashes too.
- * Standard SQLite must also see one of the two if it opens the file before recovery. Set
- * PAGES_CRASH_SEEDS=100 for a longer test, which takes minutes.
+ * Simulates crashes during checkpoints and snapshot installs. A crash may lose any data that was
+ * not synced. Recovery must still find either the old or the new database, even if recovery itself
+ * crashes and is repeated. Standard SQLite must also see the old or the new database if it opens
+ * the file before recovery. Set PAGES_CRASH_SEEDS=100 for a longer test, which takes minutes.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -84,7 +84,7 @@ function someCalls({ images, base, random }: Place, { from, run }: Change): numb
   );
 }
 
-/** Crashes `change` before its disk call number `end`, and checks recovery. */
+/** Runs `change`, simulates a crash after `end` disk calls, and checks recovery. */
 function dieIn(change: Change, end: number, { images, base, random }: Place): void {
   const disk = base.fork();
   const main = openState(disk);
@@ -96,7 +96,8 @@ function dieIn(change: Change, end: number, { images, base, random }: Place): vo
   const looked = lookWithSqlite(killed, HAS_SHELL && end % 8 === 0 ? 'shell' : 'library');
   assert([change.from, change.to].includes(looked), `SQLite found unexpected version ${looked}`);
   const found = check(killed, images, change).mark?.index;
-  // The recovered state must be durable, because the log may now be truncated up to it.
+  // Crash again. Recovery must find the same state, because a node may by now have deleted the log
+  // entries that led to that state.
   killed.crash(() => true);
   assert.equal(check(killed, images, change).mark?.index, found);
 
@@ -152,7 +153,7 @@ function crashEverywhere(place: Place, change: Change): void {
 
 test('the state that MainFile recovers after a crash survives a power loss', () => {
   const images = someImages(1, 2, 10);
-  // The last version changes no page, so the checkpoint writes only its index and metadata.
+  // Repeat the last version, so that its checkpoint writes only a new log index and metadata.
   const versions = new RecordedVersions([...images, ...images.slice(-1)]);
   const last = images.length;
   const base = stateDisk();

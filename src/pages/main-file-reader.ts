@@ -7,7 +7,7 @@ import type { SharedMainFile } from './main-file.ts';
 import { PageSums } from './page-sums.ts';
 import { StoredPages } from './stored-pages.ts';
 
-/** Reads `main.db` on a worker thread. It is created from `MainFile.share`. */
+/** Reads the pages of `main.db` on a worker thread. */
 export class MainFileReader implements BaseFile {
   readonly #file: CurrentFile;
   readonly #pages: StoredPages;

@@ -271,7 +271,7 @@ test('MainFile.checkpoint() fails if a damaged frame header ends the WAL early',
   disk.fault = ({ operation }) => {
     if (operation !== 'rename') return null;
     disk.fault = null;
-    // Mark the first frame as the last one, by making its commit field nonzero.
+    // Corrupt the first WAL frame's commit field, so that the transaction seems to end there.
     disk.flip(`${DIRECTORY}/main.db-wal.tmp`, 36, 1);
     return null;
   };

@@ -10,7 +10,10 @@ import { StateDirectory, type StatePlace } from './state-directory.ts';
 import type { CheckpointInfo, StateMark } from './state-record.ts';
 import { PinnedPages, type VersionedPages } from './versioned-pages.ts';
 
-/** Before a checkpoint, old pages are preserved for readers: this many per event loop turn. */
+/**
+ * Before a checkpoint overwrites pages, their old content is saved for reads that still need it.
+ * This is the number of pages saved per event loop turn.
+ */
 const PRESERVED_PER_TURN = 256;
 
 /** What a thread needs to read `main.db`; see `MainFileReader`. */
@@ -29,12 +32,12 @@ export interface StateHash {
 
 /**
  * The state of a database on disk: `main.db`, a plain SQLite file as of the last checkpoint, with
- * the checksums of its pages. One object per database, on the thread that owns the page versions.
+ * the checksums of its pages. Each database has one instance, which only one thread may use.
  *
  * ```ts
  * MainFile.open({ disk, clock, path: 'databases/main' }, ({ error, result: main }) => {
  *   if (error !== null) throw error;
- *   // Without main.mark: apply the log from its first entry on, or install a copy.
+ *   // If main.mark is null, there is no usable checkpoint: replay the log or install a snapshot.
  *   main.checkpoint(versions, { digest, metadata }, ({ error, result: mark }) => {});
  * });
  * ```
@@ -139,11 +142,12 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Replaces the database with the snapshot file at `path`, and resets `versions` to match. A crash
-   * leaves either the old or the new database. After an error, `this.mark` shows which one is in
-   * place. The snapshot file is fully verified, and is not deleted.
+   * Replaces the database with the snapshot file at `path`, and resets `versions` to match. The
+   * snapshot file is fully verified, and is not deleted. A crash or a disk error leaves either the
+   * old or the new database; `this.mark` shows which.
    *
-   * @throws {QuorliteError} passed to `done`: `corrupt` or `wrong-version`; nothing is changed
+   * @throws {QuorliteError} passed to `done`: `corrupt` or `wrong-version` if the snapshot is
+   *   unusable. In that case the old database is kept.
    */
   installCopy(path: string, versions: VersionedPages, done: Done<StateMark>): void {
     this.#run(

@@ -13,8 +13,8 @@ const FIRST_CELL_AT = 12;
 const LEVELS_MAX = 20;
 
 /**
- * How many bytes at the start of the WAL to search for the table name. If the database was never
- * checkpointed, its schema exists only there.
+ * How many bytes at the start of the WAL file are searched for the name of release 0.1's internal
+ * table. A database that was never checkpointed has its schema only in the WAL file.
  */
 const LOG_BYTES = 16 * PAGE_BYTES;
 

@@ -1,15 +1,15 @@
 /**
- * An index of the versions of each page, in shared memory. One thread, the owner, changes it; any
- * thread reads it without locks.
+ * An index of the versions of each database page, in shared memory. Only one thread changes the
+ * index. Any thread can read it without locks.
  *
- * Each page version is stored in a numbered *slot*; see `slots.ts`. `heads` holds the slot of the
- * newest version of each page, or 0. A slot's record points to the next older version.
+ * Each page version is stored in a numbered *slot*; see `slots.ts`. The versions of a page form a
+ * linked list, newest first. The lists are kept in two buffers that grow on demand. The buffer
+ * `heads` holds the first slot of each page's list, or 0. The buffer `records` holds one record per
+ * slot, which points to the slot of the next older version.
  *
- * A slot's record is fully written before `Atomics.store` links it into its page's version list.
- * After it is unlinked, the record stays unchanged until no reader can be using it
- * (`quarantine.ts`). A reader that has reached it can therefore still follow it to older versions.
- *
- * Both buffers grow on demand. Their views are recreated when an index is out of range.
+ * Two rules make reading without locks safe. A record is fully written before `Atomics.store` adds
+ * it to a list. A record that is removed from its list stays unchanged until no reader can be using
+ * it (`quarantine.ts`).
  */
 
 import { assert } from '../base/assert.ts';
@@ -17,13 +17,15 @@ import { assert } from '../base/assert.ts';
 /** Limits a database to 64 GiB. */
 export const PAGES_MAX: number = 2 ** 24;
 
-/** Maximum number of slots in memory and in the temporary file together: 128 GiB. */
+/** Maximum number of stored page versions (128 GiB), whether in memory or spilled to disk. */
 const SLOTS_MAX = 2 ** 25;
 
 /**
- * Size of the record that describes one slot. It holds two doubles (the version and the pin that
- * retains it), then three 32-bit integers (the next older slot, the page number, and a flag for
- * "also in main.db").
+ * Size of the record that describes one stored version of a page.
+ *
+ * The record starts with two doubles: the version number, and the database version for which this
+ * page version must be kept. Three 32-bit integers follow: the slot of the next older version, the
+ * page number, and a flag that is 1 if the file main.db has the same content.
  */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
@@ -61,7 +63,7 @@ export class PageIndex {
     this.#integers = new Int32Array(share.records, 0, 0);
   }
 
-  /** The slot of the newest version of `page` that is at most `version`; 0 if there is none. */
+  /** Returns the slot that holds `page` as of database version `version`, or 0 if there is none. */
   find(page: number, version: number): number {
     let slot = this.head(page);
     while (slot !== 0 && this.version(slot) > version) slot = this.older(slot);
@@ -111,7 +113,10 @@ export class PageIndex {
     this.#integers[slot * INTEGERS + SAVED] = saved ? 1 : 0;
   }
 
-  /** Returns the pinned database version that still needs this slot, or -1 if none is recorded. */
+  /**
+   * An old page version is kept while a database version that contains it is pinned (in use).
+   * Returns the database version for which `slot` is kept, or -1 if none is recorded.
+   */
   retainingPin(slot: number): number {
     return this.#doubles[slot * DOUBLES + RETAINING_PIN] ?? 0;
   }

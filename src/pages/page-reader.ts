@@ -20,8 +20,8 @@ export class PageReader implements State {
   #holds = 0;
 
   /**
-   * `number` identifies the reader, and comes from `PageVersions.readers.add()`. Readers must not
-   * share a `number` or a `base`.
+   * `number` is the reader's unique id, from `PageVersions.readers.add()`. `base` reads the
+   * database file. Each reader needs its own `base` object.
    */
   constructor(share: SharedPages, number: number, base: BaseFile) {
     this.#pin = new ReaderPin(share.control, number);
@@ -39,9 +39,11 @@ export class PageReader implements State {
   }
 
   /**
-   * Starts a read, and returns the database version that it sees. That is the newest committed
-   * version, or `at` if given. The thread that owns the `PageVersions` must keep `at` pinned until
-   * the read ends. A nested `begin` sees the same version as the outer call.
+   * Starts a read, and returns the database version that the read sees. The default is the newest
+   * committed version. A nested call sees the same version as the outer call.
+   *
+   * Pass `at` to read a specific version. The caller must ensure that this version is not discarded
+   * before the read ends.
    */
   begin(at?: State): number {
     if (this.#holds++ === 0) {
@@ -66,8 +68,8 @@ export class PageReader implements State {
     try {
       this.#view.read(offset, length, into, at);
     } catch (error) {
-      // If this reader's snapshot was discarded, the error may only mean that the page has been
-      // overwritten. In that case, report the lost snapshot instead.
+      // The read may have failed because this reader's snapshot was discarded and the page was
+      // overwritten. If the snapshot is gone, `#check` throws an error that says so.
       this.#check();
       throw error;
     }

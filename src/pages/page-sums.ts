@@ -2,8 +2,8 @@
  * The checksum of each page of `main.db`, in shared memory. One thread, the owner, updates the
  * checksums when it writes to the file. Every thread uses them to verify the pages that it reads.
  *
- * A checksum is the CRC-32 of the page in its in-memory form. That form has no node-specific header
- * bytes (`first-page.ts`), so replicas with the same content have the same checksums.
+ * A checksum is the CRC-32 of the page as it is in memory, which is the same on every replica. On
+ * disk, a few header bytes of page 1 differ between replicas (`first-page.ts`).
  *
  * While the owner writes to the file, a page and its checksum may briefly disagree. A sequence lock
  * detects this: `begin` and `end` each increment `writeSequence`, so it is odd during a write. A
@@ -60,7 +60,8 @@ export class PageSums {
   }
 
   /**
-   * Whether `bytes` match the checksum of `page`. Page 1 is first converted to its in-memory form.
+   * Returns whether `bytes` match the checksum of `page`. Some header fields of page 1 are altered
+   * on disk, so their original values are first restored in `bytes`.
    */
   accepts(page: number, bytes: Uint8Array): boolean {
     return (page !== 1 || fromDisk(bytes, this.firstPage)) && checksum(bytes) === this.get(page);
@@ -119,8 +120,8 @@ export class PageSums {
   }
 
   /**
-   * Runs `replace`, which must replace `main.db` and adopt the new checksums. Other threads cannot
-   * read the file meanwhile, and reopen it afterwards.
+   * Calls `replace`, which must replace `main.db` and update the checksums to match. Other threads
+   * cannot read the file during the call. They reopen it afterwards.
    */
   replaceFile(replace: () => void): void {
     Atomics.add(this.#words, GENERATION, 1);
@@ -143,7 +144,8 @@ export class PageSums {
     this.#refresh();
   }
 
-  // Use a fixed-length view: Atomics are ten times slower on a length-tracking one.
+  // Recreates the view after the buffer has grown. A view that grows with its buffer automatically
+  // would make Atomics ten times slower.
   #refresh(): void {
     this.#words = new Uint32Array(this.buffer, 0, this.buffer.byteLength / 4);
   }

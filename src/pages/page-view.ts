@@ -18,10 +18,16 @@ export interface LookupGuard {
   leave(): void;
 }
 
-/** A guard that does nothing, for the only thread that changes the page index. */
+/**
+ * A guard that does nothing. It is for the thread that frees page memory. That thread needs no
+ * protection, because it cannot free a page while it is busy reading one.
+ */
 export const NO_GUARD: LookupGuard = { enter: () => {}, leave: () => {} };
 
-/** The database as of one version. The caller must keep that version pinned. */
+/**
+ * A read-only view of one version of the database. The caller must pin that version, so that its
+ * pages are not freed while the view is in use.
+ */
 export class PageView {
   version: number = Number.POSITIVE_INFINITY;
   readonly #index: PageIndex;
@@ -46,9 +52,9 @@ export class PageView {
   read(offset: number, length: number, into: Uint8Array, at: number): void {
     if (this.#copy(offset, length, into, at)) return;
     const damage = this.#readBase(offset, length, into, at);
-    // Check memory again, because a checkpoint may have overwritten the page in main.db meanwhile.
-    // A checkpoint first copies the old content to memory, so the bytes from the file are valid
-    // only if the page is still not in memory.
+    // A checkpoint may have overwritten the page in main.db during the read above. Before it
+    // overwrites a page, a checkpoint copies the old content to memory. So look in memory again. If
+    // the page is there now, use that copy and ignore the result of the file read.
     if (!this.#copy(offset, length, into, at) && damage !== null) throw damage;
   }
 

@@ -15,7 +15,7 @@ const APPEND_BYTES_MAX = PAGE_BYTES + 64;
  */
 export const SYNC_EVERY_BYTES: number = 8 * 1024 * 1024;
 
-/** Write buffers kept for reuse, so that each small checkpoint need not allocate its own. */
+/** Write buffers kept for reuse, so that each new writer need not allocate its own. */
 const spares: Uint8Array[] = [];
 const SPARES_MAX = 4;
 

@@ -22,20 +22,20 @@ export class Pins {
     this.#readers = readers;
   }
 
-  /** Pins a database version for this thread. Unlike a reader's pin, it is never revoked. */
+  /** Keeps a database version readable until the caller releases the returned pin. */
   pin({ version, pageCount }: State): Pin {
     const pin = { version, pageCount, release: () => void this.#owned.delete(pin) };
     this.#owned.add(pin);
     return pin;
   }
 
-  /** Whether the thread that owns the page index has pinned `version`. */
+  /** Whether a pin that `pin()` returned still holds `version`. */
   isOwned(version: number): boolean {
     for (const pin of this.#owned) if (pin.version === version) return true;
     return false;
   }
 
-  /** Whether the thread that owns the page index has pinned a version older than `version`. */
+  /** Whether a pin that `pin()` returned still holds a version older than `version`. */
   isOwnedBefore(version: number): boolean {
     for (const pin of this.#owned) if (pin.version < version) return true;
     return false;

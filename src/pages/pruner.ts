@@ -12,8 +12,8 @@ export interface PrunerOptions {
 }
 
 /**
- * Frees committed page versions that no reader can see any more. Each pinned database version
- * retains at most one version of each page, however many commits follow it.
+ * Frees old versions of pages once no reader needs them. A reader "pins" the database version that
+ * it reads. For that reader, only the page versions that it can see are kept.
  */
 export class Pruner {
   readonly pins: Pins;
@@ -23,8 +23,8 @@ export class Pruner {
   readonly #quarantine: Quarantine;
   #committed: State = { version: 0, pageCount: 0 };
   /**
-   * Maps a pinned database version to the pages whose old content is kept for it. If several pins
-   * need the same content, the page is listed under the oldest.
+   * For each database version that a reader uses, the pages whose old content is kept for that
+   * reader. If several versions need the same content, only the oldest version lists the page.
    */
   readonly #held = new Map<number, number[]>();
 
@@ -36,13 +36,13 @@ export class Pruner {
     this.#quarantine = new Quarantine(readers, (slot) => slots.free(slot));
   }
 
-  /** Records the newest committed version, and refreshes the list of pinned versions. */
+  /** Records the newest committed database version, and finds which versions readers still use. */
   observe(committed: State): void {
     this.#committed = committed;
     this.pins.collect(committed);
   }
 
-  /** Frees the versions of `page` that no reader needs. Uses the pins that `observe` last found. */
+  /** Frees the versions of `page` that no reader needed at the time of the last `observe` call. */
   prune(page: number): void {
     const index = this.#index;
     const { version: committed, pageCount } = this.#committed;
@@ -55,34 +55,37 @@ export class Pruner {
       const pin = this.pins.find(page, version, until);
       if (pin === -1) this.remove(slot);
       else {
-        // Remember to prune this page again when the pin is released. That is unnecessary for the
-        // page's current version, which is pruned when a commit replaces it.
+        // This version of the page is still needed. If it is outdated, remember to prune the page
+        // again when its readers finish. A current version is pruned when a commit replaces it.
         if (until !== Number.POSITIVE_INFINITY || page > pageCount) this.#hold(page, slot, pin);
         oldest = slot;
       }
       until = version;
       slot = older;
     }
-    // Remove the oldest version from the temporary file if main.db has the same content. Reading it
-    // from main.db is just as fast.
+    // The oldest remaining version of the page may have been moved from memory to a temporary file.
+    // If main.db has the same content, drop that copy, because reading main.db is just as fast.
     if (oldest !== 0 && !this.#slots.isMemory(oldest) && index.isSaved(oldest)) {
       this.remove(oldest);
     }
   }
 
-  /** Removes a version from the index. Its slot is freed once no reader is using it. */
+  /** Removes the page version stored in `slot`. The storage is freed once no reader is using it. */
   remove(slot: number): void {
     this.#index.unlink(slot);
     this.retire(slot);
   }
 
-  /** Frees a slot that is already unlinked from the index, as soon as no reader is using it. */
+  /**
+   * Frees `slot`, the storage of one page version, as soon as no reader is using it. The caller
+   * must already have removed the slot from the page index.
+   */
   retire(slot: number): void {
     this.#quarantine.add(slot, this.#index.page(slot));
     this.#index.setPage(slot, 0);
   }
 
-  /** Frees the versions that were kept for pins that have since been released. */
+  /** Frees the old page versions that were kept for readers that have now finished. */
   reclaim(): void {
     for (const [pin, pages] of this.#held) {
       if (this.pins.has(pin)) continue;
@@ -92,15 +95,15 @@ export class Pruner {
     this.#quarantine.release();
   }
 
-  /** Frees the slots of all removed versions, even if a reader is stuck in a lookup. */
+  /** Frees all removed page versions now. A reader that is stalled on one of those pages fails. */
   forceFree(): void {
     this.#quarantine.forceFree();
   }
 
   /**
-   * Frees space by revoking the oldest pin that retains old pages, which makes its readers fail.
-   * Skips database versions that this thread has pinned too, because their pages must stay anyway.
-   * Returns false if there is nothing to revoke.
+   * Frees the old pages that are kept for the oldest database version that is still being read. The
+   * reads of that version then fail. Versions that the current thread is using are skipped, because
+   * they cannot be revoked. Returns false if no version can be revoked.
    */
   revokeOldest(): boolean {
     let oldest = Number.POSITIVE_INFINITY;
@@ -115,8 +118,8 @@ export class Pruner {
   }
 
   /**
-   * Makes all reads of database versions older than `version` fail. If this thread has pinned such
-   * a version, throws `reason` instead, because that pin cannot be revoked.
+   * Makes all reads of database versions older than `version` fail. Only reads on other threads can
+   * be failed, so this throws `reason` instead if the current thread is using such a version.
    */
   revokeBefore(version: number, reason: Error): void {
     if (this.pins.isOwnedBefore(version)) throw reason;

@@ -1,14 +1,15 @@
 import type { Readers } from './readers.ts';
 
 /**
- * How often `forceFree` polls for readers to finish their page lookups, before it makes their reads
- * fail. A lookup normally takes microseconds.
+ * How many times `forceFree` checks whether a reader has finished reading a page. After that, the
+ * read is made to fail. Reading a page normally takes microseconds.
  */
 const POLLS_MAX = 1000;
 
 /**
- * Slots that were removed from the index while a reader may have been copying from them. A slot is
- * freed once no reader is looking up its page, even if transactions are still open.
+ * Delays the reuse of memory slots, each of which holds an obsolete version of a database page. A
+ * reader thread may still be copying from such a slot. The slot is therefore freed only when no
+ * reader is in the middle of reading that page.
  */
 export class Quarantine {
   readonly #readers: Readers;
@@ -22,13 +23,16 @@ export class Quarantine {
     this.#free = free;
   }
 
-  /** Adds a slot of `page`. It must already be unlinked, so that new lookups cannot find it. */
+  /**
+   * Quarantines `slot`, which holds a version of `page`. The caller must first make sure that new
+   * reads can no longer find the slot.
+   */
   add(slot: number, page: number): void {
     this.#slots.push(slot);
     this.#pages.push(page);
   }
 
-  /** Frees each slot whose page no reader is currently looking up. */
+  /** Frees the quarantined slots, except those that hold a page that is being read right now. */
   release(): void {
     const count = this.#slots.length;
     if (count === 0) return;

@@ -1,7 +1,7 @@
 /**
  * Generates test pages that contain their own page number and version, so that a reader can verify
- * each page that it reads. The pages that a log entry changes, and the resulting page count, are
- * computed from the entry's version.
+ * each page that it reads. Each log entry creates a new version of the database. The version number
+ * alone determines which pages change and how many pages the database has.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 
@@ -31,7 +31,7 @@ export interface RaceReport {
   readonly wrong: readonly string[];
 }
 
-/** The initial version of the test database. Its log entry writes every page. */
+/** The initial version of the test database. The log entry that creates it contains every page. */
 export const FIRST_VERSION = 1;
 
 const WORDS = PAGE_BYTES / 4;
@@ -43,8 +43,8 @@ export function pageCountAt(version: number): number {
 }
 
 /**
- * Generates log entry bodies. The page content depends on `attempt`, so that an entry differs from
- * a discarded one with the same version.
+ * Generates log entry bodies. A test may discard an entry and generate its version again. It then
+ * passes a different `attempt` to `make`, so that the two entries have different page contents.
  */
 export class RaceBodies {
   readonly #memory = new SharedArrayBuffer(2 * PAGE_BYTES);

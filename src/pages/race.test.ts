@@ -1,6 +1,6 @@
 /**
- * Races readers against the thread that changes the page index, without SQLite in between.
- * `HAMMER_SECONDS` makes it run longer, as in `hammer.test.ts`.
+ * Tests that reader threads get the right page versions while another thread changes the pages.
+ * SQLite is not involved. The environment variable `HAMMER_SECONDS` sets each test's duration.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -40,7 +40,7 @@ test('PageReader gets the right version of each page or an error', TIMEOUT, asyn
 interface RaceOptions {
   readonly memoryPages: number;
   readonly spillPagesMax: number;
-  /** Pages that are read in one transaction, for each reader. */
+  /** One element per reader: the number of pages that the reader reads in each transaction. */
   readonly reads: readonly number[];
 }
 

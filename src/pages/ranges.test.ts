@@ -6,7 +6,10 @@ import fc from 'fast-check';
 import { PAGE_BYTES } from './base-file.ts';
 import { RangeWriter, applyRanges, endOfRanges } from './ranges.ts';
 
-/** Holds the old page, the new page, and the result with a guard page on each side. */
+/**
+ * Memory for three pages: `OLD`, `NEW` and `RESULT`. The pages before and after `RESULT` are left
+ * unused, so that tests can detect out-of-bounds writes.
+ */
 const memory = new SharedArrayBuffer(6 * PAGE_BYTES);
 const pages = Buffer.from(memory);
 const [OLD, NEW, RESULT] = [0, 1, 3];

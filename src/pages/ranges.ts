@@ -14,24 +14,28 @@
 import { PAGE_BYTES } from './base-file.ts';
 
 /**
- * Maximum encoded size of one page's changes. It is barely more than a page, because each range
- * header after the first is no longer than the unchanged bytes that it skips.
+ * An upper bound on the encoded size of one page's changes. Each changed range needs a header, but
+ * the unchanged bytes between two ranges are omitted, which saves at least as much space. The total
+ * can therefore exceed the page size by only a few bytes.
  */
 const ADDED_BYTES_MAX = PAGE_BYTES + 64;
 
 /**
- * A run of this many unchanged bytes ends a changed range. Shorter runs are included in the range,
- * because that costs about as little as the header of a new range.
+ * Two changed ranges are merged if fewer than this many unchanged bytes lie between them. Storing
+ * those few bytes takes about as much space as the header of a second range would.
  */
 const GAP_MIN = 4;
 
 const WORD_BYTES = 8;
 const PAGE_WORDS = PAGE_BYTES / WORD_BYTES;
 
-/** Above this length, a native copy is faster than a loop. */
+/** Ranges of up to this many bytes are copied in a loop. For longer ones, `set` is faster. */
 const LOOP_BYTES_MAX = 48;
 
-/** Encodes the changed byte ranges between pages in one shared buffer. */
+/**
+ * Compares two pages and encodes the byte ranges in which they differ. Both pages must be in the
+ * memory that was passed to the constructor.
+ */
 export class RangeWriter {
   /** Bytes written so far. */
   length = 0;
@@ -74,8 +78,8 @@ export class RangeWriter {
   }
 
   /**
-   * Writes the byte ranges that turn the page in slot `before` into the page in slot `after`. Call
-   * `reserve` first. Returns false if the pages are equal.
+   * Encodes the byte ranges in which page `after` differs from page `before`. Both arguments are
+   * page indexes in the shared memory. Call `reserve` first. Returns false if the pages are equal.
    */
   difference(before: number, after: number): boolean {
     const memory = this.#memory;
@@ -122,14 +126,15 @@ export class RangeWriter {
 }
 
 /**
- * Validates the untrusted ranges that start at `at`. Returns their end offset, or -1 if they are
- * truncated or exceed a page.
+ * Validates the encoded changes of one page, which start at offset `at` of `bytes`. Returns the
+ * offset at which they end, or -1 if they are truncated or would write past the end of the page.
  */
 export function endOfRanges(bytes: Uint8Array, at: number): number {
   let next = at;
   let written = 0;
   while (next < bytes.length) {
-    // Bytes past the end read as 0; the loop condition then rejects the input.
+    // If the input is truncated, its missing bytes read as 0. The loop then ends, and -1 is
+    // returned.
     let length = bytes[next++] ?? 0;
     if (length === 0) return next;
     if (length >= 128) length += ((bytes[next++] ?? 0) - 1) * 128;
@@ -143,8 +148,8 @@ export function endOfRanges(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Applies the validated ranges that start at `at` to the page at offset `page` of `memory`. Returns
- * their end offset.
+ * Applies encoded changes to the page at offset `page` of `memory`. The changes start at offset
+ * `at` of `bytes`, and must already be validated. Returns the offset in `bytes` at which they end.
  */
 export function applyRanges(bytes: Uint8Array, at: number, memory: Buffer, page: number): number {
   let next = at;

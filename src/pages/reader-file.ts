@@ -82,8 +82,8 @@ export class ReaderFile implements VirtualFile {
   }
 
   /**
-   * Writes the database version to the heap address `at`. Does nothing if that address is outside
-   * SQLite's read buffer, which is the `length` bytes at `to`.
+   * Writes the database's 4-byte version number at address `at`, within the buffer that SQLite is
+   * reading into (`length` bytes at address `to`). Does nothing if `at` is outside that buffer.
    */
   #putVersion(at: number, to: number, length: number): void {
     if (at < to || at + 4 > to + length) return;

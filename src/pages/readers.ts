@@ -10,8 +10,8 @@
  * frees anything. Otherwise the reader retries.
  *
  * **Lookups.** Before a reader looks up a page in the index, it stores the page number in its
- * LOOKUP field. It clears the field after copying the page. The owner reuses an unlinked slot only
- * when no reader is looking up that slot's page.
+ * LOOKUP field. It clears the field after copying the page. The owner reuses the storage of an old
+ * page version only when no reader is looking up that page.
  *
  * **Revocation.** The owner revokes a pin by setting the reader's transaction number to 0. The
  * reader checks that number after copying each page, and discards the copy if it has changed. So
@@ -49,8 +49,8 @@ const FIRST_CELL = LINE_DOUBLES;
 const FIRST_READER = 3;
 
 /**
- * Layout of a reader's cache line. `TRANSACTION` and `LOOKUP` are indexes of 32-bit integers.
- * `VERSION` and `PAGE_COUNT` are indexes of doubles.
+ * Positions of the fields in each reader's part of the shared buffer. `TRANSACTION` and `LOOKUP`
+ * are counted in 32-bit integers. `VERSION` and `PAGE_COUNT` are counted in 64-bit doubles.
  */
 const TRANSACTION = 0;
 const LOOKUP = 1;
@@ -79,7 +79,7 @@ export class Readers {
     return number;
   }
 
-  /** Unregisters a reader that has stopped, and clears its pin and lookup. */
+  /** Unregisters a reader that has stopped, and releases the version and page it was reading. */
   remove(number: number): void {
     this.#numbers.splice(this.#numbers.indexOf(number), 1);
     const line = lineOf(number);
@@ -104,7 +104,8 @@ export class Readers {
       if (transaction === 0) continue;
       const version = this.#doubles[line * LINE_DOUBLES + VERSION] ?? 0;
       const pageCount = this.#doubles[line * LINE_DOUBLES + PAGE_COUNT] ?? 0;
-      // Skip the reader if its transaction ended just now. Its next one sees the newest commit.
+      // Skip the reader if its transaction ended while the two values above were read. Its next
+      // transaction will use the newest version, so it no longer needs an old one.
       if (Atomics.load(this.#words, line * LINE_WORDS + TRANSACTION) !== transaction) continue;
       take(version, pageCount);
     }
@@ -123,7 +124,7 @@ export class Readers {
     }
   }
 
-  /** Returns the pages that readers are looking up, ignoring readers without a pin. */
+  /** Returns the numbers of the pages that active readers are looking up at this moment. */
   lookups(): number[] {
     const pages: number[] = [];
     for (const number of this.#numbers) {
@@ -173,8 +174,8 @@ export class ReaderPin implements State {
   }
 
   /**
-   * Pins the newest committed version, or `at` if given. The thread that owns the page index must
-   * already have pinned `at`, and must keep it pinned.
+   * Pins the newest committed version, so that it stays readable. If `at` is given, pins that
+   * version instead. In that case the writing thread must hold its own pin on `at` throughout.
    */
   begin(at?: State): void {
     const words = this.#words;
@@ -199,18 +200,21 @@ export class ReaderPin implements State {
     Atomics.store(this.#words, this.#line * LINE_WORDS + TRANSACTION, 0);
   }
 
-  /** False if the owner thread has revoked the pin. Data read since then is invalid. */
+  /**
+   * Whether this reader's database version is still pinned (kept readable). The writing thread can
+   * revoke a pin at any time, and data read after that is invalid.
+   */
   get isHeld(): boolean {
     const word = Atomics.load(this.#words, this.#line * LINE_WORDS + TRANSACTION);
     return word === this.#transaction && word !== 0;
   }
 
-  /** Call before looking up `page` in the index. */
+  /** Tells the writing thread not to reuse the storage of `page`. Call before looking it up. */
   enter(page: number): void {
     Atomics.store(this.#words, this.#line * LINE_WORDS + LOOKUP, page);
   }
 
-  /** Call after copying the page that was looked up. */
+  /** Tells the writing thread that this reader has finished copying its current page. */
   leave(): void {
     Atomics.store(this.#words, this.#line * LINE_WORDS + LOOKUP, 0);
   }

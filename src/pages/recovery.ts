@@ -20,8 +20,8 @@ export type Recovered =
 const PAGES_PER_TURN = 64;
 
 /**
- * Opens the database files in `directory`. If a crash interrupted a checkpoint or snapshot install
- * after its commit point, this completes it. Unusable files are left in place.
+ * Opens the database files in `directory`. If a checkpoint or snapshot install was committed but a
+ * crash kept it from finishing, this function finishes it. Unusable files are not deleted.
  *
  * @throws {QuorliteError} `wrong-version` if release 0.1 wrote the directory
  */
@@ -101,8 +101,8 @@ function* redoLog(directory: StateDirectory, next: PageSums, live: LiveFile): Ta
   const log = directory.open('main.db-wal');
   try {
     if (!isWalOf(log, next.firstPage.stamp)) return false;
-    // The crashed process may not have synced the WAL's name. Without this sync, a power failure
-    // could lose the WAL while main.db is only partly updated.
+    // The crashed process may not have synced the directory after creating the WAL file. Sync it
+    // now, or a power failure could lose the WAL while main.db is only partly updated.
     yield directory.synced();
     yield* moveLog(log, next, live, directory.clock);
     return true;
@@ -111,7 +111,9 @@ function* redoLog(directory: StateDirectory, next: PageSums, live: LiveFile): Ta
   }
 }
 
-/** Whether `main.db` belongs to the checkpoint that has the checksums `sums`. */
+/**
+ * Whether the size and first page of `main.db` match `sums`, the page checksums of a checkpoint.
+ */
 function matchesCheckpoint(main: DiskFile, sums: PageSums): boolean {
   try {
     checkMain(main, sums);
@@ -122,7 +124,7 @@ function matchesCheckpoint(main: DiskFile, sums: PageSums): boolean {
   }
 }
 
-/** Throws if `main.db` is too short, or if its page 1 is damaged or from another checkpoint. */
+/** Throws if `main.db` is too short, or if its first page does not match its checksum in `sums`. */
 function checkMain(main: DiskFile, sums: PageSums): void {
   const { pageCount } = sums;
   if (pageCount > 0) new StoredPages(main, sums).read(1, new Uint8Array(PAGE_BYTES), 0);
@@ -156,8 +158,9 @@ function* removeLeftovers(directory: StateDirectory): Task<void> {
 function oldRelease({ path }: StateDirectory): QuorliteError {
   return new QuorliteError(
     'wrong-version',
-    `Cannot open ${path}: release 0.1 wrote it. Dump a copy of the directory with ` +
-      `"sqlite3 main.db 'DROP TABLE __quorlite_state' .dump > dump.sql", then load it into a ` +
-      'new cluster with "quorlite shell --file dump.sql"',
+    `Cannot open ${path}: it has the old format of quorlite 0.1. ` +
+      'To migrate, copy the directory, and in the copy run ' +
+      `"sqlite3 main.db 'DROP TABLE __quorlite_state' .dump > dump.sql". Then load dump.sql into ` +
+      'a new cluster with "quorlite shell --file dump.sql"',
   );
 }

@@ -1,10 +1,13 @@
 /**
- * SQLite settings that page versioning relies on. `text` holds the PRAGMA statements, which a
- * connection must run right after opening. The virtual file rejects PRAGMAs that set other values.
+ * SQLite settings that must not be changed, because the page storage layer relies on them. `text`
+ * holds the PRAGMA statements that apply them. A connection must run these right after opening.
  */
 export interface FixedSettings {
   readonly text: string;
-  /** Returns why the PRAGMA is rejected, or null if allowed. `value` is null for a query. */
+  /**
+   * Returns why the PRAGMA is rejected, or null if it is allowed. `value` is null if the PRAGMA
+   * only reads the setting.
+   */
   refuse(name: string, value: string | null): string | null;
 }
 
@@ -24,11 +27,15 @@ const COMMON: Readonly<Record<string, readonly string[]>> = {
 export const WRITER_SETTINGS: FixedSettings = fix({
   ...COMMON,
   locking_mode: ['exclusive'],
-  // OFF would make ROLLBACK TO do nothing; see https://www.sqlite.org/pragma.html#pragma_journal_mode.
+  // With journal_mode = OFF, the statement `ROLLBACK TO savepoint` would have no effect. See
+  // https://www.sqlite.org/pragma.html#pragma_journal_mode.
   journal_mode: ['memory'],
 });
 
-/** Settings of a `DetachedWriter`. Long transactions keep journals and temporary data in files. */
+/**
+ * Settings of the connection that runs long write transactions on a worker thread. It keeps its
+ * rollback journal and temporary data in files instead of in memory.
+ */
 export const DETACHED_SETTINGS: FixedSettings = fix({
   ...COMMON,
   // In this mode, SQLite checks before each transaction whether the file has changed.
@@ -39,8 +46,9 @@ export const DETACHED_SETTINGS: FixedSettings = fix({
 });
 
 /**
- * Settings of read connections. With normal locking, SQLite locks the file for each transaction.
- * The virtual file uses that lock call to pin the newest database version.
+ * Settings of read connections. With normal locking, SQLite locks the file at the start of each
+ * transaction. Our VFS needs that call: it then selects the newest database version and keeps that
+ * version readable during the transaction.
  */
 export const READER_SETTINGS: FixedSettings = fix({ ...COMMON, locking_mode: ['normal'] });
 

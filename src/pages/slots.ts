@@ -11,17 +11,20 @@ import { PAGE_BYTES } from './base-file.ts';
 import { PageContents, type SharedContents } from './page-contents.ts';
 import type { PageIndex } from './page-index.ts';
 
-/** Reserved slots, which are never allocated. */
+/**
+ * Slots that are never allocated. `zeros` holds a page of zeros. `old` and `new` are scratch space
+ * for comparing two versions of a page.
+ */
 export const SLOT = { zeros: 0, old: 1, new: 2 } as const;
 const FIRST_SLOT = 3;
 
 /**
- * Fraction of page memory that is kept free. Evicting only on demand would not be enough, because
- * an evicted slot cannot be reused while a reader is still copying from it.
+ * Fraction of page memory that is kept free by evicting pages in advance. Evicting a page does not
+ * always free its memory at once, because a reader may still be copying the page.
  */
 const RESERVE = 1 / 8;
 
-/** While free memory is below the reserve, eviction runs once per this many allocations. */
+/** While free memory is low, pages are evicted once per this many allocations. */
 const TAKES_PER_EVICTION = 16;
 
 /**
@@ -38,7 +41,10 @@ export interface SlotsOwner {
   evict(slot: number): boolean;
   /** Releases the memory slot `slot`, moving its content to the temporary file if necessary. */
   vacate(slot: number): void;
-  /** Called when no memory is left. Frees all released slots, even if readers are using them. */
+  /**
+   * Called when no memory is left. Waits until readers have finished with the slots that are due to
+   * be freed, and frees those slots. A reader that takes too long has its read aborted.
+   */
   forceFree(): void;
 }
 
@@ -58,7 +64,7 @@ export class Slots {
   /** One "recently used" flag per memory slot, for the clock page replacement algorithm. */
   readonly #recent: Uint8Array;
   #hand: number = FIRST_SLOT;
-  /** The slot at which to resume the search for evictable pages that main.db also has. */
+  /** The next slot to check when looking for pages to evict from memory. */
   #evictionCursor: number;
   readonly #reserve: number;
   #takes = 0;
@@ -132,7 +138,10 @@ export class Slots {
     return to;
   }
 
-  /** Restarts the search for evictable pages. Call it after a checkpoint has saved more pages. */
+  /**
+   * Restarts the search for pages to evict from memory. Call this after a checkpoint, because the
+   * pages that the checkpoint wrote to main.db can now be evicted.
+   */
   onSaved(): void {
     this.#evictionCursor = FIRST_SLOT;
   }

@@ -1,9 +1,9 @@
 import type { DiskFile } from '../storage/disk.ts';
 /**
  * Writes and reads SQLite's WAL format
- * (https://www.sqlite.org/fileformat.html#the_write_ahead_log). A checkpoint writes its pages as
- * one committed transaction. If standard SQLite opens `main.db`, it reads those pages from the WAL,
- * and moves them into `main.db` when it closes.
+ * (https://www.sqlite.org/fileformat.html#the_write_ahead_log). A Quorlite checkpoint saves the
+ * changed database pages in a WAL file, as one committed transaction. Because the format is
+ * standard, ordinary SQLite also sees those pages when it opens the database file.
  */
 import { PAGE_BYTES } from './base-file.ts';
 import type { PieceWriter } from './piece-writer.ts';
@@ -76,8 +76,8 @@ export class WalWriter {
 }
 
 /**
- * Reads the frames of a complete WAL in sequence. It ignores the frame checksums, because the
- * caller verifies each page against its own checksums.
+ * Reads the frames of a complete WAL in sequence. The checksums in the frames are ignored, because
+ * the caller verifies the pages with checksums that are stored separately.
  */
 export class WalReader {
   /** The content of the current frame. */
@@ -99,7 +99,8 @@ export class WalReader {
     if (this.pageCount !== 0 || this.#file.read(this.#frame, this.#position) < FRAME_BYTES)
       return 0;
     this.#position += FRAME_BYTES;
-    // Stop at the first commit: a sqlite3 shell may have appended more frames.
+    // A commit frame has a nonzero page count, which makes the next call return 0. Any later frames
+    // are ignored, because they come from another program, such as the sqlite3 shell.
     const page = this.#view.getUint32(0);
     if (page !== 0) this.pageCount = this.#view.getUint32(WORD);
     return page;

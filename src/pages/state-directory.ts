@@ -19,8 +19,8 @@ export interface StatePlace {
   readonly clock: Clock;
   readonly path: string;
   /**
-   * True if this same process closed the database earlier. No crash has happened since, so opening
-   * it can skip syncing and removing leftover files.
+   * True if this process is reopening a database that it closed earlier. No crash can have happened
+   * in between, so there is no need to sync the files or to remove leftover ones.
    */
   readonly isSettled?: boolean;
 }
@@ -68,7 +68,8 @@ export class StateDirectory implements StatePlace {
       try {
         this.disk.remove(this.pathOf(name));
       } catch (error) {
-        // A sqlite3 shell that exits may remove its WAL at the same moment.
+        // Ignore the error if the file is gone. Another process may have just removed it. For
+        // example, the sqlite3 shell removes the WAL file when it exits.
         if (this.exists(name)) throw error;
       }
     }

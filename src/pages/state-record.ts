@@ -20,7 +20,7 @@ const RECORD_BYTES = 64;
 const MAGIC = Uint8Array.from([0x71, 0x75, 0x6f, 0x72, 0x6c, 0x73, 0x74, 0x61]); // quorlsta
 const DIGEST_BYTES = 16;
 
-/** Number of page checksums in one piece, the unit in which they are read and written. */
+/** Page checksums are read and written in pieces of 4 KiB. One piece holds this many. */
 const SUMS_PER_PIECE = PAGE_BYTES / 4;
 /** Number of 4 KiB pieces read per event loop turn. */
 const PIECES_PER_TURN = 64;
@@ -78,7 +78,8 @@ export function* readState(
   const { sum, pageCount, metadataBytes, ...record } = decodeRecord(end);
   const metadataAt = size - RECORD_BYTES - metadataBytes;
   const sumsAt = metadataAt - 4 * pageCount;
-  if (sumsAt !== (hasPages ? pageCount * PAGE_BYTES : 0)) throw damaged('its length is wrong');
+  if (sumsAt !== (hasPages ? pageCount * PAGE_BYTES : 0))
+    throw damaged('the file has the wrong length');
 
   const sums = new PageSums();
   sums.pageCount = pageCount;
@@ -94,7 +95,7 @@ export function* readState(
   }
   const metadata = readExactly(file, new Uint8Array(metadataBytes), metadataAt);
   if (checksum(end.subarray(4), checksum(metadata, found)) !== sum) {
-    throw damaged('its checksum is wrong');
+    throw damaged('the file does not match its checksum');
   }
   return { mark: { index: record.index, digest: record.digest, metadata }, sums };
 }
@@ -132,7 +133,8 @@ function decodeRecord(bytes: Uint8Array): Fields {
   const pageBytes = reader.u16();
   const coding = reader.u16();
   const version = reader.u16();
-  if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) throw damaged('its magic number is wrong');
+  if (!equalBytes(reader.raw(MAGIC.length), MAGIC))
+    throw damaged('the file has the wrong magic number');
   if (version !== STATE_VERSION || coding !== 0 || pageBytes !== PAGE_BYTES) {
     throw new QuorliteError(
       'wrong-version',
@@ -140,7 +142,7 @@ function decodeRecord(bytes: Uint8Array): Fields {
         `format (version ${version}, encoding ${coding}, page size ${pageBytes})`,
     );
   }
-  if (reader.failed) throw damaged('it contains a number that is out of range');
+  if (reader.failed) throw damaged('a number in the file is out of range');
   return { sum, metadataBytes, index, digest, pageCount, firstPage };
 }
 
@@ -151,7 +153,7 @@ function readExactly(file: DiskFile, into: Uint8Array, position: number): Uint8A
   } catch (cause) {
     throw damaged('the disk returned a read error', cause);
   }
-  if (count < into.length) throw damaged('it is too short');
+  if (count < into.length) throw damaged('the file is too short');
   return into;
 }
 

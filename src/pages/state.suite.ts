@@ -212,8 +212,8 @@ export function checkOldPages(main: MainFile, versions: RecordedVersions, versio
 }
 
 /**
- * Opens `main.db` from `disk` with standard SQLite, and returns its version, or 0 if the file is
- * missing. SQLite's changes to the files are copied back to `disk`.
+ * Opens a copy of `main.db` with standard SQLite, and returns the number stored in the table
+ * `version`, or 0 if the file is missing. SQLite's changes to the files are copied back to `disk`.
  */
 export function lookWithSqlite(disk: MemoryDisk, how: 'library' | 'shell' = 'library'): number {
   if (!disk.exists(`${DIRECTORY}/main.db`)) return 0;

@@ -1,4 +1,4 @@
-/** `main.db` for tests of the page versions: a file with checksums that any thread can read. */
+/** A stand-in for the database file in tests. It has page checksums, and any thread can read it. */
 import fs from 'node:fs';
 
 import { checksum } from '../storage/crc.ts';
@@ -63,7 +63,9 @@ export class TestFile implements BaseFile {
   }
 }
 
-/** Runs a checkpoint, yielding before each page. `saved` is the last checkpointed version. */
+/**
+ * Writes the pages that changed after database version `saved` to `file`. Yields before each page.
+ */
 export function* checkpointSteps(
   versions: PageVersions,
   file: TestFile,
@@ -85,7 +87,7 @@ export function* checkpointSteps(
   return pin.version;
 }
 
-/** Runs a whole checkpoint, and returns its version. */
+/** Writes all changed pages to `file`. Returns the database version that `file` then holds. */
 export function checkpoint(versions: PageVersions, file: TestFile, saved = 0): number {
   const steps = checkpointSteps(versions, file, saved);
   for (;;) {

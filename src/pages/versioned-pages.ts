@@ -10,7 +10,7 @@ export interface PinnedVersion {
   release(): void;
 }
 
-/** The methods of `PageVersions` that are needed for checkpoints and snapshot files. */
+/** Access to current and older versions of database pages, for checkpoints and snapshots. */
 export interface VersionedPages {
   /** Keeps the newest committed version readable until `release`. */
   pin(): PinnedVersion;

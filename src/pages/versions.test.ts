@@ -60,7 +60,7 @@ class Pages {
   get used(): number {
     const { memoryShare, spilledBytes } = this.versions.usage;
     const { memory } = this.versions.share;
-    // Three pages of memory are reserved.
+    // Do not count the three pages that are always in use: one of zeros and two of scratch space.
     return Math.round((memoryShare * memory.byteLength + spilledBytes) / PAGE_BYTES) - 3;
   }
 
@@ -132,7 +132,7 @@ test('commit() frees invisible versions, even while an older reader is open', ()
     pages.commit(version, version, [2, 3]);
     const young = pages.reader();
     young.begin();
-    // At most three versions of pages 1 to 3 are kept, however many commits happened.
+    // Pages 1 to 3 each keep only three versions: one for `old`, one for `young`, and the newest.
     pages.commit(++version, version, [2, 3]);
     assert.equal(pages.used, 26);
     assert.equal(read(young, 2), version - 1);
@@ -153,8 +153,8 @@ test('commit() does not free a version that a reader may be looking at', () => {
   pin.begin();
   pages.commit(2, 2, [2, 3]);
   pin.enter(2);
-  // No reader needs version 2, but this reader may be passing through it in the version list on the
-  // way to version 1. Its slot must not be freed yet.
+  // The reader `pin` is looking up version 1 of page 2. The lookup walks the page's versions from
+  // newest to oldest, so it may visit version 2. Version 2 must therefore not be freed yet.
   pages.commit(3, 3, [2, 3]);
   assert.equal(pages.used, 7);
   pin.leave();
@@ -180,7 +180,7 @@ test('PageReader looks into memory again after it has read main.db', () => {
   const pages = new Pages({ memoryPages: 16 });
   pages.commit(1, 1, ALL);
   pages.checkpoint();
-  // This commit evicts pages that main.db also has.
+  // To make room, this commit evicts from memory some pages that the checkpoint saved in main.db.
   pages.commit(2, 2, ALL.slice(0, 10));
   const { versions, file } = pages;
   const page = ALL.findLast((number) => {
@@ -222,7 +222,7 @@ test('preserve() keeps a page of main.db if memory has only newer versions of it
   versions.close();
   const reader = new PageReader(later.share, later.readers.add(), file);
   reader.begin();
-  // Versions 2 and 3 will be in memory. The first reader needs version 1, which is only in main.db.
+  // Versions 2 and 3 will be in memory. `reader` needs version 1, which is only in main.db.
   const entry = (version: number): void => {
     const memory = new SharedArrayBuffer(2 * PAGE_BYTES);
     Buffer.from(memory, PAGE_BYTES).fill(version);
@@ -298,7 +298,7 @@ test('apply() revokes the oldest pin when the temporary file exceeds its limit',
   pages.commit(4, 4, ALL);
   pages.commit(5, 5, ALL);
   assert.throws(() => read(oldest, 7), /The read took too long/);
-  // This reader still works, because `pin` protects the same version.
+  // The reader `old` still works. It reads version 2, which `pin` keeps from being freed.
   assert.equal(read(old, 7), 2);
   assert.equal(pages.byteAt(7, pin.version), 2);
   oldest.end();

@@ -48,8 +48,8 @@ interface Entry extends State {
 }
 
 /**
- * Maximum snapshots kept for read transactions. Each counts as a reader, so this is lower than the
- * total limit on readers, to leave room for reader threads.
+ * Maximum number of snapshots kept for read transactions. Snapshots and reader threads share a
+ * fixed number of reader slots, so this limit leaves some slots for the threads.
  */
 const KEPT_MAX = 64;
 
@@ -92,7 +92,10 @@ export class PageVersions {
   readonly #integer = Buffer.alloc(4);
   /** Number of snapshots that `keep` has returned and that have not been released. */
   #keptCount = 0;
-  /** Counts changes made outside the write connection, to detect a stale connection. */
+  /**
+   * Incremented whenever pages change other than through SQLite's write connection. A connection
+   * that was opened before an increment has a stale page cache.
+   */
   #changes = 0;
 
   constructor(options: PageVersionsOptions) {
@@ -138,9 +141,9 @@ export class PageVersions {
   }
 
   /**
-   * Opens the database file for the single write connection. Close that connection before calling
-   * `apply`, `discard`, `dropAfter` or `reset`. They make its cache stale, so its writes would
-   * fail.
+   * Opens the database file for SQLite's single write connection. Close that connection before
+   * calling `apply`, `discard`, `dropAfter` or `reset`. These methods change pages that the
+   * connection may have cached, so any later write on the connection fails.
    */
   openWriter(heap: Heap): WriterFile {
     const opened = this.#changes;
@@ -153,9 +156,11 @@ export class PageVersions {
   }
 
   /**
-   * Encodes the changes made since the last log entry as the body of a new entry. No transaction
-   * may be open. The result is empty if nothing changed. If it reaches `bytesMax`, further calls
-   * return the remaining changes, and all the resulting entries must be committed together.
+   * Encodes the changes made since the last log entry as the body of a new entry. Call it only
+   * between transactions. The body is empty if nothing changed.
+   *
+   * If the changes do not fit in `bytesMax`, further calls return the rest. All the resulting
+   * entries must then be committed together.
    */
   seal(bytesMax: number = Number.POSITIVE_INFINITY): Uint8Array<ArrayBuffer> {
     return this.#draft.seal(bytesMax);
@@ -175,10 +180,11 @@ export class PageVersions {
 
   /**
    * Applies the log entry with index `version`, which becomes the newest uncommitted version. If a
-   * transaction spans several entries, apply them one by one, and commit them together.
+   * transaction spans several entries, apply them one by one, and commit them together. A call that
+   * throws changes nothing.
    *
-   * @throws {QuorliteError} `corrupt` for a malformed body, with nothing changed
-   * @throws {DamagedPage} with nothing changed
+   * @throws {QuorliteError} `corrupt` if `body` is malformed
+   * @throws {DamagedPage} if a page that the entry modifies is damaged on disk
    */
   apply(version: number, body: Uint8Array): void {
     assert(
@@ -229,8 +235,8 @@ export class PageVersions {
   }
 
   /**
-   * Discards all versions after `version`, and changes that are not yet in a log entry. Close the
-   * write connection first.
+   * Discards all versions after `version`. Also discards the changes that are not yet in a log
+   * entry. The caller must close SQLite's write connection first.
    */
   dropAfter(version: number): void {
     const { version: committed } = this.#committed;
@@ -248,11 +254,12 @@ export class PageVersions {
   }
 
   /**
-   * Keeps a snapshot of the committed version for later reads. It may be discarded if space runs
-   * out. Release it exactly once. Fails if `share * KEPT_MAX` snapshots are already open, so a
-   * `share` below 1 leaves room for other callers.
+   * Keeps a snapshot of the committed version for later reads. The caller must release the snapshot
+   * exactly once. The snapshot may be discarded earlier if space runs out.
    *
-   * @throws {QuorliteError} `overloaded`
+   * `share` is the fraction of the snapshot limit, `KEPT_MAX`, that applies to this call.
+   *
+   * @throws {QuorliteError} `overloaded` if that many snapshots are already open
    */
   keep(share: number = 1): KeptState {
     if (this.#keptCount >= share * KEPT_MAX) {
@@ -396,8 +403,8 @@ export class PageVersions {
   }
 
   /**
-   * Adds an uncommitted version to the page index. `release` must call its callback once per
-   * changed page, with the slot that holds the page's new content.
+   * Adds an uncommitted version to the page index. The `release` function supplies the changed
+   * pages. It must call `take` with each page number and the slot that stores the new content.
    */
   #append(version: number, release: (take: (page: number, slot: number) => void) => void): void {
     const { version: before } = this.#last;
@@ -421,8 +428,8 @@ export class PageVersions {
   #reclaim(): void {
     this.#pruner.observe(this.#committed);
     this.#pruner.reclaim();
-    // Revoke only one pin per call. Its slots may not be freed until other readers finish their
-    // page lookups, so a loop could abort more reads than necessary.
+    // If the temporary file is too large, abort the reads of the oldest version to free its pages.
+    // The space may be freed only after a delay, so a loop here could abort too many reads.
     if (this.#slots.spilled > this.#spilledMax) this.#pruner.revokeOldest();
   }
 
@@ -430,8 +437,9 @@ export class PageVersions {
     const index = this.#index;
     const page = index.page(slot);
     if (page === 0 || this.#draft.slotOf(page) === slot) return false;
-    // Keep page 1, because every transaction reads it. Keep content that main.db does not have.
-    // Also keep the slot if an older version exists, because lookups would return that one instead.
+    // Do not evict page 1, which every transaction reads, or content that is not in main.db yet. Do
+    // not evict a page version while an older one is in memory either: readers would then find the
+    // older version instead of reading main.db.
     if (page === 1 || !index.isSaved(slot) || index.older(slot) !== 0) return false;
     this.#pruner.remove(slot);
     return true;

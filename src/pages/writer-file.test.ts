@@ -54,7 +54,8 @@ class Pair {
   }
 
   /**
-   * Commits the pending changes on the leader and the follower. Returns the entry body's length.
+   * Commits the pending changes on the leader and the follower. Returns the size of the encoded
+   * changes in bytes.
    */
   commit(): number {
     const body = this.leader.seal();
@@ -199,7 +200,7 @@ test('ReaderFile makes SQLite drop its cache exactly when the version has change
   assert.equal(ask(connection, 'SELECT a FROM t'), '1');
   reads = 0;
   assert.equal(ask(connection, 'SELECT a FROM t'), '1');
-  // SQLite read only the change counter.
+  // The pages were cached, so SQLite read only the change counter in the file header.
   assert.equal(reads, 1);
   pair.writer.exec('UPDATE t SET a = 2');
   pair.commit();
@@ -214,7 +215,7 @@ test('DetachedWriter splits a transaction larger than its memory into several lo
   for (const [i, versions] of [pair.leader, pair.follower].entries()) {
     checkpoint(versions, pair.files[i] as TestFile);
   }
-  // The newest state is not committed yet.
+  // Write a change without committing its log entry. The large transaction below builds on it.
   pair.writer.exec(`UPDATE t SET b = b || 'x' WHERE a = 7`);
   const body = pair.leader.seal();
   pair.leader.sealed(++pair.version);

@@ -4,10 +4,16 @@ import { PAGE_BYTES } from './base-file.ts';
 import type { Draft } from './draft.ts';
 import type { FixedSettings } from './settings.ts';
 
-/** The write connection's database file. Written pages go to a `Draft`, not to `main.db`. */
+/**
+ * The virtual database file that SQLite's write connection uses. Written pages are collected as
+ * pending changes in a `Draft`, and are not written to the real file, `main.db`.
+ */
 export class WriterFile implements VirtualFile {
   readonly #heap: Heap;
-  /** The heap as a Buffer: `Buffer.copy` into shared memory is twice as fast as `set`. */
+  /**
+   * SQLite's memory as a Buffer. Pages are copied from it into shared memory, and `Buffer.copy`
+   * does that twice as fast as `Uint8Array.set`.
+   */
   #buffer: Buffer = Buffer.alloc(0);
   readonly #draft: Draft;
   readonly #settings: FixedSettings;
@@ -31,14 +37,14 @@ export class WriterFile implements VirtualFile {
     assert(length === PAGE_BYTES && offset % PAGE_BYTES === 0, () => {
       return `SQLite wrote ${length} bytes at offset ${offset}, which is not exactly one page`;
     });
-    assert(this.#isCurrent(), () => 'The database was changed outside the open write connection');
+    assert(this.#isCurrent(), () => 'Cannot write: this connection may have cached stale pages');
     const { buffer } = this.#heap.bytes;
     if (this.#buffer.buffer !== buffer) this.#buffer = Buffer.from(buffer);
     this.#draft.write(offset / PAGE_BYTES + 1, this.#buffer, from);
   }
 
   truncate(size: number): void {
-    assert(this.#isCurrent(), () => 'The database was changed outside the open write connection');
+    assert(this.#isCurrent(), () => 'Cannot write: this connection may have cached stale pages');
     this.#draft.truncate(size / PAGE_BYTES);
   }
 
@@ -54,8 +60,8 @@ export class WriterFile implements VirtualFile {
     return this.#settings.refuse(name, value);
   }
 
-  // These methods have nothing to do. The only writer needs no locks, and the Raft log makes its
-  // changes durable.
+  // These methods have nothing to do. Locks are not needed because there is only one writer.
+  // Syncing is not needed because the Raft log makes the changes durable.
   sync(): void {}
   unlock(): void {}
   committed(): void {}

@@ -105,7 +105,8 @@ export class Acceptor {
     };
     const onReadable = (): void => {
       const start = socket.read(HTTP2_START.length) as Buffer | null;
-      // Wait for more data. A short read means that the client has closed the connection.
+      // `read` returns null until enough bytes have arrived. It returns too few bytes only if the
+      // client has closed the connection. In both cases there is nothing to do.
       if (start?.length !== HTTP2_START.length) return;
       release();
       socket.unshift(start);
@@ -231,7 +232,8 @@ class IncomingHandshake implements ConnectionOwner {
     connection.channel = theirs.channel;
     this.#transcript = { dialler: bytes, acceptor: ours };
     const problem = preambleProblem(this.#context, theirs);
-    // Send no reason: the dialling node detects the same mismatch from our preamble.
+    // If the two preambles are incompatible, close without an explanation. The peer runs the same
+    // check on the preamble that was just sent, so it finds the problem itself.
     if (problem !== null) this.#closeWith(NO_BYTES, problem);
   }
 
@@ -282,8 +284,9 @@ class IncomingHandshake implements ConnectionOwner {
 
   #refuse(refusal: Refusal): void {
     if (this.#transcript === null) return;
-    // If the client has not proved that it knows the cluster secret, sign with a random key. A real
-    // signature would let the client test guesses of the secret offline.
+    // A refusal is normally signed with the cluster secret, but an attacker could use that
+    // signature to test guesses of the secret offline. So sign with a random key, unless the client
+    // has proved that it knows the secret.
     const isHidden = this.#context.secret !== null && !this.#hasSecret;
     const secret = isHidden ? hexadecimal(this.#context.random, 32) : this.#context.secret;
     this.#closeWith(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);

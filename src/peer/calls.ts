@@ -34,7 +34,10 @@ export type CallFailure =
   /** This node is shutting down. The peer may have executed the call. */
   | 'stopping';
 
-/** Sends the response to a call; call it once. `error` is null or has the form `code: text`. */
+/**
+ * Sends the response to a request, and must be called only once. `error` is null on success, and
+ * otherwise a string of the form `code: text`.
+ */
 export type Answer = (error: string | null, body: Uint8Array) => void;
 
 /**
@@ -85,11 +88,11 @@ export class Calls {
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #countOf = new Map<NodeId, number>();
   /**
-   * How often each peer has disconnected. If the count changes while a request from that peer is
-   * being handled, the peer no longer waits for the response, so it is not sent.
+   * The number of times that each peer has disconnected. Used to detect that a peer disconnected
+   * while this node was handling its request. The response is then dropped.
    */
   readonly #generations = new Map<NodeId, number>();
-  /** Cancel functions of unanswered incoming calls, keyed by caller and call id. */
+  /** For each incoming call in progress, a function that cancels it. Keyed by node and call id. */
   readonly #cancellers = new Map<NodeId, Map<number, () => void>>();
   /** Peers that disconnected and have not been sent a call since. */
   readonly #lost = new Set<NodeId>();
@@ -109,7 +112,7 @@ export class Calls {
     this.#lastId = options.random.uint32() * 65536 + below(options.random, 65536);
   }
 
-  /** The number of calls that were the first to use a reestablished connection. For monitoring. */
+  /** For monitoring: how many times this node has resumed calling a peer after a disconnect. */
   get renewals(): number {
     return this.#renewals;
   }
@@ -242,7 +245,7 @@ export class Calls {
       if (this.#closed || this.#generations.get(from) !== generation) return;
       // If the response cannot be queued, the caller will time out.
       this.#transport.send(from, { kind: 'answer', callId, error, body: answerBody });
-      // Flush after the current event, so that all responses it produces share one write.
+      // Defer the flush, so that responses created in the same event loop turn are sent together.
       this.#flushSoon();
     };
     const handler = this.#handlers.get(group)?.get(topic);

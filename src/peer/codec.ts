@@ -79,7 +79,7 @@ export function payloadBytesMax(packet: Packet): number {
     const text = packet.kind === 'answer' && packet.error !== null ? packet.error.length * 3 : 0;
     return packet.body.length + text + 24;
   }
-  // Apart from its entries, a Raft message has at most seven numbers of up to eight bytes each.
+  // Apart from its entries, a Raft message has at most seven 8-byte numbers, so 64 bytes suffice.
   if (packet.message.kind !== 'append') return 64;
   let bytes = 64;
   // Per-entry overhead: up to 1 byte for the kind, 8 for the term and 8 for the length.

@@ -44,7 +44,10 @@ const PING = encodeSignal(CONNECTION_KINDS.ping);
 export class Connection {
   /** The receiver of this connection's events. It changes when the handshake completes. */
   owner: ConnectionOwner;
-  /** The channel that this socket carries. On an incoming socket, the handshake sets it. */
+  /**
+   * Whether this socket carries control messages or bulk data. For an incoming connection, the
+   * value is set during the handshake.
+   */
   channel: Channel = 'control';
   readonly outbox: Outbox;
 
@@ -134,7 +137,8 @@ export class Connection {
   #onData(chunk: Buffer): void {
     if (this.#ended) return;
     this.#heard = true;
-    // Uint8Array views are cheaper than Buffer views. Node does not reuse the chunk's memory.
+    // View the chunk as a Uint8Array, which is cheaper to slice than a Buffer. No copy is needed,
+    // because Node.js does not reuse the chunk's memory.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     const rest = this.#preamble === null ? bytes : this.#takePreamble(bytes, this.#preamble);
     if (rest.length === 0 || this.#ended) return;

@@ -17,7 +17,8 @@ test('a joining node is dialled back again after its first attempt fails halfway
   await using proxy = new Proxy(b.address);
   await proxy.start();
   b.transport.setHello(helloOf('b', proxy.address));
-  // Stall the handshake of the bulk socket from `a` to `b`, so that only three sockets open.
+  // Each node opens two sockets to the other, one of them for bulk data. Stall the handshake of the
+  // bulk socket from `a` to `b`, so that only three of the four sockets open.
   proxy.change = (chunk) => (decodePreamble(chunk)?.channel === 'bulk' ? Buffer.alloc(0) : chunk);
   const dialledBack = Promise.withResolvers<void>();
   let sockets = 0;

@@ -26,7 +26,7 @@ import {
 import type { Channel } from './transport.ts';
 import { SAME_TRANSPORT, TunnelStream } from './tunnel.ts';
 
-/** The callbacks through which a `Link` (the outgoing sockets to a peer) reaches the transport. */
+/** The callbacks that a `Link`, the outgoing connection to a peer, calls on its owner. */
 export interface LinkEvents {
   /** Whether another link is already connected to node `id`. If so, `link` retries later. */
   isTaken(link: Link, id: NodeId): boolean;
@@ -56,8 +56,9 @@ export type Pace = 'soon' | 'slow';
 const CONFIRM = encodeSignal(CONNECTION_KINDS.confirm);
 
 /**
- * The outgoing connections to one address: a control socket and a bulk socket to the same process.
- * If either fails, both are closed and dialled again after a delay.
+ * The two outgoing sockets to one peer. The control socket carries small messages such as
+ * heartbeats, and the bulk socket carries large data. If either socket fails, both are closed and
+ * then reconnected after a delay.
  */
 export class Link implements ConnectionOwner {
   target: LinkTarget;
@@ -90,7 +91,7 @@ export class Link implements ConnectionOwner {
     return this.#identity?.hello.id ?? this.target.id;
   }
 
-  /** Whether the peer has identified itself. The bulk socket may still be connecting. */
+  /** Whether the peer has identified itself. This happens before the link is fully open. */
   get claimed(): boolean {
     return this.#identity !== null;
   }
@@ -132,8 +133,10 @@ export class Link implements ConnectionOwner {
   onPreamble(connection: Connection, bytes: Uint8Array | null): void {
     const theirs = bytes && decodePreamble(bytes);
     if (bytes === null || theirs === null) {
-      const text = 'the server at this address is not a quorlite node, or it uses TLS';
-      this.#refused(`${text} or another peer transport; ${SAME_TRANSPORT}`);
+      this.#refused(
+        'the server at this address is not a quorlite node, or its TLS or transport settings ' +
+          `differ from those of this node; ${SAME_TRANSPORT}`,
+      );
       return;
     }
     const problem = preambleProblem(this.#context, theirs);

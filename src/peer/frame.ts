@@ -10,7 +10,8 @@ import type { GroupId } from '../base/ids.ts';
  *   4  length   size of the payload in bytes
  *   8  kind     the payload type
  *   9  flags    boolean fields of the payload
- *   10 fold     XOR of length, kind, flags and group; reveals a damaged length at once
+ *   10 fold     header checksum: the XOR of length, kind, flags and group. With it, the receiver
+ *               can detect a damaged length without waiting for the payload.
  *   12 group    the group id, or 0
  *
  * docs/wire.md describes the payloads.
@@ -74,8 +75,9 @@ export class FrameReader {
   }
 
   /**
-   * Calls `onFrame` for every frame that `chunk` completes, in order, until it returns false.
-   * Returns null on success, or an error message, after which the stream is unusable.
+   * Adds the received bytes in `chunk`, and calls `onFrame` for each complete frame, in order.
+   * Stops early if `onFrame` returns false. Returns an error message, or null on success. After an
+   * error, the stream is unusable.
    */
   push(chunk: Uint8Array, onFrame: (frame: Frame) => boolean): string | null {
     let at = 0;

@@ -1,6 +1,7 @@
 /*
- * This file uses Node's HTTP/2 module because the grpc-js client cannot use an existing socket.
- * That way gRPC shares the code for dialling, TLS and pre-authentication limits with plain TCP.
+ * This file implements gRPC directly on Node's HTTP/2 module, because the grpc-js client cannot use
+ * an existing socket. By opening the sockets ourselves, we can reuse the plain TCP transport's code
+ * for connecting, for TLS, and for limiting unauthenticated connections.
  */
 
 import {
@@ -117,7 +118,7 @@ function deliver(bytes: Buffer, stream: TunnelStream): Buffer {
     if (isAllowed && rest.length < end) break;
     const data = isAllowed
       ? decode(rest.subarray(PREFIX_BYTES, end))
-      : 'it is compressed or too long';
+      : 'the message is too long or uses compression, which is not supported';
     if (typeof data === 'string') stream.destroy(new Error(`malformed gRPC message: ${data}`));
     else stream.receive(data);
     rest = rest.subarray(end);

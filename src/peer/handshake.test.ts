@@ -126,7 +126,7 @@ describe('the handshake', () => {
       payload[at] = (payload[at] ?? 0) ^ 1;
       refused({ ...hello, payload });
     }
-    // Simulate an attacker that returns the dialler's own signed hello frame as its welcome frame.
+    // An attacker sends the connecting node's own signed hello frame back to it as the reply.
     const echo = { ...hello, kind: CONNECTION_KINDS.welcome };
     const seen = decodeWelcome(echo, hello.payload, transcript, secret);
     assert.ok(typeof seen === 'string' && seen.includes('does not have'));

@@ -188,9 +188,11 @@ export function encodeRefusal(
 }
 
 /**
- * Decodes a refusal frame, or returns null if `frame` is not one. Certain refusals, such as
- * `not-member`, make the receiving node stop. If the HMAC is invalid, the reason is prefixed with a
- * warning, so that a forged refusal cannot have that effect.
+ * Decodes a refusal frame, or returns null if `frame` is not one.
+ *
+ * A node shuts down when it is refused for certain reasons, such as `not-member`. A forged frame
+ * must not cause that. If the HMAC is invalid, a warning is therefore put in front of the reason
+ * text, so that the text no longer matches any of those reasons.
  */
 export function decodeRefusal(
   frame: Frame,

@@ -2,9 +2,9 @@
 export interface PeerLimits {
   /** Maximum size of a frame, excluding its header. */
   readonly frameBytesMax: number;
-  /** Maximum bytes queued for one control socket. */
+  /** Maximum bytes queued for one control socket, which carries small messages to a peer. */
   readonly controlBytesMax: number;
-  /** Maximum bytes queued for one bulk socket. */
+  /** Maximum bytes queued for one bulk socket, which carries log entries and large messages. */
   readonly bulkBytesMax: number;
   /** Time allowed for a new connection to complete its handshake. */
   readonly handshakeTimeoutMs: number;
@@ -30,7 +30,7 @@ export interface PeerLimits {
  * The default limits.
  * - `frameBytesMax` must slightly exceed the largest allowed command, which is sent in one frame.
  * - `bulkBytesMax` equals `frameBytesMax`, because a send queue must hold the largest frame anyway.
- * - `controlBytesMax` holds hundreds of calls, because control frames are below 17 KiB.
+ * - `controlBytesMax` leaves room for hundreds of control messages, each smaller than 17 KiB.
  * - `silenceMsMax` is five ping intervals, so that a garbage collection pause does not close a
  *   connection. It does not delay leader elections, which have their own timeout.
  */

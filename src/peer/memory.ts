@@ -67,7 +67,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** Lets the two given nodes reconnect or, without arguments, all nodes. */
+  /** Lets the two given nodes reconnect. Without arguments, lets all nodes reconnect. */
   heal(left?: NodeId, right?: NodeId): void {
     if (left === undefined || right === undefined) this.#cuts.clear();
     else this.#cuts.delete(pairOf(left, right));
@@ -101,7 +101,7 @@ interface DialTarget {
   id: NodeId | null;
 }
 
-/** The state shared by both ends of a connection. A reconnect creates a new one. */
+/** The state shared by both ends of a connection. Reconnecting creates a new `Pipe`. */
 interface Pipe {
   live: boolean;
 }
@@ -188,8 +188,8 @@ export class MemoryTransport implements Transport {
 
   flush(): void {
     for (const peer of this.#peers.values()) {
-      // Flush the control channel first, so that its packets overtake bulk packets as they can over
-      // TCP.
+      // On a real network, control packets can overtake bulk packets that were sent earlier.
+      // Simulate that by flushing the control channel first.
       this.#flushWay(peer, 'control');
       this.#flushWay(peer, 'bulk');
     }

@@ -12,9 +12,9 @@ const FIRST_BYTES = 64 * 1024;
 const WRITE_BYTES_MAX = 1024 * 1024;
 
 /**
- * The send queue of one socket. Frames accumulate in one buffer and are written together by
- * `flush`. Node attempts the system call synchronously, so the kernel has the bytes when `flush`
- * returns, unless the socket is congested. In that case new frames accumulate for the next write.
+ * The send queue of one socket. Frames accumulate in one buffer, and `flush` writes them together.
+ * Normally the bytes reach the kernel before `flush` returns. If the kernel's socket buffer is
+ * full, the remaining frames stay queued until it has room again.
  */
 export class Outbox {
   readonly #socket: Writable;

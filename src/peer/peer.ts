@@ -80,7 +80,8 @@ export class Peer implements ConnectionOwner {
 
   attachOutgoing(link: Link, identity: Identity): void {
     this.#setIdentity(identity);
-    // If the peer has restarted, closing its old sockets may have closed `link` as well.
+    // If the peer has restarted, `#setIdentity` has just closed all sockets to the peer. That may
+    // have included `link`.
     if (!link.open) return;
     this.#outgoing = link;
     this.#markUpWhenComplete(identity);
@@ -114,8 +115,8 @@ export class Peer implements ConnectionOwner {
   }
 
   /**
-   * Call this once per ping interval. Returns true when the wait for the peer to connect back
-   * reaches its limit, and false before and after that.
+   * Detects a peer that accepted this node's connection but opens none in the other direction. Call
+   * this once per ping interval. Returns true only once, when the wait times out.
    */
   checkDialBackTimeout(): boolean {
     const isOneWay = this.#outgoing !== null && !this.hasIncoming;

@@ -48,10 +48,10 @@ export interface TcpOptions {
 type DeferredEvent = (events: TransportEvents) => void;
 
 /**
- * The TCP transport between nodes. Each node opens a control socket and a bulk socket to every
- * other node. It sends packets only on the sockets that it opened, so the two directions cannot
- * block each other. When an unknown node connects and is admitted, this node connects back to it,
- * which lets new nodes join. See docs/wire.md.
+ * The TCP transport between nodes. Each node opens two sockets to every other node: one for control
+ * messages and one for bulk data. A node sends packets only on the sockets that it opened, so the
+ * two directions cannot block each other. When this node accepts a connection from an unknown node,
+ * such as one that wants to join, it connects back in order to reply. See docs/wire.md.
  */
 export class TcpTransport implements Transport {
   readonly #options: TcpOptions;
@@ -209,7 +209,7 @@ export class TcpTransport implements Transport {
     return peers.find((peer) => peer.hasIncoming && peer.address === address)?.id ?? null;
   }
 
-  /** Removes a link that is no longer needed and closes that peer's incoming connections too. */
+  /** Closes an unneeded outgoing link to a peer, and the incoming connections from that peer. */
   #forget(link: Link): void {
     const { id } = link;
     this.#links.delete(link.target.address);
@@ -254,8 +254,9 @@ export class TcpTransport implements Transport {
     },
     onRefused: ({ target: { address, temporary } }, reason) => {
       this.#context.logger.debug?.('refused by a peer', { address, reason, temporary });
-      // A refusal can make this node stop. Report it only for addresses passed to `connect()`, so
-      // that an unknown node cannot stop this one by dialling it and refusing the connection back.
+      // This node may shut down when it learns that a peer refused it. So ignore refusals on
+      // temporary links, which this node opens in response to a connection from an unknown node.
+      // Otherwise such a node could shut this one down.
       if (!temporary) this.#emitLater((events) => events.onRefused(address, reason));
     },
   };

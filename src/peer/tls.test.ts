@@ -153,7 +153,7 @@ test('noVerify accepts any certificate, but the other node may still verify', as
 
 test('a connection between a TLS node and a plaintext node reports the mismatch', async () => {
   await failsToConnect({ a: good, b: null }, /the other side does not use TLS, and this node does/);
-  await failsToConnect({ a: null, b: good }, /or it uses TLS/, /^warn Rejected .*not use TLS/);
+  await failsToConnect({ a: null, b: good }, /its TLS or/, /^warn Rejected .*not use TLS/);
 });
 
 test('a plaintext client on a TLS port receives an explanation', async () => {

@@ -153,7 +153,8 @@ export interface Arena {
 }
 
 /**
- * Creates a test network on free loopback ports. Transports must set `address` in `start`.
+ * Creates a test network on free loopback ports. Once a transport from `make` has started, its
+ * `address` property must hold the address that it listens on.
  *
  * @example
  * const arena = loopbackArena(makeMyTransport, { secret: 'test' });

@@ -51,8 +51,8 @@ export interface Hello extends Member {
   /** The newest log entry format that the node supports. */
   readonly entryFormat: number;
   /**
-   * The comma-separated addresses of the initial members, while the node is trying to create a new
-   * cluster with them. Otherwise empty.
+   * While the node is trying to create a new cluster, the comma-separated addresses of that
+   * cluster's initial members. At other times, an empty string.
    */
   readonly founders: string;
   /** The Raft groups in which the node may have lost log entries that it had acknowledged. */
@@ -67,14 +67,15 @@ export interface TransportEvents {
   /** Called once when a connection ends, for example after a peer crash or a network failure. */
   onDisconnected(peer: NodeId): void;
   /**
-   * Decides whether to accept a peer during the handshake. Return null to accept it, or the reason
-   * for rejecting it. Called for each socket, so up to four times per connection.
+   * Decides whether to accept a peer during the handshake. Returns null to accept the peer, or the
+   * reason for rejecting it. A connection between two nodes consists of four sockets, and this
+   * method is called for each of them.
    */
   admit(peer: Hello): string | null;
   /**
-   * Called when a peer at an address passed to `connect` rejects this node (for example, because it
-   * belongs to another cluster), or this node rejects that peer. Called again on every retry. If
-   * the peer could not prove that it knows the cluster secret, `reason` starts by saying so.
+   * Called each time a handshake with an address passed to `connect` is rejected by either side,
+   * for example because the nodes belong to different clusters. If the peer could not prove that it
+   * knows the cluster secret, `reason` begins with a note that says so.
    */
   onRefused(address: Address, reason: string): void;
 }
@@ -99,7 +100,10 @@ export interface Transport {
   setHello(hello: Hello): void;
   /** Returns the hello messages of the connected peers. */
   connected(): readonly Hello[];
-  /** Closes the connection to `peer`, for example after a protocol error. It may reconnect. */
+  /**
+   * Closes the connection to `peer`, for example after a protocol error. The two nodes may connect
+   * again later.
+   */
   disconnect(peer: NodeId, reason: string): void;
   close(): Promise<void>;
 }

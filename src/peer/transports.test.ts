@@ -178,7 +178,7 @@ function tlsBy(issuer: Authority, file: string): PeerTls {
   return new PeerTls(completeTls({ ...files, ca, verifyClient: true }), silentLogger);
 }
 
-/** Returns the first refusal reason when a node of `from` dials a node of `to`. */
+/** Tries to connect a node in `from` to a node in `to`, and returns why that was refused. */
 async function refusal(from: Stage, to: Stage): Promise<string> {
   await using diallers = from;
   await using acceptors = to;

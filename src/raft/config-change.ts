@@ -123,7 +123,7 @@ class Draft {
     if (present !== undefined) {
       return present.incarnation === member.incarnation
         ? `${member.id} is already a member`
-        : `${member.id} is already a member with another data directory. Remove it first`;
+        : `a member named ${member.id} exists with another data directory. Remove that member`;
     }
     this.#learners.add(member.id);
     this.#members.set(member.id, member);
@@ -149,11 +149,12 @@ class Draft {
     const present = this.#members.get(member.id);
     if (present === undefined) return `${member.id} is not a member`;
     if (present.incarnation !== member.incarnation) {
-      return `${member.id} is already a member with another data directory. Remove it first`;
+      return `a member named ${member.id} exists with another data directory. Remove that member`;
     }
     const isKept = (present.role === 'witness') === (member.role === 'witness');
     if (!isKept && member.role !== 'leaving') {
-      return `${member.id} joined as ${present.role}. Remove it, then add it as ${member.role}`;
+      const problem = `${member.id} joined as ${present.role} and cannot become a ${member.role}`;
+      return `${problem}. Remove the node, then add it again with the new role`;
     }
     this.#members.set(member.id, member);
     return null;

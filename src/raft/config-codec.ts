@@ -15,7 +15,7 @@ const MEMBER_ROLES: readonly MemberRole[] = ['voter', 'replica', 'standby', 'wit
 /** Maximum length of a decoded list, so that malicious input cannot exhaust memory. */
 const NAMES_MAX = 10_000;
 
-/** A configuration without members. A node uses it until it is added to a group. */
+/** A configuration without members, used by a node that has not been added to a group yet. */
 export const EMPTY_CONFIG: Config = {
   voters: [],
   votersOutgoing: [],
@@ -25,9 +25,7 @@ export const EMPTY_CONFIG: Config = {
   members: [],
 };
 
-/**
- * Encodes a configuration for log entries, journal marks and snapshot metadata (docs/formats.md).
- */
+/** Encodes a configuration for storage in the log, the journal or a snapshot (docs/formats.md). */
 export function encodeConfig(config: Config): Uint8Array {
   const writer = new ByteWriter().u8(CONFIG_FORMAT);
   writeNames(writer, config.voters);

@@ -13,8 +13,9 @@ interface Point {
  * Tracks the configurations in the log. The current one is the last one appended, whether or not it
  * is committed (thesis 4.1).
  *
- * The configuration at the start of the log is always kept, so that it can be restored when the
- * first configuration entry after a compaction is truncated (see canonical/raft #250 and #323).
+ * Compaction keeps the configuration that is in effect at the start of the remaining log. If a
+ * truncation later removes all newer configurations, the node reverts to the kept one (see
+ * canonical/raft #250 and #323).
  */
 export class ConfigHistory {
   #base: Point;
@@ -34,8 +35,8 @@ export class ConfigHistory {
   }
 
   /**
-   * The log index of the current configuration. If that entry has been compacted, this is the index
-   * of the last compacted entry.
+   * The index of the log entry that holds the current configuration. If compaction has removed that
+   * entry, this is the index of the last compacted entry.
    */
   get currentIndex(): Index {
     return this.#latest.index;

@@ -5,9 +5,10 @@ import type { Fitness, State } from './state.ts';
 import { appointSuccessor, yieldLeadership } from './transfer.ts';
 
 /**
- * Handles a new connection to `peer`. The peer may have restarted and silently lost entries, so the
- * leader discards its earlier acknowledgements and probes its log again. Otherwise a heartbeat
- * could tell the peer to commit entries that it no longer has (this crashed etcd, see etcd #16220).
+ * Handles a new connection to `peer`. The peer may have restarted and silently lost entries. The
+ * leader therefore forgets what the peer has acknowledged, and checks the peer's log again.
+ * Otherwise a heartbeat could tell the peer to commit entries that it no longer has (this crashed
+ * etcd, see etcd #16220).
  */
 export function connectionOpened(state: State, peer: NodeId, recovering: boolean): void {
   if (state.role.kind !== 'leader') return;
@@ -20,11 +21,11 @@ export function connectionOpened(state: State, peer: NodeId, recovering: boolean
 }
 
 /**
- * Handles a closed connection. If `peer` was the leader, it has probably crashed, so this node
- * campaigns soon and stops rejecting other candidates (fast failover). If only the connection
- * failed, this does no harm, because nodes that still hear from the leader do not grant a pre-vote.
+ * Handles a closed connection. If `peer` was the leader, it has probably crashed. This node then
+ * starts an election early and is willing to vote for other candidates. This is "fast failover". If
+ * the leader is in fact alive, the nodes that still hear from it refuse to elect another.
  *
- * Fast failover is disabled with leases, which require followers to wait a full election timeout.
+ * Fast failover is off with leader leases, which require followers to wait a full election timeout.
  */
 export function connectionClosed(state: State, peer: NodeId): void {
   unreachable(state, peer);

@@ -9,9 +9,9 @@ import { leadershipOf } from './status.ts';
 import { appointSuccessor, continueTransfer, yieldLeadership } from './transfer.ts';
 
 /**
- * Returns the effects of all inputs since the last call, or null if there are none. Writes and
- * appends are built here, once per event loop turn, so all proposals of a turn are batched into one
- * write and one append per follower.
+ * Returns the work that the caller must now perform, such as disk writes and messages to send, or
+ * null if there is none. This is called once per event loop turn. All entries proposed during a
+ * turn therefore share one disk write, and one append message per follower.
  */
 export function takeEffects(state: State): Effects | null {
   if (state.role.kind === 'leader') drive(state, state.role);
@@ -37,8 +37,9 @@ function drive(state: State, leader: Leader): void {
   yieldLeadership(state, leader);
   continueTransfer(state, leader);
   if (!leader.leaving) return;
-  // The leader's own removal is committed. Send the commit index before stepping down; otherwise
-  // the other members would not learn it until the next election (a bug in openraft).
+  // The entry that removes this leader from the cluster is committed. Tell the other members before
+  // stepping down, or they would not learn of the commit until the next election. The openraft
+  // library had that bug.
   sendHeartbeats(state, leader, 'all');
   appointSuccessor(state, leader);
   becomeFollower(state, state.term, null);
@@ -73,8 +74,8 @@ function takeConfig(state: State): Config | null {
 }
 
 /**
- * Returns whether the node is in recovering mode, or null if that has not changed since the last
- * call.
+ * Returns `state.recovering` if it has changed since the last call, and null otherwise. That flag
+ * means that the node's log may have lost entries that the node had acknowledged.
  */
 export function takeRecovering(state: {
   readonly recovering: boolean;

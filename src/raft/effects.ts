@@ -3,7 +3,10 @@ import type { Config } from './config.ts';
 import type { Entry, HardState, Index, Position, Term } from './entry.ts';
 import type { Message } from './message.ts';
 
-/** The start of a group's log: the state machine has durably applied all entries up to `index`. */
+/**
+ * The log position of a snapshot. All entries up to `index` have been applied, and the result is on
+ * disk, so the log needs only the later entries.
+ */
 export interface SnapshotMark {
   readonly index: Index;
   readonly term: Term;
@@ -12,8 +15,8 @@ export interface SnapshotMark {
 }
 
 /**
- * One write to the journal. The driver must perform writes in the order in which it gets them, and
- * call `ioDone(ticket)` when this write and all earlier ones are durable.
+ * One write of Raft state to disk. The code that runs the Raft core must perform these writes in
+ * order. It must call `ioDone(ticket)` when this write and all earlier ones are durable.
  */
 export interface Write {
   /** The sequence number of this write. */
@@ -29,7 +32,7 @@ export interface Write {
   readonly entries: readonly Entry[];
   /** The position up to which stored entries may be deleted, or null if it did not change. */
   readonly compacted: SnapshotMark | null;
-  /** The commit index. It is only a hint and does not have to be synced. */
+  /** The commit index. It need not be synced, because a node can learn it again after a crash. */
   readonly commit: Index;
 }
 
@@ -86,9 +89,11 @@ export interface Effects<Sent = Message> {
   /** The new cluster configuration, or null if it did not change. */
   readonly config: Config | null;
   /**
-   * True if the node entered recovering mode, false if it left the mode, and null if nothing
-   * changed. The driver announces the mode on new connections and stores it on disk. It must store
-   * `true` before it performs `write`, but may store `false` at any later time.
+   * True if the node entered recovering mode, false if it left that mode, and null if neither. A
+   * node is in recovering mode while it may be missing log entries that it once acknowledged.
+   *
+   * The caller must save this flag on disk, and send it to each peer that connects. It must save
+   * `true` before it performs the disk write in the `write` field. Saving `false` can wait.
    */
   readonly recovering: boolean | null;
   readonly snapshots: readonly SnapshotRequest[];

@@ -3,17 +3,18 @@ import { drawTimeout } from './state.ts';
 import type { State } from './state.ts';
 
 /**
- * Delay before the first retry of a fast failover campaign, as a multiple of `failoverDelayMs`.
+ * Multiplied by `failoverDelayMs`, this gives the minimum delay before a node retries an election
+ * that it started because its connection to the leader closed.
  *
- * When the connection to the leader closes, the voters campaign one after another. A campaign fails
- * if the other voters have not yet noticed that the leader is gone. It is retried after one to two
- * times this delay, which is enough for a round trip and two disk syncs. The delay doubles with
- * each retry until it reaches the election timeout.
+ * Such an election fails if the other voters have not yet noticed that the leader is gone. The
+ * delay allows for a network round trip and two disk syncs. It doubles with each retry, until it
+ * reaches the election timeout.
  */
 const FAILOVER_RETRY_DELAYS = 4;
 
 /**
- * A node that is unfit to lead waits this many election timeouts, so that others campaign first.
+ * A node whose database is damaged or missing is "unfit" to lead. It waits this many election
+ * timeouts before it starts an election, so that other nodes can win first.
  */
 const UNFIT_TIMEOUTS = 4;
 
@@ -32,7 +33,10 @@ export function restartTimer(state: State): void {
   state.timer.dueMs = state.now + state.timer.timeoutMs;
 }
 
-/** Cancels any fast failover and restarts the election timer, after a message from the leader. */
+/**
+ * Called after a message from the leader. Restarts the election timer, and cancels any early
+ * election that was scheduled because the leader had disconnected.
+ */
 export function cancelFailover(state: State): void {
   const { timer } = state;
   timer.failoverArmed = false;
@@ -66,9 +70,10 @@ export function postponeFailover(state: State): void {
 }
 
 /**
- * Makes a node that is unfit to lead campaign soon, although it normally waits longer than others.
- * Called when it rejects a candidate with an older log, because it may then be the only node that
- * can win. It still pauses briefly, so that fit nodes with the same entries can campaign first.
+ * Shortens the long election timeout of an "unfit" node, one whose database is damaged or missing.
+ * Called when the node refuses to vote for a candidate whose log is older than its own. The unfit
+ * node may then be the only one that can win. A short delay remains, so that a healthy node with an
+ * equally recent log can start an election first.
  */
 export function shortenUnfitTimer(state: State): void {
   if (state.fitness !== 'unfit') return;

@@ -71,7 +71,7 @@ test('E3: a vote is written to disk before the entries of the leader that it ele
   assert.deepEqual(first?.hardState, { term: 1, vote: 'n1' });
   assert.equal(second?.entries.length, 1);
   assert.ok((first?.ticket ?? 0) < (second?.ticket ?? 0));
-  // The acknowledgement waits for both writes.
+  // n2 acknowledges the entry only after both its vote and the entry are on disk.
   voter.finishWrites(1);
   assert.equal(cluster.take({ from: 'n2', kind: 'append-reply' }).length, 0);
   voter.finishWrites(1);
@@ -86,7 +86,7 @@ test('E4: a candidate syncs its term before requesting votes, so it never reuses
   cluster.stabilize();
   assert.equal(cluster.role('n1'), 'candidate');
   assert.deepEqual(cluster.take({ kind: 'vote' }), []);
-  // The write finishes and a request is sent. The term then survives a crash.
+  // n1 requests votes only once its new term is on disk, so the term survives the crash below.
   candidate.finishWrites();
   const [request] = cluster.take({ kind: 'vote', to: 'n2' });
   assert.equal(request?.term, 1);

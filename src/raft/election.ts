@@ -20,7 +20,8 @@ import { drawTimeout, type State } from './state.ts';
 /** Handles an election timeout: campaigns if allowed, and otherwise clears the known leader. */
 export function onElectionTimeout(state: State): void {
   const { contact, settings, timer } = state;
-  // A candidate votes for itself, so it must wait for the leader's lease to end like any voter.
+  // No node may vote while the leader's lease may still be valid. A candidate votes for itself, so
+  // this node must not start an election during that time either.
   const mustWait = settings.leases && hearsLeader(state, state.id) && otherVoters(state).length > 0;
   if (mustWait) timer.dueMs = contact.heardMs + drawTimeout(settings, state.random);
   else if (state.promotable) campaign(state);
@@ -49,8 +50,8 @@ export function hearsLeader(state: State, asking: NodeId): boolean {
   if (state.role.kind === 'leader') return true;
   const { contact, settings } = state;
   if (state.now - contact.heardMs >= settings.electionTimeoutMs) return false;
-  // The leader's lease assumes that followers do not vote for a full election timeout, so neither a
-  // disconnect nor a restart may shorten that time.
+  // Leases rely on a follower not voting for a full election timeout after it last heard from the
+  // leader. So with leases, keep waiting even if the connection was lost or this node restarted.
   if (settings.leases) return contact.heardFrom !== asking;
   return state.leader !== null && state.leader !== asking && !contact.lost;
 }
@@ -130,9 +131,10 @@ function countVotes(state: State): void {
 }
 
 /**
- * Increments the term and requests votes once the new term and all earlier writes are durable.
- * Otherwise the node could crash, restart with a shorter log, campaign again in the same term, and
- * win with delayed votes that were granted for the longer log.
+ * Increments the term and requests votes. The requests are sent only after the new term and the log
+ * are on disk. If they were sent earlier, a crash could lose the new term and the end of the log.
+ * The node could then campaign in the same term again, and win with delayed votes that were granted
+ * for its longer log.
  */
 function startElection(state: State, transfer: boolean): void {
   becomeCandidate(state);

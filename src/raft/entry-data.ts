@@ -17,8 +17,8 @@ interface Part {
 }
 
 /**
- * Stores the data of log entries in large shared buffers, which saves about 500 bytes per entry. A
- * position is a byte offset from the beginning of the log.
+ * Packs the data of many log entries into each buffer. A separate buffer for every entry would cost
+ * about 500 more bytes per entry. Positions are byte offsets from the beginning of the log.
  *
  * Written bytes are never modified, because pending disk writes and messages hold views of them.
  */

@@ -45,9 +45,10 @@ export class FollowerReads {
   }
 
   /**
-   * Removes the requests that are at least `timeoutMs` old, and returns the ids of their reads. The
-   * expiry time is computed exactly as in `Raft.deadline()`. Otherwise floating-point rounding
-   * could make the timer fire before any request has expired.
+   * Removes the requests that are at least `timeoutMs` old, and returns the ids of their reads.
+   *
+   * `Raft.deadline()` schedules this call, and both must use the same formula for the expiry time.
+   * With different floating-point rounding, the call could come just before the request expires.
    */
   expired(now: number, timeoutMs: number): readonly number[] {
     const contexts: number[] = [];

@@ -45,8 +45,8 @@ export function onAppend(state: State, message: Append): void {
     return;
   }
   store(state, entries);
-  // Committed entries always match the leader's (Leader Completeness). Beyond the commit index, the
-  // log is verified only up to the last entry of this message.
+  // `verified` is the index up to which this log is known to match the leader's. The logs match up
+  // to the commit index (Leader Completeness), and also up to the last entry of this message.
   const verified = Math.max(state.commit, previous.index + entries.length);
   commitTo(state, Math.max(state.commit, Math.min(message.commit, verified)));
   trust(state, verified);
@@ -55,8 +55,8 @@ export function onAppend(state: State, message: Append): void {
 }
 
 /**
- * Handles a heartbeat. Its commit index never exceeds what this node has acknowledged, so an index
- * beyond the end of the log means that this node has lost entries.
+ * Handles a heartbeat. The commit index in a heartbeat covers only entries that this node has
+ * acknowledged. If that index is beyond the end of the local log, this node must have lost entries.
  */
 export function onHeartbeat(state: State, message: Heartbeat): void {
   if (message.commit > state.log.last) enterRecovering(state);
@@ -74,9 +74,11 @@ export function onHeartbeat(state: State, message: Heartbeat): void {
 }
 
 /**
- * Tells a stale leader the current term, by sending an append rejection with the special index 0.
- * The reply does not echo `readSequence` and `sentAtMs`. If the receiver has been re-elected in the
- * meantime, it could mistake them for a confirmation of its new leadership.
+ * Tells the leader of an earlier term about the current term, by rejecting its message.
+ *
+ * A normal reply echoes the message's `readSequence` and `sentAtMs`, which the leader takes as
+ * proof that it still leads. This reply sets both to 0. The sender may have been re-elected since,
+ * and a reply to its old message must not count as proof for its new term.
  */
 export function rejectStaleLeader(state: State, message: Append | Heartbeat): void {
   state.outbox.sendAfter(state.writes.hardStateTicket, {
@@ -94,9 +96,10 @@ export function rejectStaleLeader(state: State, message: Append | Heartbeat): vo
 }
 
 /**
- * Appends the entries that are not in the log yet. The log is truncated only where an entry has a
- * different term. Otherwise an old append that arrives late could remove newer entries that were
- * already acknowledged (openraft lost a committed entry that way).
+ * Appends the entries that are not in the log yet. Existing entries are removed only if a received
+ * entry conflicts with them (same index, different term). Truncating the log on every append would
+ * be unsafe: a delayed message could remove newer entries that were already acknowledged. (openraft
+ * lost a committed entry that way.)
  */
 function store(state: State, entries: readonly Entry[]): void {
   const { log } = state;
@@ -136,7 +139,10 @@ function contradicts(state: State, { previous, entries, from }: Append): string 
   return `Entry ${end} is committed but differs on node ${from}`;
 }
 
-/** Replies to an append once the acknowledged entries and the current term are durable. */
+/**
+ * Replies to an append. The reply is held back until the current term is on disk, along with any
+ * entries that the reply acknowledges.
+ */
 function reply(
   state: State,
   message: Append,

@@ -27,7 +27,8 @@ test('D6: a leadership transfer ends the lease, even if it is aborted after Time
   assert.ok(cluster.propose('n1', 'a').ok, 'the transfer must have been aborted');
   cluster.run(200);
   assert.deepEqual(leasesOf(cluster), [], 'the lease must stay disabled');
-  // The delayed TimeoutNow elects n2, although all nodes heard from n1 recently.
+  // Deliver the delayed TimeoutNow message, which tells n2 to start an election. n2 wins even
+  // though all nodes heard from n1 recently, so a lease held by n1 would have been unsafe.
   cluster.partition(['n1'], ['n2', 'n3']);
   cluster.step({ ...late });
   cluster.stabilize();
@@ -76,14 +77,16 @@ test('D9: a lease expires even while the leader is paused', () => {
   cluster.run(100);
   const { raft } = cluster.get('n1');
   assert.ok(raft.leaseValid(cluster.now));
-  // There was no tick, so `leaseValid` must use the time that it is passed.
+  // The node's own clock has not advanced. `leaseValid` must still see from its argument, which is
+  // one election timeout later, that the lease has expired.
   assert.ok(!raft.leaseValid(cluster.now + ET));
 });
 
 test('a lost connection does not start an election while a lease may be valid', () => {
   const cluster = Cluster.of(3, { leases: true, fastFailover: true });
   cluster.elect('n1');
-  // n3 has lost contact with the leader and would vote, so the lease depends on n2 alone.
+  // Disconnect n3 from the leader, so that n3 is willing to vote for another node. Now only n2
+  // prevents a new leader from being elected while the lease of n1 is valid.
   cluster.cut('n1', 'n3');
   cluster.cut('n3', 'n1');
   cluster.run(3000);

@@ -4,18 +4,20 @@ import { quorumValue } from './quorum.ts';
 import type { State } from './state.ts';
 
 /**
- * Lease duration as a fraction of the election timeout. It allows for 5% clock drift (thesis 6.4.1)
- * plus a 5% safety margin.
+ * Lease duration as a fraction of the election timeout. The remaining 10% allows for 5% clock drift
+ * (Raft thesis 6.4.1) plus a 5% safety margin.
  */
 const LEASE_SHARE = 0.9;
 
 /**
- * Whether the leader holds a lease at `now`, so that no other leader can exist. It does if a quorum
- * answered messages sent within the lease duration, because followers do not vote for one election
- * timeout after hearing from a leader. Only this node's clock is used.
+ * Whether this node holds a leader lease at `now`, which guarantees that no other leader exists.
+ * After hearing from the leader, a follower refuses to vote until an election timeout has passed.
+ * The lease therefore starts when the leader sends a message that a quorum then answers, and lasts
+ * slightly less than that timeout. Only this node's clock is used.
  *
- * There is no lease during a transfer, or for the rest of the term after TimeoutNow was sent: a
- * delayed TimeoutNow can start an election at any time (etcd-io/raft #99, raft-rs #234).
+ * There is no lease during a leadership transfer. Once the leader has sent a TimeoutNow message,
+ * there is none for the rest of the term, because that message could arrive late and start an
+ * election at any time (etcd-io/raft #99, raft-rs #234).
  */
 export function leaseValid(state: State, now: number): boolean {
   const { role, settings } = state;

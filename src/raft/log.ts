@@ -163,9 +163,11 @@ export class Log {
 
   /**
    * Returns the largest index from `floor` to `position.index` whose term is at most
-   * `position.term`, or `floor - 1` if there is none. `position` comes from another node's log, so
-   * local entries with a higher term cannot match that log. This lets the search for the last
-   * common entry skip whole terms (etcd's findConflictByTerm).
+   * `position.term`, or `floor - 1` if there is none.
+   *
+   * This speeds up the search for the last entry that two logs share (etcd's findConflictByTerm).
+   * `position` is an entry in the other log. No entry before it in that log has a higher term, so
+   * local entries with a higher term cannot match and are skipped.
    */
   lastNotNewer(position: Position, floor: Index): Index {
     const low = Math.max(floor, this.#start.index) - 1;

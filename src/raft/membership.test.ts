@@ -28,7 +28,8 @@ test('M1: two successive leaders cannot both commit conflicting membership chang
   cluster.elect('n1');
   cluster.partition(['n1'], ['n2', 'n3', 'n4']);
   assert.ok(change(cluster, 'n1', { kind: 'remove', id: 'n4' }).ok);
-  // n3 and n4 elect n2 in term 2. It may not change the configuration until its no-op commits.
+  // n3 and n4 elect n2 in term 2. As a new leader, n2 must commit a no-op entry before it may
+  // change the configuration.
   cluster.timeout('n2');
   cluster.deliver({ kind: 'pre-vote' });
   cluster.deliver({ kind: 'pre-vote-reply' });
@@ -36,7 +37,8 @@ test('M1: two successive leaders cannot both commit conflicting membership chang
   cluster.deliver({ kind: 'vote-reply' });
   assert.equal(cluster.role('n2'), 'leader');
   assert.equal(reasonOf(change(cluster, 'n2', { kind: 'remove', id: 'n1' })), 'not-ready');
-  // After that commit, n3 and n4 have an entry of term 2 and will not vote for n1.
+  // Let n2 commit its no-op entry. The logs of n3 and n4 are then newer than the log of n1, so they
+  // will not vote for n1.
   cluster.stabilize();
   assert.ok(change(cluster, 'n2', { kind: 'remove', id: 'n1' }).ok);
   cluster.run(3000);
@@ -137,7 +139,7 @@ test('M5: a leader that removes itself sends the commit index before stepping do
   assert.equal(cluster.role('n1'), 'learner');
   cluster.deliver({ from: 'n1', kind: 'append' });
   for (const id of ['n2', 'n3']) assert.equal(cluster.get(id).raft.commit, 2);
-  // A successor starts an election immediately.
+  // One of the remaining voters starts an election without waiting for a timeout.
   cluster.stabilize();
   assert.equal(cluster.leaders().length, 1);
 });

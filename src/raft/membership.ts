@@ -24,9 +24,10 @@ export function syncPeers(state: State, leader: Leader): void {
 }
 
 /**
- * If the current configuration is committed, takes the next step of the membership change. That is
- * to end a joint configuration or, if the leader is no longer a voter, to prepare to step down.
- * Returns whether a new configuration was appended.
+ * Continues a membership change once the current configuration is committed. If the configuration
+ * is joint (it has both the old and the new voters) and has `autoLeave` set, appends the final
+ * configuration and returns true. If the configuration is final and the leader is not one of its
+ * voters, the leader prepares to step down.
  */
 export function afterConfigCommitted(state: State, leader: Leader): boolean {
   if (state.configPending) return false;

@@ -77,8 +77,9 @@ export interface Append extends Envelope {
 export interface AppendReply extends Envelope {
   readonly kind: 'append-reply';
   /**
-   * If accepted, the last index known to match the leader's log. If rejected, the `previous` index
-   * that did not match. A rejection of index 0 only tells the receiver that its term is stale.
+   * If the append was accepted, the last index known to match the leader's log. If it was rejected
+   * because the logs differ, the append's `previous.index`. If it was rejected because the leader's
+   * term is outdated, 0.
    */
   readonly index: Index;
   /** The log position from which the leader should retry, or null if the append was accepted. */
@@ -87,13 +88,19 @@ export interface AppendReply extends Envelope {
   readonly recovering: boolean;
   /** Whether the follower is suitable as leader; see `Fitness`. */
   readonly fit: boolean;
-  /** The `readSequence` of the append being answered, or 0 if this reply confirms no append. */
+  /**
+   * The `readSequence` of the append being answered. Set to 0 when acknowledging a snapshot, or
+   * when rejecting a message from an older term.
+   */
   readonly readSequence: number;
-  /** The `sentAtMs` of the append being answered, or 0 if this reply confirms no append. */
+  /** The `sentAtMs` of the append being answered. Set to 0 in the same cases as `readSequence`. */
   readonly sentAtMs: number;
 }
 
-/** Tells a follower that the leader is alive. Does not wait for bulk data or disk writes. */
+/**
+ * Tells a follower that the leader is alive. Heartbeats are sent immediately. They are not queued
+ * behind large messages or disk writes.
+ */
 export interface Heartbeat extends Envelope {
   readonly kind: 'heartbeat';
   /** The commit index, capped at the last index that the receiver acknowledged. */
@@ -129,8 +136,8 @@ export interface ReadReply extends Envelope {
   readonly kind: 'read-reply';
   readonly requestId: number;
   /**
-   * The leader's commit index, or null if the sender cannot confirm the read as leader. The read
-   * must then be retried.
+   * The leader's commit index. Null if the sender cannot confirm that it is the leader, in which
+   * case the follower must retry the read.
    */
   readonly index: Index | null;
 }

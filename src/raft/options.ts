@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 
-/** Options of the Raft core. Times are milliseconds on the clock that supplies `now`. */
+/** Options of the Raft core. All times are in milliseconds. */
 export interface RaftOptions {
   readonly id: NodeId;
   readonly group: GroupId;
@@ -25,9 +25,9 @@ export interface RaftOptions {
   /** Proposals are rejected while more than this many bytes are uncommitted. Default: 64 MiB. */
   readonly uncommittedBytesMax?: number;
   /**
-   * How long the leader holds back a new commit index, hoping to send it with the next append
-   * instead of in a separate message. 0 sends it immediately. Default: 5. With a single client that
-   * writes continuously, the delay saves one message per follower and write.
+   * How long the leader waits before it sends a new commit index to followers in a separate
+   * message. If it sends new entries during the wait, they carry the commit index, which saves that
+   * message. 0 means no wait. Default: 5.
    */
   readonly commitNoticeDelayMs?: number;
   /** Lets the leader serve reads without a round trip while it holds a lease. Default: false. */
@@ -39,8 +39,9 @@ export interface RaftOptions {
    */
   readonly fastFailover?: boolean;
   /**
-   * Delay between the campaigns of successive followers in a fast failover, so that they do not all
-   * campaign at once. Default: 15, enough for several round trips and disk syncs.
+   * With `fastFailover`, followers start their elections one after another, to avoid a split vote.
+   * This is the delay between one follower and the next. Default: 15, enough for several round
+   * trips and disk syncs.
    */
   readonly failoverDelayMs?: number;
 }
@@ -71,8 +72,8 @@ export function completeOptions(options: RaftOptions): Settings {
   assert(
     settings.heartbeatIntervalMs > 0 && settings.electionTimeoutMs > settings.heartbeatIntervalMs,
     () =>
-      `A heartbeat interval of ${settings.heartbeatIntervalMs} ms is invalid for an ` +
-      `election timeout of ${settings.electionTimeoutMs} ms`,
+      `The heartbeat interval of ${settings.heartbeatIntervalMs} ms must be above 0 and below ` +
+      `the election timeout of ${settings.electionTimeoutMs} ms`,
   );
   assert(settings.windowMessages >= 1, () => `Invalid windowMessages: ${settings.windowMessages}`);
   assert(

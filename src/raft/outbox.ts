@@ -4,8 +4,8 @@ import type { Index } from './entry.ts';
 import type { Message } from './message.ts';
 
 /**
- * A queued response to a follower's read request. It is sent after pending appends, so that the
- * follower already knows the commit index when the response arrives.
+ * The leader's queued response to a follower that asked which log index a read must wait for. It is
+ * sent after any pending append messages, which tell the follower that this index is committed.
  */
 export interface ReadAnswer {
   readonly to: NodeId;
@@ -32,7 +32,7 @@ export function noEffects<Sent = Message>(): Lists<Sent> {
   };
 }
 
-/** Collects effects until the next call of `takeEffects`. */
+/** Collects the output of the consensus algorithm (its effects), such as messages to send. */
 export class Outbox<Sent = Message> {
   #lists: Lists<Sent> = noEffects();
   #isEmpty = true;

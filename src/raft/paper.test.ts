@@ -6,8 +6,8 @@ import type { Message } from './message.ts';
 import { Cluster, bytesOf, configOf, logOf } from './testing/cluster.suite.ts';
 import { emptyImage } from './testing/member.suite.ts';
 
-// One test per statement in "In Search of an Understandable Consensus Algorithm (Extended
-// Version)". Each title starts with the section number.
+// Each test checks one claim of the Raft paper, "In Search of an Understandable Consensus Algorithm
+// (Extended Version)". Each title starts with the section number.
 
 const ZERO = { index: 0, term: 0 };
 const ECHO = { readSequence: 0, sentAtMs: 0 };

@@ -47,8 +47,9 @@ class Inflight {
 }
 
 /**
- * The leader's replication state for one peer. The peer's log matches up to `match`, and the next
- * append starts at `next`. Invariant: `match < next` (violating it caused a loop in etcd #149).
+ * The leader's replication state for one peer. The peer's log matches the leader's up to index
+ * `match`, and the next append starts at index `next`. `match` must always be less than `next` (see
+ * etcd #149).
  */
 export class Progress {
   readonly id: NodeId;
@@ -66,19 +67,22 @@ export class Progress {
   recovering = false;
   /** Whether the peer last reported itself as suitable to be leader. */
   fit = true;
-  /** The highest `readSequence` that the peer has echoed in a reply. Used to confirm reads. */
+  /**
+   * The latest leadership check that the peer has answered. The leader numbers these checks, and
+   * serves a waiting read once a majority has answered.
+   */
   readEcho = 0;
   /** The send time, on the leader's clock, of the latest message that the peer answered. */
   sentAtEchoMs: number = Number.NEGATIVE_INFINITY;
-  /** The highest commit index sent to the peer, capped at the last entry sent to it. */
+  /** The highest commit index sent to the peer. Only entries already sent to the peer count. */
   toldCommit: Index = 0;
   /** Whether to send the commit index without delay, because a read on the peer waits for it. */
   noticeNow = false;
   /** Whether to send an empty append, whose reply will show if the peer is missing entries. */
   verifyDue = false;
   /**
-   * Index of the configuration entry that removed the peer, or null if it is still a member. The
-   * leader keeps replicating to the peer until it has told it that this entry is committed.
+   * Index of the configuration entry that removed the peer, or null if the peer is still a member.
+   * Replication to a removed peer continues until the peer is told that this entry is committed.
    */
   removedAt: Index | null = null;
   #matchAtHeartbeat: Index = 0;

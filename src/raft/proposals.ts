@@ -42,7 +42,7 @@ export type ConfigProposal =
 export function refusal(state: State): RefusalReason | null {
   const leader = leaderOrRefusal(state);
   if (typeof leader === 'string') return leader;
-  // A leader that is unfit to lead is only waiting to transfer leadership to another node.
+  // `unfit` means that this leader's database is damaged or missing. It will transfer leadership.
   if (state.fitness === 'unfit') return 'transferring';
   const uncommitted = state.log.bytes(state.commit, state.log.last);
   return uncommitted > state.settings.uncommittedBytesMax ? 'overloaded' : null;
@@ -57,9 +57,10 @@ export function propose(state: State, payloads: readonly Uint8Array[]): Proposal
 }
 
 /**
- * Appends a membership change. Only one may be pending, and the leader must first commit an entry
- * in its own term. Otherwise two leaders could each derive a configuration from the same committed
- * one and end up with majorities that do not overlap (Ongaro, raft-dev 2015).
+ * Appends a membership change to the log. The change is rejected if an earlier one is still
+ * pending, or if the leader has not yet committed an entry in its own term. Without these rules,
+ * two successive leaders could make different changes to the same configuration. The two resulting
+ * configurations could have majorities that do not overlap (Ongaro, raft-dev 2015).
  */
 export function proposeConfig(state: State, change: ConfigChange): ConfigProposal {
   const { leader: known } = state;
@@ -85,9 +86,9 @@ export function proposeConfig(state: State, change: ConfigChange): ConfigProposa
 }
 
 /**
- * Whether a quorum of the new configuration is reachable. A configuration takes effect as soon as
- * it is appended. Without its quorum, the group could neither commit it nor elect a leader that
- * reverts it.
+ * Whether the leader can reach a quorum of the voters in the proposed `config`. A configuration
+ * takes effect as soon as it is appended to the log. If no quorum were reachable, the group would
+ * be stuck: it could neither commit the change nor elect a new leader.
  */
 function canCommit({ id: self }: State, { peers }: Leader, config: Config): boolean {
   return hasQuorum(config, (id) => id === self || peers.get(id)?.isFollowing === true);
@@ -98,7 +99,8 @@ function leaderOrRefusal(state: State): Leader | RefusalReason {
   const { role } = state;
   if (role.kind !== 'leader') return isRemoved(state) ? 'removed' : 'not-leader';
   if (role.transfer !== null) return 'transferring';
-  // A leader that is being removed only finishes replicating existing entries (thesis 4.2.2).
+  // A leader that is no longer a voter is being removed. It finishes replicating its existing
+  // entries, but accepts no new ones (Raft thesis 4.2.2).
   return state.isVoter ? role : 'removed';
 }
 

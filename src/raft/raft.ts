@@ -34,13 +34,14 @@ import type { TransferOutcome } from './transfer.ts';
 
 /**
  * The Raft core for one group on one node: a synchronous state machine with pre-vote, check-quorum,
- * joint consensus and ReadIndex. Inputs only update its state. `takeEffects` returns the resulting
- * I/O, which the caller (the driver) performs as described in `effects.ts`.
+ * joint consensus and ReadIndex. It performs no I/O itself. Instead, `takeEffects` returns the I/O
+ * that the caller (the driver) must perform, as described in `effects.ts`.
  *
- * The driver must guarantee that writes become durable in ticket order; that `ioDone` is called on
- * a later event loop turn; that no message from an old connection is passed to `step` after
- * `connectionOpened` for a newer one; and that `tick` is called at `deadline()`. Messages may be
- * lost, duplicated and reordered.
+ * Messages may be lost, duplicated and reordered. The driver must follow these rules:
+ * - Make disk writes durable in the order in which `takeEffects` returned them.
+ * - Report a finished write with `ioDone`, but not in the event loop turn that started the write.
+ * - After reporting a new connection to a peer, deliver no messages from its older connections.
+ * - Call `tick` at the time that `deadline()` returns.
  */
 export class Raft {
   readonly protocol = 'raft';
@@ -113,7 +114,10 @@ export class Raft {
     return receiveSnapshot(this.#state, mark);
   }
 
-  /** Reports whether a requested snapshot reached `peer`. Call it once per request. */
+  /**
+   * Reports whether a snapshot was delivered to `peer`. Call it once for each snapshot that
+   * `takeEffects` asked the caller to send.
+   */
   snapshotStatus(peer: NodeId, ok: boolean): void {
     snapshotStatus(this.#state, peer, ok);
   }
@@ -141,7 +145,7 @@ export class Raft {
     setFitness(this.#state, fitness);
   }
 
-  /** Starts an election early, for a newly created group that has no leader yet. */
+  /** Starts an election without waiting for the full election timeout. Used for a new group. */
   campaignSoon(): void {
     campaignSoon(this.#state);
   }

@@ -193,7 +193,8 @@ test('D12: a follower receives the read index even if it has not applied it yet'
   cluster.readIndex('n2', 1);
   cluster.stabilize();
   assert.deepEqual([cluster.read(1), cluster.get('n2').applied], [2, 1]);
-  // The commit index arrived with the response, so only n2's own disk delays the read.
+  // The leader's reply to the read request told n2 the commit index. The read now waits only for n2
+  // to finish its disk writes.
   assert.equal(cluster.get('n2').raft.commit, 2);
   cluster.get('n2').finishWrites();
   cluster.get('n2').drain();

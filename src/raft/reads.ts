@@ -7,10 +7,12 @@ import type { RemoteRead, Round } from './read-rounds.ts';
 import { sendHeartbeats } from './sending.ts';
 import type { Leader, State } from './state.ts';
 
-// ReadIndex (thesis 6.4): a read may be served at the leader's commit index if the leader was still
-// the leader after the read was requested. To prove this, a quorum must reply to a message sent
-// after the request, so messages carry the latest read round number and replies echo it. A reply
-// that merely arrives after the request may belong to an older message and proves nothing.
+// Linearizable reads use ReadIndex (Raft thesis 6.4). The leader may serve a read at its commit
+// index once it has proved that it was still the leader after the read was requested. The proof is
+// that a quorum replies to a message sent after the request.
+//
+// A late reply to an older message proves nothing. To tell the two apart, the leader groups reads
+// into numbered rounds. Its messages carry the latest round number, and replies repeat that number.
 
 /** Registers a local read. Works in any role. */
 export function registerRead(state: State, context: number): void {
@@ -26,7 +28,10 @@ export function onReadRequest(state: State, message: ReadRequest): void {
   else state.outbox.answerRead({ to: from, requestId, index: null });
 }
 
-/** Handles the response to a read request. Has no effect if the leader has changed since. */
+/**
+ * Handles the leader's reply to this follower's read request. The reply is ignored if the leader
+ * has changed since the request was sent.
+ */
 export function onReadReply(state: State, message: ReadReply): void {
   const contexts = state.followerReads.answered(message.requestId);
   if (message.index === null) state.outbox.failReads(contexts);
@@ -51,8 +56,8 @@ export function driveReads(state: State, leader: Leader): void {
 }
 
 /**
- * Lets the periodic heartbeat that is about to be sent confirm the waiting reads. This starts a new
- * read round even if the previous one is still unconfirmed.
+ * Called just before a periodic heartbeat. Puts the waiting reads into a new batch (a round), which
+ * the replies to that heartbeat will confirm. Does not wait for earlier rounds to be confirmed.
  */
 export function startReadRound(state: State, leader: Leader): void {
   if (!leader.reads.waiting || !committedInTerm(state, leader)) return;
@@ -84,8 +89,8 @@ export function askLeader(state: State): void {
 }
 
 /**
- * Sends the queued read replies. Call it after sending appends, so that followers learn the commit
- * index first.
+ * Sends the queued replies to followers' read requests. Call it after sending append messages,
+ * which carry the commit index. A follower needs that index before it can serve the read.
  */
 export function sendReadAnswers(state: State): void {
   for (const { to, requestId, index } of state.outbox.takeReadAnswers()) {
@@ -95,10 +100,10 @@ export function sendReadAnswers(state: State): void {
 }
 
 /**
- * Answers followers' read requests without a round of heartbeats where possible. A request proves
- * that its sender was still in this term after the read began, and so was the leader. If these two
- * nodes form a quorum, as in a group of three, no newer leader can have been elected before the
- * read.
+ * Answers a follower's read request without a round of heartbeats, if the follower and the leader
+ * together form a quorum, as in a group of three. The request proves that the follower was still in
+ * the leader's term when the read began. A quorum was therefore still in this term, so no newer
+ * leader can have been elected before the read.
  */
 function confirmByRequest(state: State, leader: Leader): void {
   leader.reads.settleRemotes((remote) => {
@@ -114,8 +119,9 @@ function finish(state: State, leader: Leader, round: Round): void {
 }
 
 /**
- * Answers followers' reads in a round that has no quorum yet. Each follower counts as one more
- * confirmation for its own request, which may complete the quorum for that request.
+ * Tries to answer followers' read requests before a quorum has replied to the heartbeats of
+ * `round`. By sending a request, a follower has itself confirmed the leader for that read. The
+ * request is answered if its sender, the leader and the nodes that have replied form a quorum.
  */
 function finishRemotes(state: State, leader: Leader, round: Round): void {
   if (round.remotes.length === 0) return;

@@ -3,13 +3,14 @@ import type { Append } from './message.ts';
 import { becomeFollower } from './roles.ts';
 import type { State } from './state.ts';
 
-// Recovering mode: this node may have lost entries that it acknowledged. It must not help to elect
-// a leader that lacks them, so it does not vote or campaign, and its acknowledgements do not count.
+// A node is in recovering mode when it may have lost log entries that it acknowledged. It must not
+// help to elect a leader that lacks those entries. So it does not vote or campaign, and its
+// acknowledgements do not count.
 //
-// If the lost entries had replaced older ones, those stale entries may now be back in the log. So
-// one entry that matches the leader's no longer proves that all earlier entries match (Log
-// Matching, Raft 5.3). Every entry after `State.trusted` is therefore compared with the leader's
-// log again.
+// Normally, if one entry matches the leader's log, all earlier entries match too (Log Matching,
+// Raft 5.3). A recovering node cannot rely on this rule: if the disk lost a write that replaced
+// stale entries, the stale entries are back in the log. The node therefore compares its entries
+// with the leader's again. `State.trusted` is the index up to which the logs are known to match.
 
 /** Enters recovering mode, after acknowledged entries were found to be missing. */
 export function enterRecovering(state: State): void {
@@ -26,10 +27,10 @@ export function trust(state: State, verified: Index): void {
 }
 
 /**
- * Checks whether recovery is complete, now that the log matches the leader's up to `verified`. Two
- * conditions together prove that this node has every committed entry: `verified` reaches the
- * leader's commit index, and the entry at that index is from the leader's term. Recovering mode
- * then ends as soon as these entries are durable.
+ * Checks whether a recovering node has all committed entries again. Its log is known to match the
+ * leader's up to index `verified`, which must be at least the leader's commit index. The entry at
+ * the commit index must also be from the current term, because a new leader's commit index can be
+ * out of date. If both conditions hold, recovering mode ends once the entries are on disk.
  */
 export function considerRecovered(state: State, message: Append, verified: Index): void {
   if (!state.recovering || state.recoveredTicket !== null) return;
@@ -38,7 +39,7 @@ export function considerRecovered(state: State, message: Append, verified: Index
   finishRecovery(state);
 }
 
-/** Leaves recovering mode if the recovered entries are durable. */
+/** Leaves recovering mode if this node has caught up with the leader and synced its log to disk. */
 export function finishRecovery(state: State): void {
   if (state.recoveredTicket === null || state.recoveredTicket > state.writes.done) return;
   state.recovering = false;

@@ -53,7 +53,8 @@ test('R1: an entry of an earlier term is not committed just because a majority h
   cluster.deliver();
   const { raft } = cluster.get('n1');
   assert.equal(raft.status().role, 'leader');
-  // All three hold entry 2 of term 2; n2 acknowledges it, but not the no-op of term 3.
+  // All three nodes have entry 2, from term 2. The leader of term 3 must not commit it until n2
+  // also acknowledges entry 3, which is the leader's own no-op entry.
   const echo = { readSequence: 0, sentAtMs: 0, recovering: false, fit: true };
   const reply = { kind: 'append-reply', from: 'n2', to: 'n1', term: 3, hint: null } as const;
   cluster.wire = [];
@@ -323,7 +324,7 @@ test('R12: an entry that is rewritten during its write waits for the second writ
 test('R12: an entry that is overwritten before it is written is never acknowledged', () => {
   const cluster = follower(1, []);
   const { raft } = cluster.get('n2');
-  // Appends from two leaders arrive before the driver takes any effects.
+  // Appends from two leaders arrive before the follower writes anything to disk or replies.
   raft.step(append(1, [0, 0], logOf([1, 1])), 0);
   raft.step({ ...append(2, [0, 0], logOf([2])), from: 'n3' }, 0);
   cluster.get('n2').drain();
@@ -433,7 +434,8 @@ test('R16: a lost read request fails after an election timeout', () => {
 test('R17: while two appends are in flight, new entries are batched into one', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');
-  // With a long pipeline, each proposal would be sent separately (hashicorp/raft #541).
+  // If many appends could be in flight at once, each proposal would be sent in its own message
+  // (hashicorp/raft #541).
   for (let turn = 0; turn < 20; turn++) cluster.propose('n1', `${turn}`);
   const sent = cluster.take({ to: 'n2', kind: 'append' });
   assert.deepEqual(sent.map(sizeOf), [1, 1]);

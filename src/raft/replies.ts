@@ -10,8 +10,8 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
   const progress = leader.peers.get(message.from);
   if (progress === undefined) return;
   const { index, hint } = message;
-  // A peer rejects index 0 only to tell a stale leader the current term. This node is in that term
-  // by now, so there is nothing to do.
+  // A rejection with index 0 is not about the log. It answers a message from an old term, and only
+  // tells the sender the current term. This node already has that term, so ignore the reply.
   if (hint !== null && index === 0) return;
   if (hint === null && index > state.log.last) {
     const reason = `${message.from} acknowledged entry ${index}; the log ends at ${state.log.last}`;

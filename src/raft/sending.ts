@@ -4,8 +4,9 @@ import { isVoter } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
 /**
- * Sends new entries to each peer, as far as flow control allows. If no entries have carried a new
- * commit index to a peer in time, sends it in an empty append.
+ * Sends new entries to each peer, as far as flow control allows. These messages also carry the
+ * commit index. If a peer has not been sent the new commit index within `commitNoticeDelayMs`, the
+ * leader sends it an append message without entries.
  */
 export function sendAppends(state: State, leader: Leader): void {
   const { noticeDueMs } = leader;
@@ -100,7 +101,7 @@ function sendAppend(state: State, progress: Progress, through: Index): void {
   progress.sent(through, log.bytes(after, through));
 }
 
-/** Whether entries sent to the peer have been committed without the peer being told yet. */
+/** Whether the peer has yet to be told that some of the entries sent to it are committed. */
 function needsCommitNotice(state: State, progress: Progress): boolean {
   return (
     progress.state === 'replicate' &&

@@ -298,7 +298,8 @@ test('recovering: recovery ends in an idle group if a heartbeat brings the commi
     cluster.get('n2').drain();
     cluster.deliver();
   }
-  // The recovering n3 responds before the healthy n2, and a read arrives meanwhile.
+  // Delay n2's disk writes, so that n3 (still recovering) responds to the leader first. Start a
+  // read during the delay.
   cluster.get('n2').autoIo = false;
   cluster.stabilize();
   cluster.readIndex('n1', 1);

@@ -8,9 +8,9 @@ import { becomeFollower } from './roles.ts';
 import type { State } from './state.ts';
 
 /**
- * Handles a received snapshot that is verified and durable. If it is ahead of the commit index and
- * the log does not contain its last entry, the whole log is discarded. Returns whether the driver
- * must install the snapshot in the state machine.
+ * Handles a received snapshot, which must already be verified and on disk. Discards the whole log
+ * if the snapshot's last entry is beyond the commit index and is not in the log. Returns whether
+ * the caller must install the snapshot in the state machine.
  */
 export function receiveSnapshot(state: State, mark: SnapshotMark): boolean {
   const { index, term } = mark;
@@ -51,8 +51,8 @@ export function compact(state: State, index: Index): void {
     index <= state.applied,
     () => `Cannot compact to entry ${index}: the last applied entry is ${state.applied}`,
   );
-  // If this node lost log entries, `index` may be applied but missing from the log or not verified
-  // yet. Skip the compaction in that case, because the entry's term is unknown.
+  // Compaction needs the term of the entry at `index`. After this node has lost log entries, that
+  // entry may be missing, or not yet checked against the leader's log. If so, do not compact.
   if (index <= state.log.start.index || index > Math.min(state.log.last, state.trusted)) return;
   const term = must(state.log.term(index), () => `No term at ${index}`);
   state.log.compact(index);

@@ -25,7 +25,7 @@ export interface Restored {
   readonly commit: Index;
   /** The last index that the state machine has applied. */
   readonly applied: Index;
-  /** Whether the storage layer found that entries which this node acknowledged may be missing. */
+  /** Whether the log on disk may have lost entries that this node had acknowledged. */
   readonly recovering: boolean;
   /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
@@ -93,15 +93,18 @@ export interface Transfer {
  *
  * - `fit`: no restrictions.
  * - `limited`: its disk is full, for example. It can lead, but hands over to a fit member.
- * - `unfit`: its data is wrong or absent. It leads only if no other node can, because it may have
- *   the only copy of the newest entries. It rejects proposals and transfers leadership as soon as a
- *   follower has caught up.
+ * - `unfit`: its data is wrong or absent. It leads only as a last resort, for example when no other
+ *   node has the newest log entries. As leader it rejects proposals, and transfers leadership as
+ *   soon as a follower has caught up.
  */
 export type Fitness = 'fit' | 'limited' | 'unfit';
 
 /** The timer that decides when a node starts an election. */
 export interface ElectionTimer {
-  /** When to start an election. A node that may not campaign clears its known leader instead. */
+  /**
+   * When the timer expires. The node then starts an election. If it is not allowed to, it only
+   * marks the leader as unknown.
+   */
   dueMs: number;
   /**
    * The timer's duration. It is chosen randomly at each role change, normally between one and two
@@ -109,13 +112,13 @@ export interface ElectionTimer {
    */
   timeoutMs: number;
   /**
-   * Number of fast failover campaigns since the connection to the leader closed. Null if no fast
-   * failover is in progress, or if its retries are exhausted.
+   * After the leader disconnects, this node attempts elections at shorter intervals than usual.
+   * This field counts those attempts. It is null while the normal election timeout applies.
    */
   failoverCampaigns: number | null;
   /**
-   * Whether the next tick must schedule an early campaign, because the connection to the leader
-   * closed or the group is new.
+   * Whether the next tick must schedule an election without waiting for the election timeout. Set
+   * when the connection to the leader closes, and when the Raft group is new.
    */
   failoverArmed: boolean;
 }
@@ -140,8 +143,11 @@ export interface LeaderContact {
  * The complete Raft state of one node in one group. The other files in this module are functions
  * that operate on it. Only `roles.ts` assigns `role`, `term`, `vote` and `leader`.
  *
- * Invariants between inputs: `start <= commit <= last`; `applying <= max(commit, applied as
- * restored)`; a leader has voted for itself in its term; a recovering node is a follower.
+ * These invariants hold after each message or other input has been handled:
+ * - The commit index lies between the start and the end of the log.
+ * - Only committed entries are passed to the state machine.
+ * - A leader has voted for itself in its term.
+ * - A node that is recovering lost log entries is a follower.
  */
 export class State {
   readonly settings: Settings;
@@ -165,7 +171,10 @@ export class State {
 
   now: number;
   lastTickMs: number;
-  /** Whether the previous tick ran late and therefore postponed its timeout check (timing.ts). */
+  /**
+   * Whether the previous tick postponed its timeout check. A tick that runs late does so, to let
+   * waiting messages be read first (timing.ts).
+   */
   timeoutCheckDeferred = false;
   readonly timer: ElectionTimer;
   readonly contact: LeaderContact;
@@ -175,17 +184,17 @@ export class State {
 
   recovering: boolean;
   /**
-   * The number of the disk write whose completion ends recovering mode. Null until the log has
-   * caught up with the leader's.
+   * A node that lost log entries has recovered once it has fetched them again and stored them. This
+   * is the sequence number of the disk write to wait for. Null until all are fetched.
    */
   recoveredTicket: number | null = null;
   /**
-   * In recovering mode, the index up to which the log is known to match the leader's. Infinity
-   * otherwise. See recovery.ts.
+   * While this node recovers lost log entries (recovery.ts), the index up to which its log is known
+   * to match the leader's. At all other times, Infinity.
    */
   trusted: Index = Number.POSITIVE_INFINITY;
 
-  /** Number of read rounds started by this process, across all terms. */
+  /** Number of heartbeat rounds that this process has started to confirm reads, in any term. */
   readSequence = 0;
 
   /** The values last reported to the driver, used to detect changes. */
@@ -214,20 +223,20 @@ export class State {
     const told = Math.max(restored.commit, mark.index);
     const committed = Math.max(told, restored.applied);
     this.recovering = restored.recovering || committed > this.log.last;
-    // If entries were lost, the log may have stale entries in place of the applied ones. The
-    // applied index must then not be used to mark them as committed.
+    // If storage lost entries, older entries that they had overwritten may be back in the log.
+    // Those were never committed, so in that case do not raise the commit index to the applied one.
     this.commit = Math.min(restored.recovering ? told : committed, this.log.last);
     if (this.recovering) this.trusted = this.commit;
     this.applied = restored.applied;
     this.applying = restored.applied;
     this.now = context.now;
     this.lastTickMs = context.now;
-    // A leader may still hold a lease that this node confirmed before restarting. That is not
-    // stored on disk, so assume that this node has only just heard from a leader.
+    // Before the restart, this node may have granted a leader a lease, which is a promise not to
+    // vote for a while. Leases are not stored on disk, so assume that one was granted just now.
     this.contact = { heardMs: context.now, heardFrom: null, lost: false };
     const timeoutMs = drawTimeout(settings, context.random);
-    // A single voter campaigns immediately. It still holds an election, to get a new term (openraft
-    // once skipped the election and reused a term).
+    // The only voter of a group starts an election immediately. It must not skip the election, or
+    // it would lead in the same term again (openraft once had this bug).
     const alone = this.config.voters.length === 1 && !isJoint(this.config) && this.isVoter;
     this.timer = {
       timeoutMs,
@@ -262,9 +271,9 @@ export class State {
   }
 
   /**
-   * Whether this node may start an election. This includes a removed voter until its removal is
-   * committed. If it has the longest log and the others need its vote, it is the only node that can
-   * win (thesis 4.2.2). Its own vote does not count in that election.
+   * Whether this node may start an election. A voter that is being removed may do so until its
+   * removal is committed, because it may be the only node whose log is recent enough to win (thesis
+   * 4.2.2). Its own vote does not count in that election.
    */
   get promotable(): boolean {
     return (this.isVoter || this.#wasVoter) && !this.recovering && !this.writes.installing;

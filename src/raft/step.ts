@@ -63,9 +63,9 @@ function stepNewer(state: State, message: Message): boolean {
 }
 
 /**
- * Handles a message from an older term, by replying with the current term if the sender needs it. A
- * stale leader then steps down. A pre-candidate adopts the term, which matters if it has the
- * longest log and is the only node that can win an election.
+ * Handles a message from an older term. Replies with the current term if the sender needs it. An
+ * outdated leader needs it in order to step down. A node that asks for pre-votes needs it in order
+ * to be elected, and may be the only node whose log is recent enough to win.
  */
 function stepOlder(state: State, message: Message): void {
   const { id: from, term } = state;

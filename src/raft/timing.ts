@@ -24,7 +24,8 @@ export function deadline(state: State): number {
   const { role, timer } = state;
   if (state.timeoutCheckDeferred || timer.failoverArmed) return state.lastTickMs;
   if (role.kind === 'leader') {
-    // `quorumDueMs` is left out, because the ticks for heartbeats also run the quorum check.
+    // The leader's periodic quorum check needs no deadline here. Every heartbeat causes a call of
+    // `tick`, which also runs that check when it is due.
     return Math.min(
       role.heartbeatDueMs,
       role.noticeDueMs ?? Number.POSITIVE_INFINITY,
@@ -46,11 +47,11 @@ function tickLeader(state: State, leader: Leader): void {
 }
 
 /**
- * Checks the election timeout on a follower, or the quorum on a leader. After this process stalls
- * (a blocked event loop, a paused VM), timers fire before queued messages are read, so healthy
- * peers would appear to be down. A late tick therefore postpones the check until those messages
- * have been read. The check is never postponed twice in a row, so it still runs if every tick is
- * late.
+ * Checks whether a follower has lost contact with its leader, or a leader with its quorum.
+ *
+ * `late` means that this process may have stalled, for example in a paused VM. Messages from
+ * healthy peers may then be waiting unread, so the check is postponed to let them be read. The
+ * check is never postponed twice in a row.
  */
 function checkTimeouts(state: State, late: boolean): void {
   const { role, timer } = state;
@@ -68,7 +69,10 @@ function checkTimeouts(state: State, late: boolean): void {
   else onElectionTimeout(state);
 }
 
-/** Steps down if no quorum has responded recently, so clients try another node (thesis 6.2). */
+/**
+ * Makes the leader step down if no quorum has responded recently, so that clients try another node
+ * (Ongaro's Raft thesis, section 6.2).
+ */
 function checkQuorum(state: State, leader: Leader): void {
   leader.quorumDueMs = state.now + state.settings.electionTimeoutMs;
   const heard = hasQuorum(

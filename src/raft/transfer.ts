@@ -14,9 +14,12 @@ export type TransferOutcome =
     };
 
 /**
- * Transfers leadership to `to` or, if it is null, to the most up-to-date follower (thesis 3.10).
- * Proposals are rejected meanwhile, or the target might never catch up (hashicorp/raft #581). Fails
- * immediately on a node that is not the leader (hashicorp/raft #413 blocked forever).
+ * Transfers leadership to the node `to` (thesis 3.10). If `to` is null, picks the most up-to-date
+ * follower. The leader rejects proposals during the transfer, because new entries could keep the
+ * target from ever catching up (hashicorp/raft #581).
+ *
+ * If this node is not the leader, the call fails immediately. (In hashicorp/raft #413, such a call
+ * blocked forever.)
  */
 export function transferLeadership(state: State, to: NodeId | null): TransferOutcome {
   const { role } = state;
@@ -24,14 +27,17 @@ export function transferLeadership(state: State, to: NodeId | null): TransferOut
   if (role.transfer !== null) return { ok: false, reason: 'transferring' };
   const target = to === null ? bestTarget(state, role) : role.peers.get(to);
   if (target === undefined || !isSuitable(state, target)) return { ok: false, reason: 'no-target' };
-  // Do not hand over to a node that is less fit to lead. It would either not campaign, or transfer
-  // leadership straight back.
+  // A healthy (`fit`) leader does not hand over to a node with a problem such as a full disk. That
+  // node would either not start an election, or transfer leadership straight back.
   if (state.fitness === 'fit' && !target.fit) return { ok: false, reason: 'no-target' };
   role.transfer = { to: target.id, abortAtMs: null, sent: false };
   return { ok: true };
 }
 
-/** If this leader is not fit, transfers leadership to a more suitable member, if there is one. */
+/**
+ * If this leader has a problem such as a full disk or damaged data, transfers leadership to a more
+ * suitable follower. Does nothing if there is none.
+ */
 export function yieldLeadership(state: State, leader: Leader): void {
   if (state.fitness === 'fit' || leader.transfer !== null) return;
   const target = bestTarget(state, leader);
@@ -73,9 +79,9 @@ function sendTimeoutNow(state: State, leader: Leader, to: NodeId): void {
 }
 
 /**
- * Picks the follower to transfer leadership to, among those with all entries up to index `least`.
- * Prefers followers that are fit to lead, and then the most up-to-date one. Followers that are not
- * replicating are skipped, as they may be down.
+ * Picks the follower to transfer leadership to. It must have all entries up to index `least`, and
+ * must be accepting new entries. Healthy followers are preferred over those that report a problem
+ * such as a full disk. After that, the most up-to-date follower wins.
  */
 function bestTarget(state: State, leader: Leader, least: Index = 0): Progress | undefined {
   let best: Progress | undefined;

@@ -4,12 +4,13 @@ import type { HardState, Index } from './entry.ts';
 import type { Log } from './log.ts';
 
 /**
- * Tracks which changes still have to be written and which are durable.
+ * Tracks which changes to the Raft state still have to be written to disk, and which are durable.
  *
- * Each write gets a sequence number, called its ticket, and writes become durable in ticket order.
- * A change is therefore durable if its ticket is at most the last completed one. This also works
- * for an entry that was replaced while it was being written. etcd identifies writes by (index,
- * term) instead, which has the ABA problem described in its log_unstable.go.
+ * Each write gets a sequence number, called its ticket. Writes become durable in ticket order.
+ *
+ * An entry's index and term would not be enough to identify a write. The entry can be replaced and
+ * then appended again while its first write is still running (the ABA problem described in etcd's
+ * log_unstable.go).
  */
 export class Writes {
   #issued = 0;

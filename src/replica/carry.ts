@@ -17,14 +17,14 @@ export interface CarryPort {
 }
 
 /**
- * Performs the disk writes and network sends that the consensus core requests. This is the only
- * code that ensures that a vote or entry is durable before other nodes are told that it is stored
- * (protocol: persistence ordering):
+ * Performs the disk writes and network sends that the consensus core requests. Other nodes must not
+ * be told that a vote or entry is stored until it is durable (protocol: persistence ordering). Only
+ * this class enforces that rule:
  *
- * 1. messages that need no write are queued for the network; the host flushes them before the
- *    disk is waited for, so that followers write while the leader does;
- * 2. the write is queued for the journal, which carries writes out in order;
- * 3. messages that depend on a write are held until the journal reports that it is durable.
+ * 1. Messages that do not depend on a write are queued first. The node sends them before it waits
+ *    for the disk, so that the followers and the leader write in parallel.
+ * 2. The write is queued for the journal, which performs writes in order.
+ * 3. Messages that depend on a write are held until the journal reports that it is durable.
  */
 export class Carry {
   readonly #port: CarryPort;

@@ -73,7 +73,10 @@ class Fixture {
     this.compaction.wrote(write);
   }
 
-  /** Runs a compaction whose checkpoint reaches index `durable`. Returns whether the log shrank. */
+  /**
+   * Compacts the log, with the state machine reporting that it has saved all entries up to index
+   * `durable`. Returns whether the log shrank.
+   */
   compact(trailingBytes: number, durable: Index): boolean {
     let compacted: boolean | null = null;
     this.compaction.compact(trailingBytes, (outcome) => {
@@ -157,7 +160,7 @@ test('wrote() does not checkpoint continuously while the log is pinned', () => {
     checkpoints++;
     fixture.persisted();
   }
-  // Checkpoints run at 30 entries and then every 15 entries.
+  // The first checkpoint runs at entry 30. Another follows every 15 entries, up to entry 195.
   assert.deepEqual([checkpoints, raft.first], [12, 1]);
   compaction.unpin('b');
   fixture.grow(15);

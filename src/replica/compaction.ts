@@ -44,7 +44,10 @@ export class Compaction {
   #persisting = false;
   #persisted: Index;
   #persistAt: number;
-  /** Suspends compaction while the state is damaged or being replaced, and after closing. */
+  /**
+   * While true, no compaction starts. It is set while the state machine is damaged or being
+   * replaced, and after the replica is closed.
+   */
   paused = false;
 
   constructor(options: CompactionOptions) {
@@ -118,8 +121,8 @@ export class Compaction {
         core.compact(point);
         schedule();
       }
-      // Pinned entries can keep the log above its size limit. Wait until it has grown further, or
-      // every write would trigger another checkpoint.
+      // The log may still exceed `compactBytes`, because entries that are still needed were kept.
+      // Every write would then trigger another checkpoint, so require the log to grow first.
       this.#nextBytes = Math.max(compactBytes, this.logBytes + compactBytes / 2);
       done(compacted, durable);
     });
@@ -131,7 +134,8 @@ export class Compaction {
    */
   #point(durable: Index, trailingBytes: number): Index {
     const { core, applied } = this.#options;
-    // After a restart with lost log entries, the state machine may be ahead of the consensus core.
+    // The state machine and `core` each track the last applied index, so respect both. The index in
+    // `core` can be lower after a restart in which log entries were lost.
     const highest = Math.min(durable, applied(), core.status().applied, ...this.#pins.values());
     const low = core.first - 1;
     return lastWhere(low, Math.max(low, Math.min(highest, core.last)), (index) => {

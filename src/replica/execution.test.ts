@@ -9,7 +9,7 @@ import type { Transaction } from './proposals.ts';
 
 const ABC = ['a', 'b', 'c'];
 
-/** Matches acknowledgements to `a`. Dropping them keeps its entries uncommitted. */
+/** Matches replies to the appends of leader `a`. Tests drop them so that `a` cannot commit. */
 const unconfirmed = ({ kind, to }: Message): boolean => kind === 'append-reply' && to === 'a';
 
 /** Creates a group of three nodes and elects node `a` as its leader. */
@@ -188,7 +188,7 @@ for (const isFinished of [false, true]) {
     group.clock.settle();
     const after = leader.propose(() => assert.fail('executed'));
     if (isFinished) {
-      // Only the first entry reaches a majority.
+      // Drop replies to appends, so that the leader cannot commit the long command's entries.
       group.loses = ({ kind, from, to }) => kind === 'append-reply' && (from === 'a' || to === 'a');
       machine.finishLong();
       group.clock.advance(100);
@@ -215,7 +215,7 @@ test('turn() yields to other events after its time slice', () => {
   const outcomes = ['first', 'second', 'third'].map((name) => leader.propose(slow(name)));
   leader.replica.drain();
   group.clock.defer(() => order.push('event'));
-  // Call drain() again without yielding to the event loop, as the host does if the disk is fast.
+  // Call drain() again before the event loop runs. A real node does this if its disk is fast.
   leader.replica.drain();
   group.clock.settle();
   assert.deepEqual(order, ['first', 'second', 'event', 'third']);

@@ -16,7 +16,7 @@ const TURN_MS = 5;
  */
 const COMMIT_MS = 1000;
 
-/** The entries of a long transaction that are being appended to the log. */
+/** The log entries that a worker thread produced, and the progress of appending them to the log. */
 interface Appending {
   readonly entries: Iterator<Uint8Array>;
   /** The next entry to append, or null if all are in the log. */
@@ -26,9 +26,13 @@ interface Appending {
 
 /**
  * Executes commands on the leader, and appends the changes of each batch to the log as one entry.
- * Commands see all earlier changes, including uncommitted ones. To keep log order equal to
- * execution order, a command runs only if the first entry of the term is applied, the log accepts
- * entries, no command is running on a worker thread, and no other transaction is open.
+ * Commands see all earlier changes, including uncommitted ones.
+ *
+ * Changes must enter the log in the order of execution. A command therefore runs only if:
+ * - the leader has applied the first entry of its term,
+ * - the log accepts new entries,
+ * - no command is running on a worker thread, and
+ * - no transaction is open, except the command's own.
  */
 export class Execution {
   readonly #machine: Machine;
@@ -48,8 +52,8 @@ export class Execution {
   /** The worker thread's output, kept until all its entries are in the log. */
   #finished: Appending | null = null;
   /**
-   * Whether the entries of a long command may have filled the log. A full log normally makes queued
-   * commands fail, but in this case they wait.
+   * Whether the entries from a worker thread may have reached the log's limit on uncommitted bytes.
+   * Queued commands are normally refused at that limit. While this flag is set, they wait instead.
    */
   #isFilled = false;
   /** Whether execution is yielding to the event loop after using up its time slice. */
@@ -80,9 +84,9 @@ export class Execution {
   }
 
   /**
-   * Whether this node should give up leadership because its disk is full. False during a long
-   * command or a transaction: it may need the space only temporarily, and a leader change would
-   * abort it.
+   * Whether this node should give up leadership because its disk is full. Always false while a
+   * command runs on a worker thread or a transaction is open. A leader change would abort that
+   * work, and disk space may become free again when the work ends.
    */
   get lacksSpace(): boolean {
     return this.refuses && !this.#isBusy;
@@ -112,8 +116,9 @@ export class Execution {
   }
 
   /**
-   * Executes the next command of the open transaction, bypassing the queue. A command that returns
-   * its result immediately has changed nothing, and the transaction stays open.
+   * Executes the next command of the open transaction, bypassing the queue. `pending.run` may
+   * return a result directly only if the command changes nothing and leaves the transaction open.
+   * Otherwise it returns null, and the command runs on a worker thread.
    */
   resume(pending: Pending): void {
     const { transaction, done } = pending;
@@ -209,7 +214,7 @@ export class Execution {
     if (executed.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
       const entry = this.#machine.seal();
       if (!this.#ready) {
-        // `seal` failed. No command of this batch will be logged.
+        // The state machine failed to build the entry, so no command of this batch reaches the log.
         this.#refuse(executed, 'stopping');
         return;
       }
@@ -219,9 +224,9 @@ export class Execution {
   }
 
   /**
-   * Whether this node is the head of a chain but holds no lease. Another node may have replaced it
-   * long ago without this node knowing. A transaction must then commit an empty entry before it
-   * reads, so that it does not see stale data.
+   * Whether this node acts as the head (leader) of a chain although its lease has expired. Another
+   * node may have become the head, so the local data may be stale. Before a transaction reads, this
+   * node must then prove that it is still the head by committing an empty entry.
    */
   #mayBeReplaced(now: number): boolean {
     return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
@@ -272,7 +277,10 @@ export class Execution {
     this.#end(finished.outcome);
   }
 
-  /** Continues or completes the long command once the worker's changes are in the log. */
+  /**
+   * Called once the changes made by the worker thread are in the log. Completes the command if it
+   * has a result. Otherwise the worker thread continues to execute the command.
+   */
   #end({ result, transaction: state }: Finished): void {
     const long = this.#long;
     assert(long !== null, () => 'A worker thread finished, but no long command is pending');

@@ -31,7 +31,7 @@ export class LeaderChanges {
     this.count++;
   }
 
-  /** Calls `done` after the next `wake`. Returns a function that ends the wait. */
+  /** Calls `done` after the next call of `wake`. Returns a function that cancels the wait. */
   wait(done: () => void): () => void {
     this.#waits.add(done);
     return () => void this.#waits.delete(done);
@@ -40,8 +40,8 @@ export class LeaderChanges {
   wake(): void {
     for (const done of this.#waits) {
       this.#clock.defer(() => {
-        // Skip a wait that was cancelled in the meantime. Its owner may already have retried its
-        // write, and a second retry would execute the write twice.
+        // Skip a wait that was cancelled in the meantime. The waiting request may already have
+        // retried its write, so calling `done` could execute the write twice.
         if (this.#waits.delete(done)) done();
       });
     }

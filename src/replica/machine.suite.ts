@@ -41,7 +41,7 @@ interface Change {
   readonly base: string;
   /** The entry's position in its transaction, starting at 1. */
   readonly part: number;
-  /** The number of entries in the transaction. Its changes take effect with the last one. */
+  /** The number of entries in the transaction. No change is visible until all are applied. */
   readonly parts: number;
   readonly counts: Readonly<Record<string, number>>;
 }
@@ -54,8 +54,8 @@ interface Copy {
 }
 
 /**
- * A test state machine with named counters and JSON log entries. Each entry records the digest of
- * the state it was executed on, and the test fails if it is applied to a different state.
+ * A test state machine with named counters and JSON log entries. Each entry records a digest of the
+ * state from which the leader computed it. Applying the entry to any other state fails the test.
  */
 export class CountingMachine implements Machine {
   applied: Index = 0;
@@ -75,13 +75,13 @@ export class CountingMachine implements Machine {
   #newest: Record<string, number> = {};
   /** Digest of the state including uncommitted changes. */
   #head = '';
-  /** The changes since the last `seal`. */
+  /** The counter changes that have not been put into a log entry yet. */
   #changes: Record<string, number> = {};
   /** Entries in the log that are not committed. */
   #added: { readonly index: Index; readonly text: string }[] = [];
   /** The changes collected from the entries of an incomplete transaction. */
   #open: Record<string, number> = {};
-  /** The counters that the long command increments. */
+  /** The names of the counters that the command from `countSlowly` increments. */
   #slow: readonly string[] = [];
   #finish: ((outcome: Finished) => void) | null = null;
 
@@ -95,8 +95,9 @@ export class CountingMachine implements Machine {
   }
 
   /**
-   * Returns a long command that increments each counter in `names`, with one log entry per counter.
-   * If `names` is empty, the command leaves a transaction open.
+   * Returns a command that keeps running until the test calls `finishLong`. It increments each
+   * counter in `names`, with one log entry per counter. Pass no names to simulate a command that
+   * begins a transaction and does not commit it.
    */
   countSlowly(...names: readonly string[]): () => null {
     return () => {
@@ -105,12 +106,12 @@ export class CountingMachine implements Machine {
     };
   }
 
-  /** Whether a long command is running. */
+  /** Whether a command from `countSlowly` has started and is waiting for `finishLong`. */
   get isBusy(): boolean {
     return this.#finish !== null;
   }
 
-  /** Completes the running long command. `outcome` overrides fields of its normal outcome. */
+  /** Completes the command from `countSlowly`. Fields in `outcome` override the default result. */
   finishLong(outcome: Partial<Finished> = {}): void {
     const done = this.#finish;
     assert(done !== null, 'no long command is running');
@@ -227,7 +228,7 @@ export class CountingMachine implements Machine {
     this.digest = hash('sha256', text);
     this.#open = part === 1 ? counts : { ...this.#open, ...counts };
     if (part === parts) this.counts = { ...this.counts, ...this.#open };
-    // The entry came from another node, so reset the uncommitted state to the state just applied.
+    // If another node created the entry, discard this node's uncommitted changes.
     if (own === undefined) this.#drop();
   }
 }

@@ -21,7 +21,10 @@ export interface Machine {
   /** Whether any command has changed the state since the last call of `seal`. */
   readonly hasChanges: boolean;
 
-  /** Returns a log entry with all changes since the last call, even if there are none. */
+  /**
+   * Returns a log entry with all changes made since the previous call. An entry is returned even if
+   * nothing has changed.
+   */
   seal(): Uint8Array;
 
   /**
@@ -31,9 +34,12 @@ export interface Machine {
   added(index: Index, data: Uint8Array): void;
 
   /**
-   * Uses a worker thread to complete the last command, whose `run` returned null. No other command
-   * runs until `done` receives the resulting log entries. Their changes take effect atomically with
-   * the last entry. If `follow` is called first, `done` is never called.
+   * Completes the current command on a worker thread. Called when the command could not finish on
+   * the main thread (`Pending.run` returned null).
+   *
+   * `done` receives the resulting log entries, and no other command runs until then. All their
+   * changes take effect together when the last entry is applied. If this node loses leadership
+   * before the command finishes, `done` is never called.
    */
   finish(done: (outcome: Finished) => void): void;
 
@@ -62,7 +68,7 @@ export interface Machine {
   /** Called when corruption is found on disk. Set by the replica. */
   onDamaged: () => void;
 
-  /** Finishes running work and closes files and threads. */
+  /** Waits for work in progress to end, then closes the files and stops the threads. */
   close(): Promise<void>;
 }
 

@@ -1,8 +1,8 @@
 import { Histogram } from '../base/histogram.ts';
 
 /**
- * Counters since node start. All groups share them, so no counts are lost when an idle group is
- * unloaded. They are exported as the `quorlite_…` metrics in docs/monitoring.md.
+ * The node's counters since startup. They are kept per node and not per database, so no counts are
+ * lost when an idle database is closed. docs/monitoring.md lists the metrics that export them.
  */
 export class Measures {
   /** Execution times of read requests, including any wait for a worker thread. */
@@ -16,7 +16,7 @@ export class Measures {
    * read first waited for the chain's tail to confirm what is committed.
    */
   readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
-  /** How many times this node asked a chain's tail for the commit index. */
+  /** In chain replication, how often this node asked the last node for the commit index. */
   versionQueries = 0;
   /** The number of checkpoints written. */
   checkpoints = 0;
@@ -26,7 +26,7 @@ export class Measures {
   snapshotsSent = 0;
   /** The number of snapshots received from other nodes and installed. */
   copiesInstalled = 0;
-  /** The number of join requests plus the number of reconnections by existing members. */
+  /** How many times a node asked to join the cluster, or an existing member reconnected. */
   joins = 0;
   /** How many times a member reconnected with unchanged addresses. */
   joinsOfMembers = 0;

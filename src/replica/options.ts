@@ -12,13 +12,13 @@ export interface ReplicaPort {
   /** Queues a consensus message for another member of the group. */
   send(message: CoreMessage): void;
   append(group: GroupId, write: Write, done: () => void): void;
-  /** Asks the host to call this replica's `drain` soon. */
+  /** Asks the host to call `Replica.drain` soon, which performs the replica's queued work. */
   schedule(): void;
   /** Stops the node after an error that leaves its disk or its state unreliable. */
   fatal(error: Error): void;
   /**
-   * Called when a client reads. Renews, if necessary, the lease that a chain member needs to serve
-   * reads.
+   * Called when a client reads. With chain replication, a node needs a lease to serve reads. This
+   * call renews the lease if necessary.
    */
   needLease?(): void;
   onLeadership(leadership: Leadership): void;

@@ -4,8 +4,9 @@ import type { Index } from '../raft/entry.ts';
 /** The outcome of a proposed command. */
 export type ProposalOutcome =
   /**
-   * The command is committed and applied on this node. Exception: if `Pending.isEarly` was set, its
-   * entry is on this node's disk but may not be committed yet.
+   * The command is committed and applied on this node. Exception: with chain replication, a client
+   * can ask for a reply before the commit. The command is then only known to be on this node's
+   * disk.
    */
   | { readonly kind: 'applied'; readonly index: Index; readonly result: Uint8Array }
   /** The command had no effect. `leader` is the node to retry on, if known. */

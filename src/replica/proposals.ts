@@ -13,9 +13,10 @@ export interface Transaction {
 /** A command for the leader to execute, with its completion callback. */
 export interface Pending {
   /**
-   * Executes the command and returns its result. Returns null if the command would block the event
-   * loop, in which case `Machine.finish` completes it on a worker thread. If this field is null,
-   * nothing is executed, but a log entry is still appended.
+   * A function that executes the command and returns its result. The function returns null if the
+   * command is too slow for the main thread. A worker thread then completes the command.
+   *
+   * To append a log entry without executing anything, pass null instead of a function.
    */
   readonly run: (() => Uint8Array | null) | null;
   /** The transaction that this command may open or continue; absent for a standalone command. */
@@ -26,8 +27,8 @@ export interface Pending {
    */
   readonly isEarly?: boolean | undefined;
   /**
-   * When the command times out, in milliseconds on the monotonic clock. It is then refused if it is
-   * still queued, and has an unknown outcome if it was executed.
+   * The time at which the command times out, in milliseconds on the monotonic clock. A command that
+   * is still queued at that time is refused. One that was already executed gets an unknown outcome.
    */
   readonly deadline: number;
   readonly done: (outcome: ProposalOutcome) => void;
@@ -45,9 +46,9 @@ interface Waiters {
 }
 
 /**
- * Tracks commands that wait for execution and results that wait for their commit. Each caller is
- * answered exactly once: when an entry is applied at its index, at its deadline, or when the
- * replica closes. A leader change alone fails nothing, because the entry may still commit.
+ * Tracks commands that wait to be executed or committed. Each command is answered exactly once:
+ * when its log index is applied, when its deadline passes, or when the replica closes. A leader
+ * change does not fail an executed command, because the new leader may still commit its entry.
  */
 export class Proposals {
   readonly #clock: Pick<Clock, 'now'>;
@@ -57,7 +58,7 @@ export class Proposals {
   #executedCount = 0;
   /** The size of the last non-empty batch. */
   #lastTaken = 0;
-  /** The time at which all waits for a commit end. Finite only after leadership is lost. */
+  /** An upper limit for the deadlines of all commands. Set when this node loses leadership. */
   #deadlineMax = Infinity;
 
   /** `commits` records the time from appending each entry to applying it. */
@@ -76,7 +77,10 @@ export class Proposals {
     return this.#inbox.length;
   }
 
-  /** Whether at most one command is pending and the last batch had at most one. */
+  /**
+   * Whether commands arrive one at a time: at most one command is unanswered now, and the previous
+   * batch contained at most one command.
+   */
   get isAlone(): boolean {
     return this.#lastTaken <= 1 && this.outstanding <= 1;
   }
@@ -102,8 +106,9 @@ export class Proposals {
 
   /** Registers executed commands whose changes were appended as entry `index` of `term`. */
   accepted(executed: readonly Executed[], index: Index, term: Term): void {
-    // Any commands already waiting for this index are from an earlier term. Their entry was
-    // overwritten here, but another node may still have it, so their outcome is unknown.
+    // Commands that already wait for this index are from an earlier term. This node has overwritten
+    // their entry, but another node may still have that entry and commit it. Their outcome is
+    // therefore unknown.
     this.#unknown(index, () => true, 'leadership changed twice before the write was confirmed');
     this.#waiters.set(index, { term, since: this.#clock.now(), executed });
     this.#executedCount += executed.length;
@@ -136,8 +141,9 @@ export class Proposals {
   }
 
   /**
-   * Chain replication only. Answers the commands that need not wait for their commit (`isEarly`),
-   * if their entry belongs to epoch `term` and its index is at most `durable`.
+   * Chain replication only. Called when this node has stored the entries of epoch `term` up to
+   * index `durable`. Answers those commands in these entries that have `isEarly` set, which means
+   * that their client does not wait for the commit.
    */
   stored(durable: Index, term: Term): void {
     for (const [index, waiters] of this.#waiters) {

@@ -18,10 +18,11 @@ interface Confirmed {
 }
 
 /**
- * Tracks linearizable reads. Each batch of reads asks the leader for its commit index (the read
- * index), and is served once this node has applied that index. Each request has an id, called its
- * context. A retry always uses a new context, so that a late response to an earlier request cannot
- * confirm it (etcd #20418).
+ * Tracks linearizable reads. For each batch of reads, this node requests the leader's commit index
+ * (the read index). The batch is served once this node has applied that index.
+ *
+ * Each request has an id, called its context. A retry gets a new id, so that a late response to an
+ * earlier request is not mistaken for the response to the retry (etcd #20418).
  */
 export class Reads {
   /** A read index request is retried after this long without a response. */
@@ -45,7 +46,9 @@ export class Reads {
     return count;
   }
 
-  /** Whether at most one read is pending and the last batch had at most one. */
+  /**
+   * Whether read load is low: at most one read is pending, and the last batch had at most one read.
+   */
   get isAlone(): boolean {
     return this.#lastTaken <= 1 && this.outstanding <= 1;
   }
@@ -55,7 +58,7 @@ export class Reads {
     return this.#confirmed.length > 0;
   }
 
-  /** Queues a read for the next batch. Returns a function that makes it expire early. */
+  /** Queues a read for the next batch. Returns a function that makes the read time out early. */
   push({ deadline, done }: Waiter): () => void {
     const waiter = { deadline, done };
     this.#fresh.push(waiter);

@@ -6,7 +6,7 @@ import { TestGroup, type TestNode } from './group.suite.ts';
 
 const ABC = ['a', 'b', 'c'];
 
-/** Copies a snapshot from `from` to `to`, as `SnapshotTraffic` does. */
+/** Simulates a snapshot transfer from node `from` to node `to`. */
 function copy(group: TestGroup, from: TestNode, to: TestNode): SnapshotMark {
   const path = '/copy';
   let mark: SnapshotMark | null = null;

@@ -22,10 +22,9 @@ import { Reads } from './reads.ts';
 const SWEEP_MS = 100;
 
 /**
- * This node's member of one replication group. Executes commands while it is the leader, drives the
- * consensus core, performs the core's I/O in a safe order, applies committed entries and answers
- * callers. The requests of one event loop iteration (a turn) are batched into one entry, one disk
- * write, one sync and one message per follower.
+ * This node's replica of one database. It runs the consensus algorithm (`core`) and applies
+ * committed log entries. On the leader, it also executes commands. Commands that arrive in the same
+ * event loop iteration (a turn) share one log entry and one disk sync.
  */
 export class Replica {
   readonly group: GroupId;
@@ -42,7 +41,7 @@ export class Replica {
   readonly #leaderChanges: LeaderChanges;
   #leadership: Leadership;
   #sweepAt = 0;
-  /** Whether the database is damaged. If so, applying and reading stop until it is replaced. */
+  /** Whether the database is damaged. If so, it is neither read nor updated until replaced. */
   #damaged = false;
   #installed: { ticket: number | null; readonly done: (accepted: boolean) => void } | null = null;
   #closed = false;
@@ -165,9 +164,8 @@ export class Replica {
   }
 
   /**
-   * Whether requests arrive one at a time, so that waiting to batch them would only add latency. It
-   * stays false after a batch of several requests, because more are likely to follow. Otherwise,
-   * under load, the first request of each batch would get a disk sync of its own.
+   * Whether requests arrive one at a time, so that waiting to batch them would only add latency.
+   * False if the last batch had several requests, because more are then likely to follow.
    */
   get isAlone(): boolean {
     return this.#proposals.isAlone && this.#reads.isAlone;
@@ -179,7 +177,7 @@ export class Replica {
     return !isUsed && !this.#damaged && this.#installed === null && this.core.isSettled;
   }
 
-  /** Queues a command. `done` is called exactly once, and never synchronously. */
+  /** Queues a command. Its callback, `pending.done`, is called exactly once, asynchronously. */
   propose(pending: Pending): void {
     this.#proposals.push(pending);
     this.#wake();
@@ -242,7 +240,7 @@ export class Replica {
     return outcome;
   }
 
-  /** Sets whether a full disk blocks writes. If so, a leader tries to transfer leadership. */
+  /** Pass true while the disk is full. A leader then refuses writes and tries to step down. */
   refuseWrites(refuse: boolean): void {
     this.#execution.refuses = refuse;
     this.#port.schedule();
@@ -298,7 +296,8 @@ export class Replica {
     }
     const effects = this.core.takeEffects();
     if (effects === null) return;
-    // A change of recovery mode must reach the journal before the log write that `carry` queues.
+    // `recovering` means that this node may have lost log entries. Save that flag before the log
+    // write below, so that the node does not mistake its log for complete after a crash.
     if (effects.recovering !== null) this.#port.onRecovering(effects.recovering);
     this.#carry.carry(effects);
     this.#interpret(effects);
@@ -320,9 +319,9 @@ export class Replica {
   }
 
   /**
-   * Resets the log to start after a received snapshot. Calls `done(true)` once that is durable;
-   * applying is then paused until the caller calls `replaceState`. Calls `done(false)` and changes
-   * nothing if the log does not need the snapshot.
+   * Resets the log to start after a received snapshot, and stops applying entries. Calls
+   * `done(true)` once the reset is durable; the caller must then load the snapshot with
+   * `replaceState`. If this node does not need the snapshot, only calls `done(false)`.
    */
   install(mark: SnapshotMark, done: (accepted: boolean) => void): void {
     if (!this.core.snapshotReceived(mark)) {
@@ -349,7 +348,7 @@ export class Replica {
   }
 
   #failOnDamage(): void {
-    const text = 'its database is damaged, and no other node has a copy. Load a backup';
+    const text = 'the database is damaged, and no other node has a copy. Load a backup';
     this.#port.fatal(new QuorliteError('corrupt', `Cannot open group ${this.group}: ${text}`));
   }
 
@@ -401,7 +400,7 @@ export class Replica {
     this.#reads.close();
   }
 
-  /** Stops applying, reading and leading, and tells the host to request a snapshot. */
+  /** Stops using the damaged database, and requests a snapshot to replace it. */
   #onDamaged(): void {
     if (this.#damaged || this.#closed) return;
     // A single-node group has no other copy to repair from. Keep running, because only the

@@ -14,9 +14,9 @@ export const TOPIC = {
   remove: 11,
   /** Requests a leadership transfer. */
   transfer: 12,
-  /** Asks a node to persist a group's state and report whether the group may be suspended. */
+  /** Asks a node to save an idle Raft group to disk, and to reply whether it can be suspended. */
   settle: 14,
-  /** Asks a node to suspend an idle group. */
+  /** Asks a node to suspend an idle Raft group until the group is needed again. */
   sleep: 15,
   /** Requests the address at which a node serves gRPC. */
   grpcAddress: 16,
@@ -29,8 +29,8 @@ export const TOPIC = {
   /** Requests the digest of a node's state at a given log index. */
   digest: 22,
   /**
-   * Asks the leader to append a marker entry. Every node keeps its database state as of that entry,
-   * so that the states can be compared.
+   * Asks the leader to append a marker entry to the log. Each node that applies the marker retains
+   * a view of its database at that point, so that the data of all nodes can be compared.
    */
   hold: 23,
   /** Requests the rows that were changed after a given log index. */

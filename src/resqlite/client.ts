@@ -20,9 +20,11 @@ const CONNECT_MS = 2000;
 const CALL_MS = 12_000;
 
 /**
- * gRPC channel options. Each channel gets its own connection, because a shared connection would
- * inherit the reconnect backoff from earlier failures. The message size limit is generous, because
- * replacing invalid UTF-8 bytes can triple the size of a result.
+ * gRPC channel options. The first option keeps channels from sharing connections. Otherwise, a new
+ * channel would have to wait out the reconnect delay of an earlier, failed connection.
+ *
+ * The second option raises the message size limit. A result can triple in size, because each
+ * invalid UTF-8 byte in it becomes a three-byte replacement character.
  */
 const CHANNEL = { 'grpc.use_local_subchannel_pool': 1, 'grpc.max_receive_message_length': 2 ** 23 };
 

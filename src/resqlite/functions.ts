@@ -28,7 +28,7 @@ export class MachineWithFunctions extends StatementMachine {
     const functions = await loadFunctions(pathToFileURL(file).href, (all) => {
       const unsafe = all.find(({ isDeterministic }) => !isDeterministic);
       if (unsafe)
-        throw refused(unsafe.name, 'every node calls it, so it needs `deterministic: true`');
+        throw refused(unsafe.name, 'needs `deterministic: true`, because every node runs it');
       // Register the functions now, so that an invalid one fails at startup, not at the first
       // command.
       new StatementMachine(all).query('');

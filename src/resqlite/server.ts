@@ -20,7 +20,9 @@ import type { Outcome } from './statement-machine.ts';
 /** Maximum number of concurrent calls. Further calls are rejected. */
 const CALLS_MAX = 4096;
 
-/** Memory limit that applies separately to partly received requests and to unsent responses. */
+/**
+ * Memory limit for partly received requests. Unsent responses have their own limit of this size.
+ */
 const BUFFERED_BYTES_MAX = 268_435_456;
 
 /** The options of `startServer`. There is no `id` option, because the address serves as the id. */

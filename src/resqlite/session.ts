@@ -9,10 +9,10 @@ const ENDS_TRANSACTION = /^(?:COMMIT\b|END\b|ROLLBACK\b(?![^]*\bTO\b))/i;
 /** Turns lines of input into requests. A transaction becomes one request when it ends. */
 export class Session {
   readonly #splitter = new StatementSplitter();
-  /** The statements since BEGIN. Stops growing once it exceeds the request size limit. */
+  /** The SQL text since BEGIN. Once it is too large to send, further statements are not added. */
   #transaction = '';
 
-  /** Whether a statement is incomplete. */
+  /** Whether the input so far ends in the middle of a statement. */
   get isContinued(): boolean {
     return this.#splitter.pending() !== null;
   }

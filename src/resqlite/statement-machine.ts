@@ -92,8 +92,9 @@ export class StatementMachine implements StateMachine {
       this.#foreignKeys = Number(execute(connection, 'PRAGMA foreign_keys')[0]?.[0]);
       return { rows };
     } catch (error) {
-      // Only ordinary SQL errors are the same on all nodes. Any other error, even if wrapped as a
-      // `cause`, may be specific to this process. Rethrow it to stop the node before it diverges.
+      // An ordinary SQL error occurs on every node, so it is a valid result. Other errors may occur
+      // on this node only, including a `SqliteError` that has a `cause`. Rethrow those, so that the
+      // node stops before its data diverges.
       if (!(error instanceof SqliteError) || error.cause !== undefined) throw error;
       const isLong = error.primary === RESULT.interrupt;
       return { error: isLong ? `interrupted after ${STEPS_MAX} steps` : error.message };
@@ -109,7 +110,8 @@ function restrict(connection: Connection): void {
   connection.setProgress(1000, () => (steps += 1000) > STEPS_MAX);
   connection.setAuthorizer((action, first, second) => {
     const name = first ?? '';
-    // Nested views and triggers can exhaust time and stack while a statement is prepared.
+    // Enforce the step and stack limits here too. With deeply nested views or triggers, merely
+    // preparing a statement can take too long or overflow the stack.
     if ((steps += 20) > STEPS_MAX || connection.stackBytes > STACK_BYTES_MAX) return SQLITE.deny;
     // Deny ATTACH, except for the unnamed temporary database that VACUUM attaches internally.
     if (action === SQLITE.attach && first !== '') return SQLITE.deny;

@@ -1,6 +1,6 @@
 import { decodeText, encodeText } from '../base/bytes.ts';
 
-/** The first byte of an encoded failure. No protocol's results start with this byte. */
+/** The first byte of an encoded failure. Normal results never start with it, in any format. */
 const FAILURE_MARK = 0;
 
 /** Encodes an error that fails the whole request. It is sent in place of the statement results. */

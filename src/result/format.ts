@@ -38,7 +38,7 @@ export type ResultProtocol = (typeof PROTOCOLS)[number];
 /** Nodes identify a protocol by its position in this list, so add new protocols only at the end. */
 const PROTOCOLS = ['rqlite', 'hrana', 'hrana-cursor', 'typed'] as const;
 
-/** The format number used when no client is waiting for the result. */
+/** Passed in place of an encoded `ResultFormat` when no client is waiting for the result. */
 export const NO_RESULT = 0;
 
 const TIMINGS = 1 << 8;

@@ -14,8 +14,8 @@ export const HRANA_KIND = { result: 0x72, error: 0x65, skipped: 0x73 } as const;
 export interface HranaResult {
   readonly kind: keyof typeof HRANA_KIND;
   /**
-   * JSON that depends on `kind`. For a result: a Hrana StmtResult, a description or cursor entries.
-   * For an error: a Hrana Error. For a skipped statement: `null`.
+   * JSON in the format of libSQL's Hrana protocol. If `kind` is `result`, it holds the statement's
+   * output or metadata. If `kind` is `error`, it holds the error. Otherwise it is `null`.
    */
   readonly json: Uint8Array;
 }

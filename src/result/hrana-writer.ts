@@ -23,9 +23,12 @@ const NO_COLUMNS: readonly ResultColumn[] = [];
 const heads = new WeakMap<readonly ResultColumn[], Uint8Array>();
 
 /**
- * Writes results as Hrana JSON. Use `readHranaResults` to split the output by statement. In cursor
- * mode, each cursor entry takes one line. The first line of a result is incomplete: it holds only
- * `"cols":[…]}`, and the caller must prepend the start of that JSON object.
+ * Writes results as JSON for libSQL's Hrana protocol. Use `readHranaResults` to split the output by
+ * statement.
+ *
+ * For a Hrana cursor, which streams results, each line holds one JSON object. The first object of
+ * each result is written only from `"cols":` onward. The caller must prepend the opening brace and
+ * the other fields.
  */
 export class HranaWriter implements RowsWriter {
   readonly #isCursor: boolean;

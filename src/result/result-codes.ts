@@ -1,4 +1,7 @@
-/** One line per result code, starting at 1: its name, then the names of its extended codes. */
+/**
+ * SQLite's result codes, one per line, starting with code 1. The first word of a line is the name
+ * of the code. The other words name its extended codes.
+ */
 const NAMES = `
 ERROR MISSING_COLLSEQ RETRY SNAPSHOT
 INTERNAL
@@ -30,7 +33,10 @@ NOTADB`
   .split('\n')
   .map((line) => line.split(' '));
 
-/** The names of an extended result code of SQLite; see https://www.sqlite.org/rescode.html. */
+/**
+ * The general and the specific name of a SQLite result code; see
+ * https://www.sqlite.org/rescode.html.
+ */
 export interface CodeNames {
   /** For example `SQLITE_CONSTRAINT`. */
   readonly primary: string;

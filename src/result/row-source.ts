@@ -10,7 +10,8 @@ export const TYPE = { integer: 1, real: 2, text: 3, blob: 4, null: 5 } as const;
 export interface RowSource {
   readonly columnCount: number;
   /**
-   * Returns the `TYPE` code of a value. Call before reading the value, which may change its type.
+   * Returns the `TYPE` code of a value. Call this before reading the value, because reading can
+   * convert the value to another type.
    */
   typeOf(column: number): number;
   /** Reads an INTEGER, exact up to 2^53. Use `integerText` for larger values. */

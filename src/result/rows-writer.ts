@@ -66,22 +66,23 @@ export interface RowsWriter {
   /** Appends the current row of `source`. */
   row(source: RowSource): void;
   close(result: ChangesResult): void;
-  /** Writes the description of a statement that was only prepared. */
+  /** Writes the parameters and columns of a statement that was prepared but not executed. */
   describe(description: Description): void;
   /**
    * Writes an error. `fromRead` is true if the failed statement was read-only, in which case
    * rqlite's associative format adds an empty list of rows.
    */
   error(failure: StatementFailure, fromRead: boolean): void;
-  /** Records that a statement was skipped because its condition was false. */
+  /** Records that a statement was skipped, because a condition set by the client was not met. */
   skipped(): void;
   /** Truncates the output to `length` bytes and discards any open result. */
   rewind(length: number): void;
-  /** Continues the output of another writer of the same format. This writer must be empty. */
+  /** Initializes this empty writer with `results`, the output of a writer of the same format. */
   resume(results: Uint8Array): void;
   /**
-   * Returns the output; use `replyFailure` to check whether the whole reply failed. Small outputs
-   * share memory with other results, so copy them before posting them to another thread.
+   * Returns the encoded results, or an encoded error if the whole request failed. `replyFailure`
+   * tells the two apart. A small output is a slice of a shared buffer, so copy it before posting it
+   * to another thread.
    */
   finish(): Uint8Array;
 }

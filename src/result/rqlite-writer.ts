@@ -1,6 +1,6 @@
 /**
- * Encodes results exactly as rqlite's HTTP API does: the same key order, omitted zero values,
- * number and text formats, and types.
+ * Encodes results exactly as rqlite's HTTP API does. Key order, type names, and the formats of
+ * numbers and text are the same. Like rqlite, it omits optional fields that are zero or empty.
  */
 
 import { assert } from '../base/assert.ts';
@@ -104,7 +104,7 @@ export class RqliteWriter implements RowsWriter {
     this.#json.mark(MARK.closeObject);
   }
 
-  /** Writes a statement's description. rqlite's API has no equivalent. */
+  /** Writes a statement's metadata, such as its parameters and columns. rqlite lacks this. */
   describe(description: Description): void {
     this.#separate();
     this.#json.raw(encodeText(JSON.stringify(description)));
@@ -126,7 +126,7 @@ export class RqliteWriter implements RowsWriter {
     assert(this.length === 0, () => `resume() needs an empty writer, found ${this.length} bytes`);
     const message = replyFailure(results);
     if (message === null) this.#json.raw(results);
-    // A length of -1 prevents `rewind` from clearing this earlier failure.
+    // `rewind(n)` clears a failure whose `length` is n or more. Use -1 so that this one stays.
     else this.#failure = { message, length: -1 };
   }
 

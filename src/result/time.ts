@@ -37,8 +37,8 @@ export function timeOfText(text: string): string {
 }
 
 /**
- * Converts a Unix time in seconds or milliseconds to RFC 3339. Returns null if it is outside the
- * years 0000 to 9999. An integer beyond 2^53 may arrive rounded, but is out of range anyway.
+ * Converts a Unix time in seconds or milliseconds to RFC 3339. Returns null if the time is outside
+ * the years 0000 to 9999.
  */
 export function timeOfInteger(value: number): string | null {
   const isMilliseconds = value > MILLISECONDS_FROM || value < -MILLISECONDS_FROM;
@@ -56,8 +56,8 @@ function isDay(year: number, month: number, day: number): boolean {
 }
 
 /**
- * Formats Unix seconds as `YYYY-MM-DDTHH:MM:SS` in the proleptic Gregorian calendar. The method is
- * from Hinnant, chrono-compatible algorithms.
+ * Formats Unix seconds as `YYYY-MM-DDTHH:MM:SS` in the proleptic Gregorian calendar. The algorithm
+ * is from Howard Hinnant's paper "chrono-Compatible Low-Level Date Algorithms".
  */
 function calendar(seconds: number): string {
   const days = Math.floor(seconds / SECONDS_PER_DAY);

@@ -3,31 +3,32 @@
  * statement:
  *
  *     u8     KIND
- *     error:
+ *     if KIND is error:
  *       u32    SQLite's extended result code; 0 if the error did not come from SQLite
  *       text   message
- *     rows:
- *       text   name and declared type of each column, which may be empty; each string is
- *              terminated by NUL
+ *     if KIND is rows:
+ *       text   name and declared type of each column; each string ends with NUL and may be
+ *              empty
  *       for each row: u8 MARK.row, and for each column u8 TAG, value
  *       u8     MARK.end
- *     rows and changes:
+ *     then, if KIND is rows or changes:
  *       varint rows affected; 0 when the statement changed nothing
- *       INTEGER  last rowid that was inserted, as a value
+ *       u8 TAG, value: the last inserted rowid, encoded like an integer column
  *
  * A single result may be streamed in pieces, split between rows. If the statement fails after some
  * rows were sent, its error follows those rows.
  *
  * A text or blob is its length in bytes as a varint, followed by the bytes. Nodes exchange results,
- * so any change to this layout requires a new protocol in format.ts.
+ * so any change to this layout requires a new entry in `PROTOCOLS` in format.ts.
  */
 
 /** The kinds of statement results. */
 export const KIND = { changes: 1, rows: 2, error: 3 } as const;
 
 /**
- * The byte before each row, and the byte after the last row. A streamed result can have an error in
- * the same position, so both values must differ from `KIND.error`.
+ * Marker bytes: `row` precedes each row, and `end` follows the last row. If a streamed statement
+ * fails midway, the byte `KIND.error` appears instead of a marker. So no marker may have that
+ * value.
  */
 export const MARK = { end: 0, row: 1 } as const;
 

@@ -64,7 +64,7 @@ export class PieceReader {
     this.#bigints = bigints;
   }
 
-  /** @throws {QuorliteError} `wrong-version` if `piece` is not a valid continuation */
+  /** Decodes the next piece. @throws {QuorliteError} `wrong-version` if `piece` is malformed */
   read(piece: Uint8Array): TypedResult {
     const reader = new ByteReader(piece);
     const result = this.#read(reader);

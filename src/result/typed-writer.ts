@@ -32,7 +32,7 @@ export class TypedWriter implements RowsWriter {
 
   readonly #send: SendPiece | null;
 
-  /** If given, `send` receives a single result in pieces, split at row boundaries. */
+  /** Pass `send` to stream the result of one statement. Each piece that is sent has whole rows. */
   constructor(send: SendPiece | null) {
     this.#send = send;
     kept = null;
@@ -102,7 +102,7 @@ export class TypedWriter implements RowsWriter {
   }
 }
 
-/** Encodes the names and types of `columns`, cached per array. */
+/** Encodes the names and types of `columns`. The result is cached, with the array as the key. */
 function namesOf(columns: readonly ResultColumn[]): Uint8Array {
   let bytes = names.get(columns);
   if (bytes === undefined) {

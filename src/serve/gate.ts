@@ -29,7 +29,10 @@ export interface Sender {
 
 /** The hosts, origins and users that the gate accepts. */
 export interface GateOptions {
-  /** Allowed host names, in addition to IP addresses and local names. `*` allows any. */
+  /**
+   * The names to accept in the `Host` header, or `*` for any. IP addresses and private names such
+   * as `localhost` or `db.internal` are always accepted.
+   */
   readonly hosts: readonly string[];
   /** The web origin that may use this node, such as `https://app.example.com`, or `*` for any. */
   readonly allowOrigin: string | null;

@@ -9,8 +9,8 @@ import { ALONE, CLIENT_LENGTH_MAX, type RequestKey } from '../command/request-ke
 const NUMBERED = /^quorlite:([\w-]{1,64}):(\d{1,15}):(\d{1,15}):(\d{1,15})$/;
 
 /**
- * A key that an application chose itself is stored as a client name with this prefix. The prefix
- * prevents collisions with the names that quorlite's own client generates.
+ * Requests are deduplicated by client id. An idempotency key that does not match `NUMBERED` has no
+ * client id, so the whole key serves as one. This prefix keeps such ids distinct from real ones.
  */
 const PREFIX = 'key ';
 
@@ -18,16 +18,18 @@ const PREFIX = 'key ';
 interface Part {
   /** Zero-based position of this write. */
   readonly number: number;
-  /** The transaction that was open before the first write, or empty if there was none. */
+  /** The name of the transaction that was open before the request's first write, or '' if none. */
   readonly transaction: string;
 }
 
 const WHOLE: Part = { number: 0, transaction: '' };
 
 /**
- * Builds a request key from `text`, the value of the `Idempotency-Key` header. If the application
- * chose the key itself, the result includes a hash of the statements and the transaction. This lets
- * the leader reject a key that is reused for a different request.
+ * Builds a request key from `text`, the value of the `Idempotency-Key` header.
+ *
+ * Unless `text` has the format that quorlite's client library generates, the result includes a hash
+ * of the statements and of the open transaction's name. The leader uses the hash to reject a key
+ * that is reused for a different request.
  *
  * @throws {QuorliteError} `invalid-request` if `text` is empty or too long
  */
@@ -36,7 +38,8 @@ export function requestKey(text: string, work: Work, part: Part = WHOLE): Reques
   const [, client, ...numbers] = NUMBERED.exec(text) ?? [];
   if (client !== undefined) {
     const [first = 0, before = 0, since = 0] = numbers.map(Number);
-    // The client cannot have received this request's response yet, whatever its key claims.
+    // The client reports that it has the responses to all requests numbered below `before`. That
+    // cannot include the current request, whose number is `first`.
     const received = Math.min(before, first);
     const digest = work.rights === undefined ? '' : digestOf(JSON.stringify(work.rights));
     return { client, number: first + number, received, since, digest };

@@ -86,8 +86,8 @@ test('HttpServer answers 503 when a connection pipelines too many requests', asy
   const client = await setup.connect();
   client.write(post('["a"]'));
   await held(1);
-  // After the first response, one of these runs, two are queued, and one is rejected. The TE header
-  // moves them from the fast path to Node's server.
+  // Send four more requests. Once the first request is answered, one runs, two are queued, and one
+  // is rejected. The TE header makes node:http handle them instead of our own HTTP parser.
   client.write(post('["a"]', 'TE: trailers\r\n').repeat(4));
   await setup.arrived();
   for (let at = 0; at < 4; at++) {
@@ -121,7 +121,7 @@ for (const path of ['plain', 'node'] as const) {
   test(`HttpServer protects other clients from a slow reader, ${path}`, async () => {
     await using setup = await setUp({ unreadBytesMax: 16_000_000 });
     setup.database.onData = () => Promise.resolve(replyOf('1'.repeat(12_000_000)));
-    // The TE header moves the request from the fast path to Node's server.
+    // Our own HTTP parser does not handle the TE header, so it passes the request to node:http.
     const ask = post('["a"]', path === 'plain' ? '' : 'TE: trailers\r\n', '/db/query');
     const slow = await setup.connect();
     slow.socket.pause();
@@ -174,7 +174,7 @@ test('HttpServer closes the longest-idle connection at the connection limit', as
   first.write(post('["a"]'));
   third.write(post('["b"]'));
   await held(2);
-  // No connection is idle now, so a new one is rejected.
+  // Both connections are busy, so the server cannot close one to make room for a new connection.
   const fourth = await setup.connect();
   await fourth.closed();
   for (const reply of release) reply(replyOf('{}'));
@@ -246,7 +246,7 @@ test('HttpServer limits the total size of incoming bodies', async () => {
   const other = await setup.connect();
   const large = (bytes: number): string => post(`["${'z'.repeat(UNCOUNTED_BYTES + bytes)}"]`);
   slow.write(large(80).slice(0, -1));
-  // Once the server has buffered the slow body, the second one no longer fits.
+  // Retry until the server has buffered the upload of `slow`, which leaves no room for `other`.
   for (let tries = 0; ; tries++) {
     other.write(large(60));
     const answer = await other.answer();

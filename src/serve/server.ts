@@ -269,8 +269,9 @@ export class HttpServer {
       limits: this.#options.limits,
       tracker: this.#tracker,
       budget: this.#budget,
-      // The fast path reads the whole body before it checks credentials. So it takes a large body
-      // only from a client with a cached login. On Node's server, credentials are checked first.
+      // `PlainConnections` reads the whole body before it checks credentials. So it accepts a large
+      // body only if the same credentials were verified earlier. Other large requests go to Node's
+      // HTTP server, where credentials are checked before the body is read.
       takes: ({ target, sender, bodyBytes }) =>
         this.#router.find(target.path)?.usesFastPath === true &&
         (bodyBytes <= UNCOUNTED_BYTES || users.isKnown(sender.authorization)),

@@ -54,7 +54,7 @@ const INSERT = post('["INSERT INTO t VALUES(1)"]');
 test('HTTPS: one connection works on the fast path and in the Node.js server', async () => {
   await using setup = await start();
   await using client = await dial(setup);
-  // The fast path (`PlainConnections`) reads the first two requests; Node's server, the rest.
+  // Our own fast HTTP parser reads the first two requests. Node's HTTP server reads the rest.
   client.write(INSERT + INSERT);
   assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n/);
   assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n/);

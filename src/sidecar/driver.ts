@@ -15,11 +15,11 @@ const PAUSE_MS = 100;
 /** How often all tables are scanned to find writes that did not fire a trigger. */
 const SCAN_MS = 3_600_000;
 
-/** Runs the steps of a replicator whenever the file or a shard has changed. */
+/** Runs a `Replicator` whenever data changes in the local SQLite file or in the cluster. */
 export class Driver {
   readonly #replicator: Replicator;
   readonly #report: (status: SidecarStatus) => void;
-  /** The shards that are skipped when receiving, because we are waiting for them to change. */
+  /** The shards that are not read again until they report new changes or the wait times out. */
   readonly #quiet = new Set<number>();
   #woken = Promise.withResolvers<void>();
   #isTickDue = true;
@@ -129,7 +129,8 @@ export class Driver {
     for (const shard of shards) {
       this.#quiet.add(shard);
       const wait = replicator.wait(shard);
-      // If the wait fails, `receive` gets the same error and handles it.
+      // An error from `wait` can be ignored. The next `replicator.receive` call for this shard runs
+      // into the same error and handles it.
       void Promise.allSettled([wait]).then(() => {
         this.#quiet.delete(shard);
         this.#woken.resolve();

@@ -30,12 +30,13 @@ import {
 const COLLECT_MS = 100;
 
 /**
- * Manages the application's file as one replica of the replicated tables. This class works only on
- * the file and never contacts the cluster.
+ * Manages the application's database file as a replica. This class never contacts the cluster.
  *
- * Invariant: a received row is merged only while the change log is empty. At that point every local
- * write has been given a version, so the stored versions match the rows in the file. It also
- * ensures that a local write gets a later timestamp than any row the application could have read.
+ * A local write waits in the change log until the sidecar assigns it a version (a timestamp).
+ * Received rows are merged only while the change log is empty. This gives two guarantees:
+ *
+ * - During a merge, the stored version of every local row is up to date.
+ * - A local write gets a later timestamp than any row that the application could have read.
  */
 export class FileReplica {
   readonly file: AppFile;
@@ -44,25 +45,31 @@ export class FileReplica {
   /** The position of each unfinished table scan, by the table's slot (its id in this file). */
   readonly scans: Map<number, ScanPosition> = new Map();
   /**
-   * A random id that is sent with this sidecar's rows, so that it can skip them when they come back
-   * from the cluster. A schema change generates a new id, because the file may then need rows that
-   * it sent earlier, for example to restore a dropped table.
+   * A random id attached to the rows that this sidecar sends. The sidecar skips received rows with
+   * this id, because they are its own. After a schema change it may need its own earlier rows, for
+   * example to refill a dropped table. It therefore picks a new id, so that they are not skipped.
    */
   sender: number = newSender();
-  /** Set when another connection changed the schema, which may mean that it restored a backup. */
+  /**
+   * Set when another connection has changed the schema. Such a change can be a sign that the
+   * database file was restored from a backup.
+   */
   mayBeRestored = false;
   readonly #patterns: TablePatterns;
   #tracked: readonly Tracked[] = [];
   #revisions: readonly Revision[] = [];
-  /** The tables whose change log entries are sent to the cluster, by slot. */
+  /** The tables whose changes are sent to the cluster, keyed by their local table id. */
   #sending: ReadonlyMap<number, Table> = new Map();
   #tables: ReadonlyMap<number, Table> = new Map();
   /** The schema fingerprint (see `#cookie`) when the capture triggers were last updated. */
   #captured = '';
-  /** The schema fingerprint when the file matched the cluster; empty if a comparison is needed. */
+  /**
+   * The schema fingerprint from when the file's schema last matched the cluster's. Empty if the two
+   * schemas must be compared again.
+   */
   #agreed = '';
   #hasHiddenTriggers = false;
-  /** The last `schema_version` at which the file had our tables. */
+  /** The last `schema_version` at which the sidecar's internal tables were found in the file. */
   #installedVersion: number | undefined;
 
   constructor(file: AppFile, patterns: TablePatterns) {
@@ -82,7 +89,7 @@ export class FileReplica {
     return this.#tracked;
   }
 
-  /** The slots of the tables that have a unique index on which this file and the cluster differ. */
+  /** The local ids of the tables whose unique indexes conflict with the cluster's schema. */
   get disputed(): readonly number[] {
     const names = this.#tracked
       .filter(
@@ -117,12 +124,15 @@ export class FileReplica {
     });
   }
 
-  /** Starts a scan of the given tables, by default all of them. */
+  /** Starts scanning tables for rows to replicate. `slots` are local table ids (default: all). */
   scan(slots: Iterable<number> = loadTracked(this.file).map(({ slot }) => slot)): void {
     for (const slot of slots) this.scans.set(slot, SCAN_START);
   }
 
-  /** Switches to a new set of shards. Every row is sent again with its existing timestamp. */
+  /**
+   * Switches to a new set of shards (the cluster databases that store the replicated rows). Every
+   * row is sent again with its existing timestamp.
+   */
   async useShards(ids: readonly string[]): Promise<void> {
     const { file } = this;
     await this.#changeSchema(() => {
@@ -144,7 +154,10 @@ export class FileReplica {
     this.scan();
   }
 
-  /** Compares the schema with the cluster's; see `Reconciliation`. */
+  /**
+   * Applies the cluster's schema changes to the file. Returns the file's own schema changes as
+   * `proposals` for the cluster.
+   */
   async reconcile(
     revisions: readonly Revision[],
   ): Promise<{ readonly proposals: readonly Revision[]; readonly hasFailures: boolean }> {
@@ -155,8 +168,9 @@ export class FileReplica {
       this.scan(recaptured);
       this.#openTables(revisions);
       this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
-      // Dropping a table can discard the last log entries of a transaction. If the log is empty,
-      // mark the outbox's last transaction as complete, or it would wait for those entries forever.
+      // A transaction in the outbox is incomplete until its last entry arrives from the change log.
+      // Dropping a table can delete that entry. If the change log is empty, no more entries will
+      // arrive, so mark the transaction as complete.
       if (!this.log.observe()) this.outbox.end();
       if (restored.size > 0) this.#collect(Infinity);
       for (const slot of restored) forgetVersions(this.file, slot);
@@ -169,9 +183,9 @@ export class FileReplica {
   }
 
   /**
-   * Moves the change log to the outbox, and then runs `work` in the same transaction. Returns false
-   * without running `work` if the schema has changed or the change log is too long for one
-   * transaction.
+   * Moves the local changes from the change log to the outbox (the queue of rows to send). Then
+   * runs `work` in the same transaction. Returns false without running `work` if the schema has
+   * changed, or if moving the changes takes too long.
    */
   async merge(work: (merge: Merge) => void): Promise<boolean> {
     const { file } = this;
@@ -261,13 +275,14 @@ export class FileReplica {
   }
 
   /**
-   * Returns a fingerprint of the schema. It changes whenever the schema changes or the operator
-   * asks to resume a stopped table.
+   * Returns a fingerprint of the schema. The fingerprint changes when the schema does. It also
+   * changes when the operator asks to resume the replication of a table.
    */
   #cookie(): string {
     const { file } = this;
     const versions = [file.number('PRAGMA schema_version'), file.number('PRAGMA user_version')];
-    // A restored backup that predates the sidecar does not have our tables.
+    // The sidecar's internal tables are missing if the file was restored from a backup taken before
+    // the sidecar first ran.
     if (versions[0] !== this.#installedVersion && !isInstalled(file)) return 'not installed';
     this.#installedVersion = versions[0];
     return JSON.stringify([versions, file.get('resume')]);

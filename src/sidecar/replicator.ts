@@ -12,29 +12,33 @@ import type { TablePatterns } from './schema/objects.ts';
 import { latestOf, type Revision } from './schema/revision.ts';
 import { markIncomplete, saveTracked } from './schema/tracked.ts';
 
-/** A failed migration is retried after a delay of this many times the duration of the attempt. */
+/** If a schema migration fails after running for time T, it is retried after T * RETRY_FACTOR. */
 const RETRY_FACTOR = 20;
 
 /** How a file is replicated. */
 export interface ReplicatorOptions extends TablePatterns {
-  /** A transaction with more changed rows is replicated in parts. */
+  /** A transaction that changes more than this number of rows is replicated in several parts. */
   readonly transactionRows: number;
   /** Reports a problem that the operator should know about, but that needs no retry. */
   readonly warn: (message: string) => void;
 }
 
 /**
- * The steps that exchange rows between one file and the cluster. They run one at a time, in any
- * order. Each does a limited amount of work and returns whether it found work. A step that fails
- * can be repeated, and the process may be killed at any point.
+ * Exchanges rows between one local SQLite file and the cluster. The work is divided into steps,
+ * such as `send` and `receive`. Call them one at a time, in any order. Each step does a limited
+ * amount of work and returns whether it found any. It is safe to repeat a failed step, and to kill
+ * the process at any point.
  */
 export class Replicator {
   readonly replica: FileReplica;
-  /** Row counts since startup, and the age of the last received row. */
+  /**
+   * `sent` and `received` count rows since startup. `delayMs` is the replication lag of the most
+   * recently received row.
+   */
   readonly counts = { sent: 0, received: 0, delayMs: 0 };
   /**
-   * The log index up to which each shard has been applied. The copy stored in the file may be
-   * older, because it is saved only periodically while no rows arrive.
+   * For each shard, the index of the last log entry that was applied to the local file. These
+   * indexes are also saved in the file, but the saved values may lag behind.
    */
   applied: readonly number[] = [];
   readonly #file: AppFile;
@@ -50,8 +54,8 @@ export class Replicator {
   #copying: { readonly object: number; readonly shard: number; readonly after: Key | null } | null =
     null;
   /**
-   * The log index that the file must reach in each shard before it retries the received rows that
-   * violated a constraint. Null if no retry is in progress.
+   * One log index for each shard. Received rows that violated a constraint are retried only after
+   * every shard's log has been applied up to its index. Null if no retry is pending.
    */
   #barrier: number[] | null = null;
 
@@ -114,7 +118,7 @@ export class Replicator {
     return true;
   }
 
-  /** Moves the application's changes from the change log to the outbox. */
+  /** Moves the application's newly logged changes to the queue of rows to send to the cluster. */
   async collect(): Promise<boolean> {
     if (!this.isReady || !this.replica.log.observe()) return false;
     await this.save();
@@ -139,8 +143,8 @@ export class Replicator {
       if (unit.count > 0)
         await this.#store.write(outbox.rowsOf(unit), { sender: unit.sender, count });
     } catch (error) {
-      // The transaction may have exceeded the shard's size limit, which also counts the rows that
-      // are overwritten. Send half as many rows next time.
+      // The write may have failed because it exceeded the shard's transaction size limit. Send half
+      // as many rows next time.
       if (hasCode(error, 'sql') || hasCode(error, 'too-large'))
         this.#rowsMax = Math.ceil(unit.count / 2);
       throw error;
@@ -150,8 +154,8 @@ export class Replicator {
     if (!unit.isCut) this.#rowsMax = this.#options.transactionRows;
     else if (count === 1)
       this.#options.warn(
-        `A large transaction or backlog is replicated in parts of ${unit.count} rows. ` +
-          'The option --transaction-rows sets the size of a part',
+        `Too many changes for one transaction: replicating them in parts of ${unit.count} rows. ` +
+          'Use --transaction-rows to set the maximum number of rows per transaction',
       );
     return true;
   }
@@ -164,7 +168,10 @@ export class Replicator {
     return this.#store.wait(shard, { after: this.applied[shard] ?? 0 });
   }
 
-  /** Applies the next transactions of these shards to the file, and saves the indexes reached. */
+  /**
+   * Fetches the next transactions from `shards` and applies them to the local file. Records how far
+   * each shard's log has been applied.
+   */
   async receive(shards: readonly number[]): Promise<boolean> {
     if (!this.isReady) return false;
     const { sender } = this.replica;
@@ -174,8 +181,9 @@ export class Replicator {
       const after = applied[shard] ?? 0;
       try {
         const part = await this.#store.receive(shard, { after, sender });
-        // There is nothing more to read, so treat the shard as caught up. The stream omits log
-        // entries that change nothing, so it might never reach the exact index in `#barrier`.
+        // `#barrier` holds the log index that we are waiting to receive from each shard. Stop
+        // waiting if the shard has nothing more to send. That index might never arrive, because a
+        // shard does not send log entries that change no rows.
         if (part.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
         applied[shard] = part.through;
         parts.push(part);
@@ -195,7 +203,7 @@ export class Replicator {
     return hasMoved;
   }
 
-  /** Copies the next rows of a table whose changes the file may have missed. */
+  /** Copies one batch of rows from the cluster into a local table that may have missed changes. */
   async copy(): Promise<boolean> {
     const [first] = this.isReady ? this.incomplete : [];
     if (first === undefined) return false;
@@ -239,8 +247,8 @@ export class Replicator {
           Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
         saveTracked(this.#file, tracked);
       });
-      // Rows have disappeared without a DELETE. Force a schema comparison, which stops the
-      // replication of this table until the operator decides what to do.
+      // If rows have disappeared without a DELETE, request a schema check. That check also looks at
+      // `missingRows`, and pauses replication of the table until the operator intervenes.
       if (tracked.missingRows === 'found') this.#mayLackRevisions = true;
       if (!isDone || !this.isReady) return true;
     }
@@ -254,12 +262,14 @@ export class Replicator {
   }
 
   /**
-   * Retries received rows that violated a constraint, once the file has caught up with all shards.
+   * Tries again to apply the received rows that were set aside because they violated a constraint.
+   * Before that, it applies the outstanding changes of all shards to the local file.
    */
   async resolve(): Promise<boolean> {
     const file = this.#file;
-    // Skip tables with a unique index that other nodes lack. Resolving a conflict on such an index
-    // would delete rows everywhere, although they are valid on the other nodes.
+    // Skip tables that have a unique index on this node but not on the others. A uniqueness
+    // conflict is resolved by deleting a row on all nodes. That would be wrong here, because the
+    // row is valid on the nodes without the index.
     const isDecidable = `slot NOT IN (${this.replica.disputed.join()})`;
     if (
       !this.isReady ||
@@ -284,7 +294,10 @@ export class Replicator {
     return true;
   }
 
-  /** Applies received rows. Returns false if the schemas must be reconciled first. */
+  /**
+   * Writes received rows to the local file. Returns false, without writing them, if the file's
+   * schema must first be synchronized with the cluster's schema.
+   */
   async #apply(rows: Received['rows'], applied: readonly number[]): Promise<boolean> {
     const isKnown = (): boolean => rows.every(({ revision }) => revision <= this.#revisions.length);
     if (!isKnown()) {
@@ -315,7 +328,10 @@ export class Replicator {
     return false;
   }
 
-  /** Starts reading shard changes after `applied`, and schedules a copy of all earlier rows. */
+  /**
+   * Schedules a full copy of all tables from the cluster. `applied` holds a log index for each
+   * shard. The copy covers the changes up to that index, and later changes are received as usual.
+   */
   async #beginCopy(applied: readonly number[]): Promise<void> {
     await this.#readRevisions();
     await this.#file.write(() => {

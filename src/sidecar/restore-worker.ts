@@ -1,4 +1,4 @@
-// The worker thread that `restore` starts.
+// A worker thread that replaces the rows of the replicated tables with the rows from a dump file.
 
 import { workerData } from 'node:worker_threads';
 
@@ -14,7 +14,7 @@ const file = openFile(path);
 try {
   file.run('ATTACH ? AS dump', dump);
   await file.write(() => {
-    // Disable the application's triggers, because the dump already contains the rows they wrote.
+    // Disable the application's triggers. The dump already contains the rows that they would write.
     hideTriggers(file, { shared: sharedNames(file), captures: true });
     for (const { object, columns } of loadTracked(file)) {
       if (object.sql === null || keyColumns(columns).length === 0) continue;

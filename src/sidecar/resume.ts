@@ -36,7 +36,7 @@ export async function resume(path: string, name: string, keep: Keep): Promise<bo
   }
 }
 
-/** Stores a resume request in the file and returns the object's slot. */
+/** Stores a request in `file` to resume replicating the object `name`. Returns the object's id. */
 export function requestResume(file: AppFile, name: string, keep: Keep): Promise<number> {
   return file.write(() => {
     const stopped = isInstalled(file)

@@ -35,11 +35,11 @@ const DRAIN_MS = 3000;
 /** A row timestamp more than this far in the future indicates a wrong clock. */
 const SKEW_MS_MAX = 5000;
 
-/** What is replicated, and how. */
+/** Settings of the sidecar, the process that replicates an application's SQLite file. */
 export interface SidecarSettings extends Omit<WorkerData, 'port'> {
-  /** The minimum number of shards. */
+  /** The minimum number of shards, the cluster databases over which the rows are spread. */
   readonly shards: number;
-  /** The URL of a sink for all shards, or null. */
+  /** The URL to which all row changes are delivered, or null for no delivery. */
   readonly sink: string | null;
 }
 
@@ -85,7 +85,7 @@ export class Sidecar {
     gauge('lag_seconds', 'Age of the oldest unacknowledged change.', status.lag_ms / 1000);
     gauge(
       'delay_seconds',
-      'Age of the last received change when it was applied.',
+      'Time that the most recent change from another node took to be applied here.',
       status.delay_ms / 1000,
     );
     gauge(
@@ -105,7 +105,10 @@ export class Sidecar {
     ]);
   }
 
-  /** Translates shard changes into changes of the application's tables, for streams and sinks. */
+  /**
+   * Converts changes to the cluster's internal tables into changes to the application's tables,
+   * which is the form that subscribers receive.
+   */
   showChanges(part: HistoryPart): Promise<HistoryPart> {
     return showChanges(part, this.#revisionOf);
   }
@@ -166,7 +169,7 @@ export class Sidecar {
 /** Returns the current warnings. Each is logged once, when its condition first appears. */
 function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
   const notices = new Set<string>();
-  if (status.error !== '') notices.add(`Replication is waiting and will retry. ${status.error}`);
+  if (status.error !== '') notices.add(`Replication failed and will be retried. ${status.error}`);
   for (const [name, why] of Object.entries(status.local))
     notices.add(`The rows of ${name} are not replicated: ${why}`);
   for (const [name, why] of Object.entries(status.stopped))

@@ -31,14 +31,14 @@ const LAST_SAVE_MS = 1000;
 const SAVE_IDLE_MS = 60_000;
 
 /**
- * Once a batch has this many bytes of stored changes, it ends with the current transaction. The
- * whole batch is held in memory and encoded as one string.
+ * Size at which a batch of changes is full, although the current transaction is still added whole.
+ * The limit is needed because a batch is held in memory and encoded as one string.
  */
 const BATCH_BYTES = 4_194_304;
 
 /**
- * How long a sink waits for an unreachable node that may have its next changes, before it skips
- * them. This is long enough for the node to restart.
+ * The changes that a sink needs next may be stored only on an unreachable node. The sink waits this
+ * long for that node to restart, and then skips those changes.
  */
 const UNREACHABLE_MS = 60_000;
 
@@ -138,7 +138,7 @@ export class Delivery {
     await target?.close().catch(() => {});
   }
 
-  /** Collects the next batch of whole transactions. The batch is empty if the wait times out. */
+  /** Collects the next batch of whole transactions. It is empty if no change arrives in time. */
   async #collect(signal: AbortSignal): Promise<Batch> {
     const { changes, sink, source } = this.#options;
     const transactions = new TransactionReader(this.#position, this.#wants);
@@ -200,7 +200,10 @@ export class Delivery {
     } else await this.#pause(error, signal);
   }
 
-  /** Whether to try again after a `not-kept` error. The first such error starts the wait. */
+  /**
+   * Called when the next changes were not found. Returns true to keep waiting for an unreachable
+   * node that may have them. The wait lasts at most `UNREACHABLE_MS`.
+   */
   #waitsForNode(error: QuorliteError): boolean {
     if (!mayBeKeptElsewhere(error)) return false;
     this.#skipAtMs ??= performance.now() + UNREACHABLE_MS;

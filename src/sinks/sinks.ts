@@ -82,7 +82,8 @@ export class Sinks {
       if (names.length === 0 && !isOwn) continue;
       const database = await node.databases.find(info.name);
       const leader = database.leader();
-      // Wake an idle database, because it may have undelivered changes.
+      // A database without a leader may have been closed for being idle. Reopen it, because it may
+      // still have changes to deliver.
       if (leader === null) {
         await database.caughtUp(STEP_MS).catch((error: unknown) => {
           // Continue, so that a database without a leader does not block the sinks of the others.
@@ -121,7 +122,8 @@ export class Sinks {
       source: { database: info.name, node: node.id, sink },
       place: { database: info.name, directory },
       save: async (position, timeoutMs) => {
-        // Saving the position of a removed sink would recreate the sink without a URL.
+        // Do nothing if the sink has been removed. The position is stored in the sink's settings,
+        // so saving it would recreate the sink, without a URL.
         const current = node.databases.known().find((known) => known.name === info.name);
         if (current?.settings.sinks[name] === undefined) return;
         const change = { sinks: { [name]: { position } } };

@@ -8,7 +8,7 @@ export interface Target {
   close(): Promise<void>;
 }
 
-/** Information about the source database that targets need. */
+/** Where the changes come from: the database's name and the node's data directory. */
 export interface Place {
   readonly database: string;
   /** The node's data directory, used by file sinks. */

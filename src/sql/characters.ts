@@ -34,7 +34,10 @@ function classes(): Uint8Array {
   return table;
 }
 
-/** Whether white space may begin with `code`. */
+/**
+ * Whether the character `code` is white space. Excludes the vertical tab, which SQLite accepts only
+ * after other white space.
+ */
 export function isSpace(code: number): boolean {
   return code < 128 && ((CLASSES[code] ?? 0) & SPACE) !== 0;
 }

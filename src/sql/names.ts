@@ -97,7 +97,7 @@ function endOfDigits(sql: string, from: number): number {
   return at;
 }
 
-/** Returns the end of a parameter, whose longest form is `$name::part(suffix)`. */
+/** Returns the end offset of a named parameter, such as `$name` or `$name::part(suffix)`. */
 function endOfParameter(sql: string, from: number): number {
   let at = from;
   let isNamed = false;

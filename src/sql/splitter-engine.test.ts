@@ -174,10 +174,10 @@ test('StatementSplitter does not split after an unterminated quote or trigger', 
       splitStatements(`select 1;${rest}`).map(({ text }) => text),
       ['select 1;', rest],
     );
-  // END closes a trigger only between semicolons.
+  // Only the sequence "; END;" ends a CREATE TRIGGER statement, so "; end x;" does not.
   const trigger = 'create trigger a after insert on t begin select 1; end x; select 2; end;';
   assert.deepEqual(splitStatements(trigger)[0]?.text, trigger);
-  // An illegal token does not hide the semicolon after it.
+  // A semicolon still ends the statement when it follows an illegal token such as "@(1".
   assert.equal(splitStatements('select @(1; select 2)').length, 2);
   // Invalid SQL must be kept, so that SQLite can report the syntax error.
   assert.deepEqual(splitStatements('select 1; /*')[1]?.text, '/*');

@@ -1,10 +1,11 @@
 /**
- * Splits an SQL script into statements. The script may arrive in pieces, and each character is
- * scanned once, however small the pieces are. The only exception is an ambiguous ending of one or
- * two characters, such as a `-` that may start a comment, which is scanned with the next piece.
+ * Splits an SQL script into statements. The script may arrive in pieces of any size. Earlier pieces
+ * are not scanned again, except for one or two final characters whose meaning depends on the next
+ * piece. For example, a final `-` may start a comment.
  *
- * The splitter follows SQLite's tokenizer, but only for tokens that can contain a semicolon. It
- * reads 'it''s' as two adjacent strings, which gives the same statement boundaries.
+ * The splitter only has to find the semicolons that end statements, so it is simpler than SQLite's
+ * tokenizer. For example, it reads 'it''s' as two adjacent strings instead of one. That does not
+ * change where the statement ends.
  */
 
 import {

@@ -1,7 +1,7 @@
 /**
  * The state machine of sqlite3_complete() (complete.c), which decides whether a semicolon ends a
- * statement. Only CREATE TRIGGER contains inner semicolons. A trigger ends at the token sequence `;
- * END ;`, which cannot be confused with the END of a CASE expression.
+ * statement. Only CREATE TRIGGER contains inner semicolons. A trigger ends at an END that stands
+ * between two semicolons. The END of a CASE expression never follows a semicolon.
  *
  * White space and comments never change the state, so they are not inputs.
  */
@@ -27,7 +27,7 @@ export type StatementState =
   | 'semicolon'
   | 'end';
 
-/** Returns the state after the token `signal`. The statement is complete if that is `start`. */
+/** Returns the state after the token `signal`. A result of `start` means the statement ended. */
 export function nextState(state: StatementState, signal: Signal): StatementState {
   switch (state) {
     case 'start':

@@ -27,8 +27,9 @@ export interface Conclusion {
 }
 
 /**
- * Builds each group's state from the replayed frames and the meta file, and decides which groups
- * must enter recovering mode. The caller writes the repairs and applies them to the ledger.
+ * Builds each group's state at startup, from the replayed journal and the meta file. A group that
+ * may have lost data is marked as `recovering`. The result also lists `repairs`: corrections that
+ * the caller must write to the journal and apply to the journal's in-memory index.
  */
 export function conclude(recovered: Recovered, meta: Meta): Conclusion {
   const { replay } = recovered;
@@ -71,8 +72,9 @@ function concludeGroup(
   const { entries, missing } = log?.after(start) ?? { entries: [], missing: null };
   const repairs: Change[] = [];
   if (missing !== null) {
-    // Truncate the stored log at the missing entry. Otherwise the old entries after it would
-    // reappear in a later replay, once the missing entry has been written again.
+    // The log has a gap, and the entries after the gap were discarded. Truncate the log on disk
+    // too. Otherwise, once the gap has been filled, a restart would bring the discarded entries
+    // back.
     const last = missing - 1;
     repairs.push({ kind: 'entries', group, first: missing, last, bytes: 0, commit: 0 });
   }
@@ -91,8 +93,8 @@ function concludeGroup(
     repairs.push({ kind: 'hard-state', group, hardState: vote.hardState });
   }
   if (reason !== summary.recovering) repairs.push({ kind: 'recovering', group, reason });
-  // If frames were lost, the surviving entries may be outdated ones that those frames replaced.
-  // They must not count as committed, so reset the commit index to the start of the log.
+  // If the journal lost data (`reason` is set), a lost write may have replaced some of the entries
+  // that were recovered. Those entries would be outdated, so treat none of them as committed.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
   return {
     group: { hardState: vote.hardState, mark, entries, commit, recovering: reason },
@@ -101,9 +103,9 @@ function concludeGroup(
 }
 
 /**
- * Determines the group's term and vote. Also returns a `reason` if there is evidence that journal
- * frames were lost. For example, the meta file is written after the journal, so it can have a newer
- * term only if the journal lost a frame.
+ * Determines this node's term and vote in the group. Also returns a `reason` if the journal appears
+ * to have lost data. For example, a new term is written first to the journal and then to the meta
+ * file. A higher term in the meta file therefore means that the journal lost a write.
  *
  * If its latest vote is unknown, the node assumes that it voted for itself. This prevents it from
  * voting a second time in that term.
@@ -132,7 +134,7 @@ function concludeVote(
   const term = Math.max(newest, summary.mark?.term ?? 0);
   if (term > hardState.term) {
     hardState = { term, vote: self };
-    reason ??= `entries of term ${term} exist, but the record of that term is missing`;
+    reason ??= `the log reaches term ${term}, but this node's saved current term is lower`;
   }
   return { hardState, reason };
 }

@@ -26,8 +26,8 @@ export function pinsTooMuch(ledger: Ledger, segmentBytes: number): boolean {
  * that the segment can be deleted. Returns false if the segment is damaged. The damage is then
  * handled by recovery at the next startup.
  *
- * Entries that the pending `changes` overwrite are not copied. Replay fills gaps in the log with
- * copied entries, so a copy could bring an overwritten entry back.
+ * An entry is not copied if the pending `changes` overwrite it. Otherwise, the next startup could
+ * read the copy and put the obsolete entry back into the log.
  */
 export function copyForward(
   place: { readonly disk: Disk; readonly directory: string; readonly segment: number },

@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib';
 
 /**
- * Computes CRC-32 (IEEE 802.3, as in zlib and gzip), the checksum of all storage formats.
+ * Computes CRC-32 (IEEE 802.3, as in zlib and gzip), the checksum of all storage formats. We use
+ * CRC-32 rather than CRC-32C because Node implements it natively, ten times faster than JavaScript.
  *
- * CRC-32C would work equally well, but Node implements only CRC-32 natively: 5 GB/s, ten times
- * faster than JavaScript, and 150 ns for a frame header. `seed` is the initial value; deriving it
- * from the data's location makes the checksum valid only at that location.
+ * `seed` is the checksum's initial value. If the caller derives it from the place where the data is
+ * stored, the same data fails verification at any other place.
  */
 export function checksum(bytes: Uint8Array, seed = 0): number {
   return crc32(bytes, seed);

@@ -5,7 +5,9 @@ import { hexadecimal, type Random } from '../base/prng.ts';
 import type { Disk } from './disk.ts';
 import { parentOf, replaceFile } from './replace-file.ts';
 
-/** Version of the data directory layout. Increase it when older releases must not open it. */
+/**
+ * Version of the data directory layout. Increase it for a change that older releases cannot read.
+ */
 export const DIRECTORY_VERSION = 2;
 
 const INCARNATION_DIGITS = 16;
@@ -61,7 +63,8 @@ export class DataDirectory {
   }
 
   /**
-   * Opens the directory, or creates it with a new incarnation id. The caller must hold the lock.
+   * Opens the data directory, or creates it and gives it a new unique id. The caller must already
+   * have locked the directory against other processes.
    *
    * @throws {QuorliteError} `wrong-version` if its format is unsupported, `configuration` if it
    * belongs to another node or is not a data directory, `wrong-cluster`, `disk`, `disk-full`
@@ -162,8 +165,8 @@ export class DataDirectory {
     if (owners.every((name) => name === own)) return directory;
     throw new QuorliteError(
       'configuration',
-      `Cannot open ${directory}: it belongs to another database or node. Put the original back, ` +
-        'or move this directory away so that the node copies the database from other nodes',
+      `Cannot open ${directory}: it belongs to another database or node. Replace it with the ` +
+        'correct directory, or move it away so that this node copies the database from other nodes',
     );
   }
 
@@ -271,7 +274,8 @@ function syncAncestors(disk: Disk, path: string): void {
       disk.syncDirectory(above);
     } catch (error) {
       if (isIoError(error)) throw error;
-      // We cannot read or sync this directory, so we did not create it and it needs no sync.
+      // Syncing this ancestor is forbidden or unsupported. That would not be so for a directory
+      // that this process created. So the ancestor already existed, as did those above it.
       return;
     }
     below = above;

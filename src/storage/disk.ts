@@ -1,7 +1,9 @@
 /**
- * The file system interface used by storage. It is low-level so that recovery can run in the
- * simulator. Methods throw `QuorliteError` (`disk`, `disk-full`). After a failed write or sync the
- * caller must stop the node: a later sync may succeed although the data is lost (fsyncgate).
+ * The file system interface used by storage. It offers only basic operations, so that the simulator
+ * can substitute a fake disk and still run the real crash recovery code.
+ *
+ * Methods throw `QuorliteError` (`disk`, `disk-full`). After a failed write or sync the caller must
+ * stop the node: a later sync may succeed although the data is lost (fsyncgate).
  */
 export interface Disk {
   /** Opens a file for reading and writing. Mode `create` creates it and fails if it exists. */
@@ -9,7 +11,7 @@ export interface Disk {
   exists(path: string): boolean;
   /** Returns the sorted names of the files and subdirectories in `directory`. */
   list(directory: string): string[];
-  /** Creates a directory and any missing parents. It is durable once its parent is synced. */
+  /** Creates a directory and any missing parents. To make a directory durable, sync its parent. */
   makeDirectory(path: string): void;
   /** Reads a whole file into memory. */
   readAll(path: string): Uint8Array;

@@ -62,8 +62,9 @@ export interface SealedFrames {
 }
 
 /**
- * Collects the frames of one flush group in a buffer. Payloads are encoded as they are added.
- * `seal` fills in the fields that depend on the position: sequence number, salt, mask, checksums.
+ * Collects journal frames in a buffer, so that they can be written to disk together. Some header
+ * fields, such as sequence numbers and checksums, depend on where in the journal the frames are
+ * written. The method `seal` fills in those fields at the end.
  */
 export class FrameWriter {
   #bytes = new ByteWriter(CAPACITY_BYTES);
@@ -153,7 +154,8 @@ function sealPayload(bytes: Uint8Array, view: DataView, start: number): void {
   const length = view.getUint32(start + AT.length, true);
   const from = start + FRAME_HEADER_BYTES;
   if (length >= SECTOR_BYTES) {
-    // Mask the zero bytes that align the frame too, because they share a sector with the payload.
+    // Recovery treats an all-zero sector as unwritten, so XOR the payload with a mask that avoids
+    // such sectors. Include the alignment padding, which shares a sector with the payload.
     const to = from + roundUp(length, 8);
     const mask = chooseMask(bytes, from, to);
     if (mask !== 0) {

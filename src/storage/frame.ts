@@ -1,14 +1,15 @@
 /**
- * A segment consists of frames. Each has a 64-byte header, a payload, and zero padding to a
- * multiple of eight bytes (docs/formats.md). Invariants:
+ * A journal segment file consists of frames. Each has a 64-byte header, a payload, and zero padding
+ * to a multiple of eight bytes (docs/formats.md). The frames covered by one sync are called a flush
+ * group. Three rules let recovery detect faulty writes:
  *
- * - A header is valid only at one offset of one segment, because its checksum is seeded with both.
- * - No aligned 512-byte sector of a flush group is all zero. Segments are prefilled with zeros, so
- *   this reveals sectors that never reached the disk. To ensure it, the first and last eight bytes
- *   of a header are never zero, a payload that would fill a sector with zeros is masked, and a
- *   flush group ends with a pad frame.
- * - The last eight bytes of a flush group are non-zero filler. This reveals a write that was cut
- *   short inside a sector (scan.ts).
+ * - A header's checksum depends on its segment and offset, so a misplaced frame is invalid.
+ * - A flush group never contains an aligned 512-byte sector of only zeros. Segments are prefilled
+ *   with zeros, so such a sector means that a write did not reach the disk. To keep this rule, a
+ *   header's first and last eight bytes are never zero, and a payload that would fill a sector with
+ *   zeros is XORed with a mask.
+ * - A flush group ends with a pad frame, whose last eight bytes are not zero. Zeros in their place
+ *   mean that a write stopped in the middle of a sector (scan.ts).
  */
 import { checksum } from './crc.ts';
 
@@ -178,12 +179,13 @@ export function applyMask(bytes: Uint8Array, from: number, to: number, mask: num
 }
 
 /**
- * Chooses an XOR mask that leaves no sector of the payload [from, to) all zero. Returns 0 if no
- * mask is needed. `from` and `to` are multiples of eight, and `bytes` starts at a sector boundary.
+ * Chooses a 16-bit XOR mask so that no sector of the masked payload [from, to) is all zero. Returns
+ * 0 if no mask is needed or no mask works. `from` and `to` are multiples of eight, and `bytes`
+ * starts at a sector boundary.
  *
- * A mask turns a sector into zeros only if the sector consists of that mask repeated. Each sector
- * thus rules out at most one of the 65,535 masks, and a payload below 32 MiB always leaves one
- * usable. If a larger payload rules out all masks, the result is 0 and it is stored unmasked.
+ * A mask turns a sector into zeros only if the sector consists of that mask repeated. So each
+ * sector rules out at most one of the 65,535 masks. A payload below 32 MiB has too few sectors to
+ * rule out all of them.
  */
 export function chooseMask(bytes: Uint8Array, from: number, to: number): number {
   const firstSector = roundUp(from, SECTOR_BYTES);

@@ -12,7 +12,7 @@ const PAUSE_MS = 10;
 const truncate = promisify(fs.ftruncate);
 const close = promisify(fs.close);
 
-/** Resolves when all queued files are freed. New files wait for it, to be freed one at a time. */
+/** The end of a promise chain that frees the queued files one at a time. */
 let last: Promise<void> = Promise.resolve();
 
 /**

@@ -1,6 +1,6 @@
 import type { Entry, Index } from '../raft/entry.ts';
 
-/** A group's log during journal replay. It may have gaps. */
+/** The log of one replication group, as it is rebuilt from the journal. It may have gaps. */
 export class GroupLog {
   /** The entries by log index. An entry is absent if its frame was lost or its segment deleted. */
   readonly #entries = new Map<Index, Entry>();

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { entriesFrom, openTestJournal, TestClock, testDisk, writeOf } from './harness.suite.ts';
 
-/** The test lets 0 to this many sectors of an interrupted write reach the disk. */
+/** The maximum number of sectors of an interrupted write that reach the disk in this test. */
 const SECTORS = 12;
 
 const OPTIONS = { spares: 0, segmentBytes: 65_536 };
@@ -64,8 +64,8 @@ test('a group that lost frames resets its commit index to the start of its log',
   }
   const segment = `/data/journal/${disk.list('/data/journal')[0] ?? ''}`;
   const bytes = disk.readAll(segment).slice();
-  // Locate the second write's frame by the byte that fills the data of entry 3 in term 2. Then
-  // overwrite the frame, including its header.
+  // Find the second write in the file and overwrite it with garbage, including its header. Each
+  // test entry is filled with the byte `index + term * 7`, so search for index 3 and term 2.
   const at = bytes.indexOf(3 + 2 * 7, 4096 + 1024);
   bytes.fill(0xa5, at - (at % 512), at + 4 * 700);
   disk.replace(segment, bytes);

@@ -1,9 +1,10 @@
 /**
- * Repeats cycles of writing, failing at a random disk call, and restarting. A failure is a killed
- * process (the page cache survives), a power loss (unsynced sectors may be lost), or an I/O error
- * that stops the node. Startup is interrupted in the same ways. Every acknowledged write must
- * survive or be covered by a snapshot mark. No group may enter recovering mode, because no durable
- * data is ever damaged.
+ * Repeatedly writes to the journal, injects a failure at a random disk call, and restarts. A
+ * failure is a killed process (the page cache survives), a power loss (unsynced sectors may be
+ * lost), or an I/O error that stops the node. Failures are also injected during startup.
+ *
+ * Every acknowledged write must survive, unless a snapshot has replaced it. These failures never
+ * damage synced data, so the journal must never report that a Raft group has lost data.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -174,7 +175,7 @@ class CrashLoop {
     return writeOf({ entries, commit: committed });
   }
 
-  /** Generates entries that follow a random index at or after `from`. */
+  /** Generates 1 to 3 consecutive entries, starting at a random index greater than `from`. */
   #someEntries(model: ModelGroup, from: number): Write['entries'] {
     const after = from + below(this.#random, model.last - from + 1);
     const bytes = this.#pick([0, 10, 100, 300, 700, 2000, 9000]);

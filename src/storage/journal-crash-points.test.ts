@@ -1,10 +1,11 @@
 /**
  * Runs a short workload and interrupts it at each disk call in turn, both by killing the process
- * and by a power loss. A crash must never lose an acknowledged write, prevent startup, or cause
- * recovering mode.
+ * and by a power loss. Afterwards the journal must open, contain every acknowledged write, and
+ * report no possible data loss.
  *
  * A power loss can drop any of the unsynced changes. If there are few, the test tries dropping
- * every subset. Otherwise it drops each single change, all but one, each prefix and each suffix.
+ * every subset. Otherwise, for each change, it tries four cases: dropping only that change, all
+ * other changes, all earlier changes, or that change and all later ones.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,7 +23,10 @@ import {
 } from './harness.suite.ts';
 import type { MemoryDisk, Volatile } from './memory-disk.ts';
 
-/** Up to this many unsynced changes, every subset of them is tested. */
+/**
+ * A power loss can drop any subset of the unsynced disk changes. If there are at most this many
+ * changes, the test tries every subset.
+ */
 const EXHAUSTIVE = 6;
 
 const OPTIONS = [
@@ -40,7 +44,10 @@ interface History {
   acknowledged: number;
 }
 
-/** The workload: opens, writes, switches and deletes segments, compacts, idles and reopens. */
+/**
+ * Runs the operations that the test interrupts. Opens a journal, writes and compacts entries so
+ * that segment files are created and deleted, lets the journal idle, and reopens it.
+ */
 function runWorkload(
   { disk, clock }: { readonly disk: MemoryDisk; readonly clock: TestClock },
   history: History,
@@ -93,7 +100,10 @@ function dieAt(
   return died ? { disk, history } : null;
 }
 
-/** Returns the loss patterns to test for `count` unsynced changes. */
+/**
+ * Returns one function per simulated power loss. Each function takes the number of an unsynced
+ * change, from 0 to `count - 1`, and returns true if that change is lost.
+ */
 function losses(count: number): ((at: number) => boolean)[] {
   if (count <= EXHAUSTIVE) {
     return Array.from({ length: 1 << count }, (_, set) => (at: number) => (set & (1 << at)) !== 0);
@@ -108,8 +118,9 @@ function losses(count: number): ((at: number) => boolean)[] {
 }
 
 /**
- * Returns a function that assigns a number to each unsynced change. All sectors of a temporary file
- * share one number, which keeps the count of test cases small.
+ * Returns a function that numbers the unsynced disk changes, so that a test can choose by number
+ * which ones to lose. All sectors of a temporary file get the same number and are lost together.
+ * This reduces the number of combinations to test.
  */
 function numbered(): (what: Volatile) => number {
   const known = new Map<string, number>();

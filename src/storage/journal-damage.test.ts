@@ -59,7 +59,10 @@ function reopen(disk: MemoryDisk): Opened | null {
   }
 }
 
-/** Asserts that each group either has all its acknowledged entries or is marked as recovering. */
+/**
+ * Asserts that each Raft group either has all its acknowledged entries, or is marked as
+ * `recovering`, which means that the loss was detected.
+ */
 function assertNothingSilentlyLost(opened: Opened, models: Models, what: string): void {
   for (const [group, model] of models) {
     const found = opened.groups.get(group);
@@ -77,8 +80,8 @@ function assertNothingSilentlyLost(opened: Opened, models: Models, what: string)
 }
 
 /**
- * Asserts that each group either has all entries in `models` or is marked as recovering. A group
- * may also have later entries.
+ * Asserts that each Raft group has at least the entries expected by `models`, unless the group is
+ * marked as `recovering`, which means that the loss was detected.
  */
 function assertNoneMissing(opened: Opened, models: Models, what: string): void {
   for (const [group, model] of models) {
@@ -134,8 +137,8 @@ interface TinyJournal {
   /** The state of each group after all acknowledged writes. */
   readonly models: Models;
   /**
-   * The state that recovery can prove was durable. After a kill this excludes the last flush,
-   * because no later frame records that it was synced.
+   * The state after those writes that the journal itself records as synced. Each sync is recorded
+   * by the following write. If the process was killed, the last write is therefore not included.
    */
   readonly proven: Models;
 }
@@ -162,12 +165,12 @@ function tinyJournal(close: boolean): TinyJournal {
     [1, { hardState: { term: 2, vote: 'b' }, entries: entriesFrom(1, 3, 2) }],
   ]);
   write([[7, { hardState: { term: 5, vote: null }, installed: markAt(9, 4) }]]);
-  // Replaces entry 3 by ones of a later term, and compacts another group.
+  // In group 1, overwrite entry 3 with entries of a later term. In group 0, compact the log.
   write([
     [1, { hardState: { term: 3, vote: 'c' }, entries: entriesFrom(3, 2, 3, 500) }],
     [0, { compacted: markAt(2), commit: 2 }],
   ]);
-  // This write does not fit, so it starts a new segment with a checkpoint.
+  // This write does not fit in the first segment file, so the journal starts a second one.
   write([[7, { entries: entriesFrom(10, 2, 5, 600), commit: 10 }]]);
   write([[0, { entries: entriesFrom(4, 1), commit: 3 }]]);
   if (close) journal.close();
@@ -206,7 +209,8 @@ for (const close of [true, false]) {
     const { disk, models } = tinyJournal(close);
     for (const { path, bytes } of filesOf(disk)) {
       for (let at = 0; at < bytes.length; at++) {
-        // Headers and meta slots are mostly padding. Cuts inside the padding all have one effect.
+        // Segment headers and the meta file are mostly zero padding. Truncating the file anywhere
+        // in the padding has the same effect, so skip most of those offsets.
         const isPadding = at >= 16 && bytes.subarray(at - 16, at + 16).every((byte) => byte === 0);
         if (isPadding && canSkip(path, bytes, at)) continue;
         const copy = disk.fork();
@@ -217,8 +221,8 @@ for (const close of [true, false]) {
     }
   });
 
-  // After a kill, a zeroed last flush group is indistinguishable from a crash before its sync. The
-  // loss of any earlier flush group must be detected.
+  // If the process was killed, zeroing its last write looks like a crash before that write was
+  // synced, so recovery cannot detect the loss. It must detect the loss of any earlier write.
   test(`L2: zeroing the end of a ${state} journal silently loses at most one flush`, () => {
     const { disk, proven } = tinyJournal(close);
     for (const { path, bytes } of filesOf(disk)) {
@@ -235,8 +239,9 @@ for (const close of [true, false]) {
 }
 
 /**
- * Whether the slow recovery test can skip damaging this byte. It tries only every 97th byte of
- * segment headers and meta slots, because the next two tests check all of them with the decoders.
+ * Whether a test may skip damaging the byte at offset `at`. Running recovery for each byte is slow,
+ * so in segment headers and the meta file only every 97th byte is damaged. The next two tests cover
+ * every byte of those areas without running recovery.
  */
 function canSkip(path: string, bytes: Uint8Array, at: number): boolean {
   if (at % 97 === 0) return false;

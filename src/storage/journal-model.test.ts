@@ -21,7 +21,8 @@ import { MemoryDisk } from './memory-disk.ts';
 type States = Map<GroupId, { model: ModelGroup; acknowledged: boolean }[]>;
 
 /**
- * Applies random writes and restarts to a journal, and checks the recovered state of each group.
+ * Applies random writes and restarts to a journal that several Raft groups share. After each
+ * restart, checks the recovered state of every group.
  */
 class Run {
   readonly #random: Sfc32;
@@ -30,8 +31,8 @@ class Run {
   readonly #disk: MemoryDisk;
   readonly #sync: 'inline' | 'background';
   /**
-   * For each group, its state after each write since the last restart. Each write is a single
-   * frame, so recovery must return one of these states.
+   * For each group, its state after each write since the last restart. Each write is atomic, so
+   * recovery must return one of these states.
    */
   #states: States = new Map();
   #opened: Opened;

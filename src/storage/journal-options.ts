@@ -44,7 +44,8 @@ export const JOURNAL_DEFAULTS: Pick<
   // fast syncs are better done inline. Measured with 64 clients: when a sync took 0.2 ms, inline
   // syncs gave 1.2 times the throughput. When it took 1 ms, background syncs were faster.
   syncInlineMaxMs: 0.5,
-  // This is a tenth of the heartbeat interval, so blocking the event loop this long is harmless.
+  // An inline sync blocks the event loop. Up to 10 ms is harmless, since that is only a tenth of
+  // the heartbeat interval.
   syncInlineWorstMs: 10,
 };
 

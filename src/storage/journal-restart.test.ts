@@ -59,7 +59,7 @@ test('Journal.open() syncs the directory entry of a spare segment before using i
   const clock = new TestClock();
   const disk = testDisk(clock);
   openTestJournal(disk, clock);
-  // Kill the process after the spare is renamed but before its directory is synced.
+  // Kill the process after it renames the spare segment file, but before it syncs the directory.
   const killed = killAt(disk, ({ operation }) => operation === 'sync-directory');
   clock.drain();
   assert(killed());
@@ -81,7 +81,7 @@ test('Journal.open() syncs the directory entry of the meta file before any write
   assertThree(disk);
 });
 
-/** Returns the version of the newest valid slot in the meta file. */
+/** The meta file holds two copies of the metadata. Returns the version of the newest valid one. */
 function newestMeta(disk: MemoryDisk): number {
   const bytes = disk.readAll('/data/meta');
   const versions = [0, META_SLOT_BYTES].map((at) => {
@@ -105,7 +105,7 @@ for (const fault of ['killed', 'disk'] as const) {
       journal.flush();
       disk.kill();
       const start = disk.calls;
-      // The newer slot was left unsynced, so only the previous version is known to be durable.
+      // The newest version of the meta file was never synced. Only the one before it is durable.
       const durable = newestMeta(disk) - 1;
       killAt(disk, ({ number, operation }) => operation !== 'read' && number >= start + nth);
       try {
@@ -113,7 +113,8 @@ for (const fault of ['killed', 'disk'] as const) {
       } catch {
         // Expected: the injected fault killed the process.
       }
-      // Lose the first sector of each unsynced slot and keep the rest.
+      // The meta file holds two copies of the metadata. Simulate a power failure in which any
+      // unsynced copy loses only its first sector.
       disk.fault = null;
       disk.crash((what) => what.kind === 'sector' && what.offset % META_SLOT_BYTES === 0);
       assert(newestMeta(disk) >= durable, `call ${nth}: the meta file lost a durable version`);
@@ -217,8 +218,8 @@ test('L1: a short write never causes recovering mode, even after further restart
   assert.deepEqual([...verdicts].sort(), ['harmless', 'torn']);
 });
 
-// These entry sizes make the write end with 208, 8 (the minimum) and 512 (the maximum) bytes of
-// padding.
+// The journal pads each write to a sector boundary. These entry sizes result in 208 bytes of
+// padding, the minimum of 8 bytes, and the maximum of 512 bytes, respectively.
 for (const entryBytes of [100, 300, 308]) {
   test(`L2: a corrupt last flush is not mistaken for a torn write, ${entryBytes} bytes`, () => {
     clearEverywhere(entryBytes);
@@ -228,7 +229,8 @@ for (const entryBytes of [100, 300, 308]) {
 function clearEverywhere(entryBytes: number): void {
   const { disk, end, text } = oneGroup(entryBytes);
   for (let at = end - 511; at < end; at++) {
-    // Three kinds of damage: clear all but the last byte, one byte, or one bit.
+    // Try three kinds of damage: zero the range from `at` to `end - 1` (exclusive), zero one byte,
+    // or flip one bit.
     for (const [from, to, mask] of [
       [at, end - 1, 255],
       [at, at + 1, 255],

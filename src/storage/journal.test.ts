@@ -16,7 +16,7 @@ import { encodeSlot, META_SLOT_BYTES } from './meta.ts';
 
 const HARD_STATE = { term: 1, vote: 'a' };
 
-/** Fails the n-th call of an operation and counts the calls after it. */
+/** Makes the `nth` call of `operation` fail. In the result, `after` counts the later calls. */
 function failNth(
   disk: MemoryDisk,
   operation: DiskCall['operation'],
@@ -195,7 +195,8 @@ test('a closed journal stops deleting segments, because another may be using the
   }
   write({ compacted: markAt(23) });
   first.journal.close();
-  // Let the closed journal's pending callbacks run while a second journal opens the directory.
+  // The closed journal must not disturb a second journal that opens the same directory. To test
+  // this, run the first journal's pending callbacks whenever the second one reads a segment.
   disk.fault = ({ operation, path }) => {
     if (operation === 'read' && path.endsWith('.seg')) clock.drain();
     return null;

@@ -2,11 +2,11 @@
  * The journal is a single sequence of frames on disk, shared by all groups of a node. Invariants:
  *
  * - When a write's `done` is called, that write and all earlier ones are durable.
- * - A sector with acknowledged bytes is never rewritten: flush groups end on a sector boundary.
+ * - A sector with acknowledged bytes is never rewritten: each batch ends on a sector boundary.
  * - At most one sync runs at a time, and nothing is written during it. So a valid frame proves that
- *   every earlier flush group was durable. Recovery relies on this.
+ *   every earlier batch of frames was durable. Recovery relies on this.
  * - After a failed write or sync, nothing is acknowledged or synced again, because the next sync
- *   may report success although the data is lost (fsyncgate, LWN 752063). The owner stops the node.
+ *   may report success although the data is lost (fsyncgate, LWN 752063). The node must then stop.
  *
  * See docs/formats.md for the formats and DESIGN.md in this directory for the rationale.
  */
@@ -30,7 +30,7 @@ import { type Identity, type OpenSegment, SEGMENT_HEADER_BYTES } from './segment
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
 
-/** The entry count of a typical batch under load. `status` reports the sync mode for this size. */
+/** `status()` reports whether a batch of this many entries would be synced in the background. */
 const MANY_ENTRIES = 64;
 
 /** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
@@ -46,9 +46,9 @@ interface Flush {
   entries: number;
 }
 
-/** A node's journal. `done` callbacks may append and flush, but `onFatal` must not call it. */
+/** A node's journal. `done` callbacks may append and flush. `onFatal` must not use the journal. */
 export class Journal {
-  /** Durations of both inline and background syncs. */
+  /** Durations of all disk syncs, whether they blocked this thread or ran in the background. */
   readonly syncs: Histogram = new Histogram();
   readonly #options: JournalOptions;
   readonly #ledger: Ledger;
@@ -142,7 +142,7 @@ export class Journal {
     this.#pending.dones.push(done);
   }
 
-  /** Records that the group has all its acknowledged entries again and is no longer recovering. */
+  /** Records that the group has recovered any acknowledged entries that this node had lost. */
   healed(group: GroupId, done: () => void): void {
     this.#appendChange({ kind: 'recovering', group, reason: null }, done);
   }
@@ -190,8 +190,8 @@ export class Journal {
   }
 
   /**
-   * Flushes pending writes, records that they are durable, and closes the files. If a sync is in
-   * progress, it only closes the files, and pending writes are never acknowledged.
+   * Flushes pending writes, records that they are durable, and closes the files. If called during a
+   * sync, this method only closes the files, and pending writes are never acknowledged.
    */
   close(): void {
     if (this.#state === 'open' && !this.#busy) this.#finish();
@@ -304,7 +304,7 @@ export class Journal {
     this.#metaStale = true;
   }
 
-  /** Syncs the frame that `#markDurable` may have left unsynced. Call before closing a segment. */
+  /** Syncs the last write of `#markDurable`, if needed. Call this before closing a segment. */
   #syncDurableMark(): void {
     if (this.#unsyncedFrom === null) return;
     this.#active.file.sync();
@@ -399,8 +399,8 @@ export class Journal {
   #acknowledge(flush: Flush): void {
     this.#activity++;
     for (const done of flush.dones) done();
-    // Copy old entries forward only after a caller's write. Copying causes a flush of its own,
-    // which could otherwise trigger more copying without end.
+    // Copy entries out of old segments only if this flush included a caller's write. Copying causes
+    // another flush, so without this condition the two could trigger each other forever.
     if (this.#collect) this.#collectSegments(flush.dones.length > 0);
     if (this.#idleTimer === null) this.#watchIdle();
   }
@@ -415,11 +415,13 @@ export class Journal {
     });
   }
 
-  /** Deletes unneeded segments. If too many remain, copies the oldest one's entries forward. */
+  /**
+   * Deletes unneeded segments. If the journal is still too large and `mayCopy` is true, copies the
+   * entries still needed from the oldest segment to the newest, so that the oldest can be deleted.
+   */
   #collectSegments(mayCopy: boolean): void {
     if (this.#state !== 'open') return;
-    // If copying is not allowed now, check again after the next flush.
-    this.#collect = !mayCopy;
+    this.#collect = !mayCopy; // If copying is not allowed now, check again after the next flush.
     const ledger = this.#ledger;
     for (const seq of ledger.segments) {
       if (seq === this.#active.seq || !ledger.isFree(seq)) break;
@@ -450,8 +452,8 @@ export class Journal {
   }
 
   /**
-   * Writes a frame that records that all earlier frames are durable. It needs no sync, because it
-   * only helps recovery to tell corruption of the last batch from a write torn by a crash.
+   * Writes a marker frame that says that all earlier frames are durable. Recovery uses the marker
+   * to tell corruption from a torn write. It is not synced, because losing it loses no data.
    */
   #markDurable(): void {
     const writer = this.#ownWriter;

@@ -1,7 +1,8 @@
 /**
- * The ledger is the journal's in-memory index: the checkpoint state of each group, and the entry
- * ranges in each segment. It reflects only durable or replayed changes, so it can be used at any
- * time to write a checkpoint or to decide whether a segment can be deleted.
+ * The ledger is the journal's in-memory index. It holds each group's state, such as its term and
+ * vote, and records which log entries are in which segment file. It includes only changes that are
+ * already on disk. It is therefore always safe to write a checkpoint from the ledger, or to use it
+ * to decide whether a segment can be deleted.
  */
 import { must } from '../base/assert.ts';
 import type { GroupId } from '../base/ids.ts';
@@ -9,7 +10,10 @@ import type { SnapshotMark } from '../raft/effects.ts';
 import type { HardState, Index } from '../raft/entry.ts';
 import type { GroupSummary } from './record.ts';
 
-/** A change made by a write. It is applied to the ledger once the write is durable. */
+/**
+ * Describes one write to the journal. The in-memory index (`Ledger`) is updated from it once the
+ * write is durable.
+ */
 export type Change =
   | {
       readonly kind: 'entries';
@@ -20,7 +24,7 @@ export type Change =
       readonly commit: Index;
     }
   | {
-      /** Entries copied forward from an older segment. */
+      /** Entries that were copied from an old segment, so that the old one can be deleted. */
       readonly kind: 'copied';
       readonly group: GroupId;
       readonly first: Index;
@@ -119,13 +123,13 @@ export class Ledger {
     return this.#groups.has(group);
   }
 
-  /** Returns the checkpoint state of every group, sorted by group id. */
+  /** Returns the state of every group (term, vote, commit index and so on), sorted by group id. */
   summaries(): GroupSummary[] {
     const groups = [...this.#groups.keys()].sort((left, right) => left - right);
     return groups.map((group) => this.summary(group));
   }
 
-  /** Returns the checkpoint state of one group. */
+  /** Returns the state of one group: its term, vote, commit index and so on. */
   summary(group: GroupId): GroupSummary {
     return { group, ...this.#group(group) };
   }

@@ -13,19 +13,20 @@ export class DirectoryLock {
   }
 
   /**
-   * Acquires the lock by keeping a write transaction open on the SQLite file `path`. Node has no
-   * flock, but SQLite uses kernel locks, which are released when the process dies, so the lock
-   * cannot go stale. Other processes can still read the holder's process id from the file.
+   * Acquires the lock by keeping a write transaction open on the SQLite file `path`. SQLite is used
+   * because Node.js has no file locking API. The kernel releases SQLite's locks when the process
+   * dies. The file stores the holder's process id, which other processes can read.
    *
-   * @throws {QuorliteError} `locked` naming the process that holds it, `disk`
+   * @throws {QuorliteError} `locked` if another process holds the lock; `disk` on an I/O error
    */
   static acquire(path: string): DirectoryLock {
     try {
       return DirectoryLock.#take(path);
     } catch (error) {
       if (!isTorn(path, error)) throw error;
-      // The file is never synced, so a crash can leave it half written. Truncating is safe: if
-      // another process has locked the file meanwhile, it keeps the lock.
+      // The file is never synced, so a crash can leave it half written. Empty it and try again.
+      // This is safe even if another process has just locked the file, because truncating a file
+      // does not release its locks.
       truncateSync(path);
       return DirectoryLock.#take(path);
     }

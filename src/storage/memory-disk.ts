@@ -34,8 +34,8 @@ export type DiskFault = 'disk' | 'disk-full' | 'killed' | { readonly wroteBytes:
 export type Volatile =
   | { readonly kind: 'sector'; readonly path: string; readonly offset: number }
   /**
-   * A file creation, rename or removal. If a crash loses it, the crash also loses all later ones in
-   * the same directory.
+   * A change to a directory: a file was created, renamed or removed. If a crash loses this change,
+   * it also loses all later changes to the same directory.
    */
   | { readonly kind: 'name'; readonly directory: string; readonly path: string };
 

@@ -1,10 +1,12 @@
 /**
- * The `meta` file holds state that must survive damage to the newest journal frames. Its two 4 KiB
- * slots are written alternately, so one is always intact. The newest valid slot is used.
+ * The `meta` file holds state that must survive damage to the end of the journal, such as each Raft
+ * group's term and vote. The file has two 4 KiB slots that are written alternately, so one is
+ * always intact. The newest valid slot is used.
  *
- * A slot is written and synced after the journal frame for a new term or vote, and before the node
- * responds in that term. So a damaged journal never makes the term go backwards, except for groups
- * that do not fit in the slot (see docs/limits.md).
+ * A new term or vote is first written to the journal, and then written and synced here. Only then
+ * does the node respond in that term. A damaged journal therefore cannot make the node forget the
+ * term. A slot has room for a limited number of groups, and any further groups lack this protection
+ * (see docs/limits.md).
  */
 import { ByteReader, ByteWriter, equalBytes } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -35,7 +37,7 @@ export interface Meta {
   /** Incremented each time a slot is written. */
   readonly version: number;
   readonly identity: Identity;
-  /** Number of the newest segment with frames. Recovery fails if that segment is missing. */
+  /** Number of the newest journal file that holds data. Recovery fails if that file is missing. */
   readonly segment: number;
   /** Sequence number of the last journal frame known to be durable. */
   readonly durableSeq: number;
@@ -95,12 +97,15 @@ export class MetaFile {
   }
 
   /**
-   * Opens the meta file, checks that it belongs to this node, and makes its newest slot durable.
+   * Opens the meta file and checks that it belongs to this node. The file has two slots, which are
+   * written alternately. This method rewrites and syncs the newer one.
    *
-   * A killed process may have left that slot only in the page cache. If the other slot were then
-   * written, a power failure could tear both. The newest slot is written again before the sync,
-   * because after a failed sync the kernel treats unwritten pages as clean and would skip them.
-   * Writing identical bytes cannot damage a slot that was already durable.
+   * The sync is needed because a killed process may have left that slot only in the page cache. A
+   * power failure during the next write, which goes to the other slot, could then damage both.
+   *
+   * The rewrite is needed because an earlier sync may have failed. The kernel then marks the
+   * unwritten pages as clean, so another sync alone would skip them. The rewrite is safe, because
+   * it writes identical bytes.
    *
    * @throws {QuorliteError} `corrupt` if neither slot is valid, `wrong-version`,
    * `wrong-incarnation`
@@ -174,9 +179,9 @@ function slotOffset(version: number): number {
   return (version % 2) * META_SLOT_BYTES;
 }
 
-/** Encodes a slot with as many groups as fit. */
+/** Encodes `meta` as a fixed-size slot of the meta file. Groups that do not fit are left out. */
 export function encodeSlot(meta: Meta): { readonly bytes: Uint8Array; readonly groups: number } {
-  // Many groups vote for the same few nodes, so a vote is stored as an index into `names`.
+  // To save space, each node id is stored once, in `names`. A group's vote is an index into it.
   const names: string[] = [];
   const list = new ByteWriter(META_SLOT_BYTES);
   const nameBytes = new ByteWriter(META_SLOT_BYTES);

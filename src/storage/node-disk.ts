@@ -51,8 +51,8 @@ export class NodeDisk implements Disk {
       const found = fs.lstatSync(path);
       const isSmall = found.size < LARGE_BYTES || process.platform === 'win32';
       if (found.isDirectory()) fs.rmdirSync(path);
-      // Gradual deletion truncates the file, which would destroy the data for any open handle or
-      // other hard link. Such files are only unlinked.
+      // Large files are normally deleted by truncating them in steps. A file that is still open or
+      // has another hard link must keep its data, so it is only unlinked.
       else if (isSmall || found.nlink > 1 || this.#open.includes(found.ino)) fs.unlinkSync(path);
       else {
         const descriptor = fs.openSync(path, 'r+');

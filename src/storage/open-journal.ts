@@ -32,7 +32,10 @@ export interface OpenedJournal {
   readonly report: RecoveryReport;
 }
 
-/** Recovers a journal and starts a new, synced segment with a checkpoint and any repairs. */
+/**
+ * Opens the journal and recovers its contents. Then starts a new segment file, writes the recovered
+ * state and any repairs to that file, and syncs it.
+ */
 export function openJournal(options: JournalOptions): OpenedJournal {
   const { disk, directory, segmentBytes } = options;
   assert(

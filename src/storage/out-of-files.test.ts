@@ -10,7 +10,8 @@ test('the journal retries background work that fails for lack of file descriptor
     const clock = new TestClock();
     const disk = testDisk(clock);
     openTestJournal(disk, clock).journal.close();
-    // Reopening deletes the first segment and creates a spare. Inject faults from the deletion on.
+    // When reopened, the journal deletes its first segment file and creates a spare one. Start
+    // injecting faults when that deletion is attempted.
     let hasStarted = false;
     disk.fault = ({ operation }) => {
       hasStarted ||= operation === 'remove';

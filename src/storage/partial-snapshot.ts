@@ -98,8 +98,8 @@ export class PartialSnapshot {
   }
 
   /**
-   * Calls `done` as soon as no sync of this file is in progress. Wait for it before requesting more
-   * chunks, so that the transfer does not slow down other writes to the disk.
+   * Calls `done` as soon as no sync of this file is in progress. The caller should request the next
+   * chunk only then, so that the transfer does not overload the disk.
    */
   whenSynced(done: () => void): void {
     if (this.#waiting === null) done();

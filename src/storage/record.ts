@@ -33,9 +33,9 @@ export interface GroupSummary {
 /** The first frame of a segment. It holds the state needed to start replay there. */
 export interface Checkpoint {
   /**
-   * Sequence number of the last frame to replay from older segments. Those segments may contain
-   * later frames that were not known to be durable at a restart. Recovery copied such frames to
-   * this segment, after the checkpoint.
+   * Sequence number of the last frame to replay from older segments. Any later frames in those
+   * segments are skipped. They might not have been synced before a restart, so recovery wrote them
+   * again in this segment, after the checkpoint.
    */
   readonly previousEnd: number;
   /**

@@ -1,11 +1,13 @@
 /**
- * Journal recovery replays the frames and classifies any damage.
+ * Journal recovery replays the frames (the journal's records) and classifies any damage.
  *
- * Each frame records the last frame that was durable when it was written. `durableSeq` is the
- * highest such value in any frame or in the meta file. A damaged or missing frame up to
- * `durableSeq` was acknowledged, so it is corrupt. After `durableSeq`, the first damaged frame ends
- * the journal. It is torn if part of it was never written, as after a crash, and ambiguous
- * otherwise.
+ * Each frame stores the sequence number of the newest durable frame at the time of writing.
+ * `durableSeq` is the highest such number in any frame or in the meta file.
+ *
+ * - Frames up to `durableSeq` were synced, so a damaged or missing one is reported as `corrupt`.
+ * - After `durableSeq`, replay stops at the first damaged frame. That frame is reported as `torn`
+ *   if part of it was never written, as happens in a crash. Otherwise it is reported as
+ *   `ambiguous`.
  *
  * Intact frames after `durableSeq` may exist only in the page cache, because a sync may have
  * failed. They are copied to a new segment and synced before they are used. A segment that was open
@@ -36,15 +38,15 @@ export interface MovedFrame {
 /** The result of reading and replaying the segments. */
 export interface Recovered {
   readonly replay: Replay;
-  /** The checkpoint that starts the new segment. It does not include the `moved` frames. */
+  /** A record of the journal's state before the `moved` frames. It starts the new segment. */
   readonly checkpoint: Checkpoint;
   /** Frames that may not have been synced. They are written again after the checkpoint. */
   readonly moved: readonly MovedFrame[];
   /** A sequence number higher than that of any frame found. */
   readonly nextSeq: number;
   /**
-   * The value for the new checkpoint's `chain` field, which links a frame to its predecessor. It is
-   * the last frame's header checksum, or 0 if frames were discarded or must be copied.
+   * The header checksum of the last frame, which the new checkpoint frame stores as a link to its
+   * predecessor. The value is 0 (no link) if recovery discards or copies any frames.
    */
   readonly chain: number;
   readonly frames: number;
@@ -80,8 +82,8 @@ interface Survey {
   readonly durableSeq: number;
   readonly highestSeq: number;
   /**
-   * For each segment, the sequence number of the last frame to replay. An earlier recovery
-   * discarded any later frames, or copied them to a newer segment.
+   * For each segment, the sequence number of the last frame to replay. Frames beyond that number
+   * are obsolete: a previous run of recovery discarded them or copied them to a newer segment.
    */
   readonly limits: readonly number[];
   /** Segments to ignore, because they were started by a recovery that was interrupted. */
@@ -154,7 +156,10 @@ class Recovery {
   /** True once replay has stopped at a damaged frame, which becomes the end of the journal. */
   #cut = false;
   #lossy: string | null = null;
-  /** Damage that is not classified yet. The next valid frame shows whether frames were lost. */
+  /**
+   * Damaged bytes that have not been reported yet. The sequence number of the next valid frame will
+   * show whether they contained any frames.
+   */
   #pending: { readonly damage: Damage; readonly file: string } | null = null;
 
   constructor(options: RecoverOptions, survey: Survey) {
@@ -207,15 +212,18 @@ class Recovery {
       if (!this.#cut) this.#frame(piece, place);
     }
     this.#oldest = false;
-    // Ignore damage after this segment's last needed frame. An earlier recovery already copied any
-    // usable frames from there to a newer segment.
+    // Frames after `limit` are not needed, because an earlier recovery discarded them or copied
+    // them to a newer segment. So once replay has reached `limit`, ignore any further damage here.
     if (this.#lastSeq >= limit) this.#pending = null;
   }
 
-  /** Checks that no frames are missing between the older segments and this one's checkpoint. */
+  /**
+   * Handles the checkpoint frame that starts a segment, and checks for missing frames before it.
+   */
   #start(scan: Scan, piece: Exclude<Piece, { kind: 'damage' }>, place: Place): void {
     const { frame } = piece;
-    // This damaged checkpoint may never have been synced. `#frame` will end the journal at it.
+    // If the checkpoint is damaged and not known to have been synced, skip the checks below. The
+    // caller will treat this frame as the end of the journal.
     if (piece.kind === 'bad-payload' && frame.seq > this.#survey.durableSeq) return;
     let previousEnd = frame.seq - 1;
     if (piece.kind === 'frame') {
@@ -224,8 +232,8 @@ class Recovery {
     if (this.#oldest && piece.kind === 'frame') this.#lastSeq = previousEnd;
     const repeats = previousEnd < frame.seq - 1;
     if (repeats && !firstGroupIsWhole(scan) && frame.seq > this.#survey.durableSeq) {
-      // An earlier recovery was interrupted. The frames it was copying are still in the old
-      // segment.
+      // An earlier recovery was interrupted while copying frames into this segment. The originals
+      // are still in an older segment, so the copies can be discarded.
       this.#incompleteStart(scan, place);
     } else if (this.#lastSeq < previousEnd) this.#gap(previousEnd + 1, place);
     else this.#harmless();
@@ -315,7 +323,7 @@ class Recovery {
     this.#report('harmless', where, 'unused space contains unexpected bytes, but no data is lost');
   }
 
-  /** Ends the journal here. No later frame is known to have been acknowledged. */
+  /** Stops replay at the damage in `where`. Call only if no later frame is known to be durable. */
   #cutHere(torn: boolean, where: Pick<Finding, 'file' | 'from' | 'to'>): void {
     this.#cut = true;
     const after = `after frame ${this.#lastSeq}`;

@@ -19,7 +19,10 @@ import {
 export class Replay {
   readonly ledger: Ledger;
   readonly logs: Map<GroupId, GroupLog> = new Map();
-  /** Groups that were removed from this node and not added again. */
+  /**
+   * Describes the damaged journal record of each affected group. Damage to log entries and votes is
+   * tracked separately, in `logs` and `voteLost`.
+   */
   readonly forgotten: Set<GroupId> = new Set();
   /** Maps a group to a description of its damaged record. Excludes damaged entries and votes. */
   readonly damaged: Map<GroupId, string> = new Map();
@@ -106,7 +109,7 @@ export class Replay {
       case 'checkpoint':
       case 'durable-mark':
       case 'pad':
-        return `only a bookkeeping record of type "${frame.kind}"`;
+        return `an internal journal record of type "${frame.kind}" (no user data)`;
     }
   }
 

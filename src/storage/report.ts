@@ -29,13 +29,13 @@ export interface RecoveryReport {
   readonly frames: number;
   /** Sequence number of the last frame known to have been durable. */
   readonly durableSeq: number;
-  /** Number of frames after `durableSeq` that were copied to the new segment. */
+  /** Number of frames after `durableSeq` that recovery kept by copying them to a new file. */
   readonly framesMoved: number;
   readonly findings: readonly Finding[];
   /**
-   * A description of damage that may have destroyed frames of any group, or null if there is none.
-   * If it is set, a group that is absent from the journal may have lost all its frames, so that
-   * group must start in recovering mode too.
+   * Describes damage for which the affected replication groups are unknown; null if there is none.
+   * Such damage may have erased a group from the journal entirely. Even a group that is not found
+   * in the journal must then assume that it has lost entries.
    */
   readonly unknownGroups: string | null;
 }

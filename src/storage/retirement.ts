@@ -39,7 +39,7 @@ export class Retirement {
     if (!this.#busy) this.#next();
   }
 
-  /** Stops deleting segments, because another process may soon own the directory. */
+  /** Stops deleting segment files. After shutdown, another process may use the directory. */
   stop(): void {
     this.#stopped = true;
     this.#retry?.cancel();

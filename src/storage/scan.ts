@@ -57,8 +57,8 @@ export function scanSegment(bytes: Uint8Array, salt: number): Scan {
     const to = next?.offset ?? bytes.length;
     const torn = isTorn(bytes, at, at + FRAME_HEADER_BYTES);
     pieces.push({ kind: 'damage', damage: { from: at, to, torn } });
-    // Each header stores the checksum of the previous header. That one is unreadable here, so skip
-    // this check for the next frame.
+    // A frame's header is normally checked against the header of the previous frame. The previous
+    // header is unreadable here, so the next frame is accepted without that check.
     before = null;
     at = to;
   }
@@ -105,13 +105,14 @@ function resynchronise(bytes: Uint8Array, { at, salt, before }: Position): Frame
 }
 
 /**
- * Whether the frame expected at [from, to) appears to be incompletely written. There are two signs:
+ * Whether the frame expected at [from, to) appears to be incompletely written, as opposed to
+ * corrupted later. Either of two signs is enough:
  *
- * - It touches an all-zero sector. A crash loses whole sectors, and a written sector is never all
- *   zero (frame.ts).
- * - It extends into the zeros at the end of the file, as after a short write. Every acknowledged
- *   flush group ends with at least eight non-zero filler bytes, so corruption could look like this
- *   only by zeroing all of them too.
+ * - The frame overlaps a sector that contains only zeros. The journal never writes such a sector
+ *   (frame.ts), so the write of that sector was lost in a crash.
+ * - The file contains only zeros from some point inside the frame onward. Every complete write ends
+ *   with at least eight non-zero bytes, so the write was cut short. Corruption is unlikely to zero
+ *   all of those bytes.
  */
 function isTorn(bytes: Uint8Array, from: number, to: number): boolean {
   if (hasBlankSector(bytes, from, to)) return true;

@@ -130,6 +130,7 @@ function consecutiveSpares(
 function refuse(path: string, what: string): QuorliteError {
   return new QuorliteError(
     'corrupt',
-    `Cannot read journal segment ${path}: ${what}. A crash cannot cause this. ${RESTORE_OR_REJOIN}`,
+    `Cannot read journal segment ${path}: ${what}. ` +
+      `A crash cannot cause such damage, so it is not repaired automatically. ${RESTORE_OR_REJOIN}`,
   );
 }

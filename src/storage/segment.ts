@@ -1,6 +1,8 @@
 /**
- * Segment files are named `<16 hexadecimal digits>.seg` and numbered consecutively. Each is filled
- * with zeros before it gets its final name, and is never reused. Frames follow a header block.
+ * The journal is stored in files called segments. A segment contains a header block followed by
+ * checksummed records, called frames. Segments are numbered consecutively and named `<16
+ * hexadecimal digits>.seg`. A new segment is filled with zeros under a temporary name, and then
+ * renamed. Segment files are never reused.
  */
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
@@ -29,7 +31,7 @@ const NAME = /^[0-9a-f]{16}\.seg$/;
 export const ZERO_CHUNK_BYTES: number = 1024 * 1024;
 let zeroChunk: Uint8Array | null = null;
 
-/** Identifies the node that owns a file. It is checked when the file is opened. */
+/** Identifies the node that owns a file. The owner is checked when the file is opened. */
 export interface Identity {
   /** The node's cluster when the file was created; null if it had none yet. */
   readonly cluster: ClusterId | null;
@@ -118,8 +120,8 @@ export function decodeSegmentHeader(block: Uint8Array): SegmentHeader | null {
 }
 
 /**
- * Throws if a file was written for another data directory. The cluster id is not compared, because
- * older files keep the previous id after `DataDirectory.changeCluster`.
+ * Throws if a file belongs to a different data directory. The cluster id is not compared: a node's
+ * cluster id can change, and files written before the change still contain the old id.
  */
 export function checkIdentity(what: string, found: Identity, own: Identity): void {
   if (found.incarnation !== own.incarnation || found.node !== own.node) {

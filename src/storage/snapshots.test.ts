@@ -188,7 +188,8 @@ test('S10: a snapshot found at startup is still there after a power loss', () =>
   const store = fixture.open();
   const local = store.begin(1);
   fixture.write(local.path, STATE.subarray(0, 5000));
-  // Kill the process after the JSON file is renamed but before the directory is synced.
+  // Kill the process after the snapshot's metadata file gets its final name, but before the
+  // directory sync that makes the name durable.
   let syncs = 0;
   fixture.disk.fault = ({ operation }) =>
     syncs >= 2 || (operation === 'sync-directory' && ++syncs === 2) ? 'killed' : null;

@@ -51,7 +51,7 @@ export interface SnapshotReader {
   close(): void;
 }
 
-/** Returns the metadata for a synced and hashed file. Throws if the file must not be used. */
+/** Builds a snapshot's metadata from the size and hash of its file. Throws to reject the file. */
 type Describe = (found: FileHash) => SnapshotOffer;
 
 /** The snapshots of a node. */
@@ -149,7 +149,8 @@ export class SnapshotStore {
     const known = this.#partials.get(offer.id);
     if (known !== undefined) {
       if (known.failure === null) return { have: null, partial: known };
-      // Report the failed sync once. The sender's next attempt starts with an empty file.
+      // An earlier sync of the partly received file failed. Delete the file and throw that error.
+      // The sender's next attempt then starts from the beginning.
       known.discard();
       this.#partials.delete(offer.id);
       throw known.failure;
@@ -185,7 +186,8 @@ export class SnapshotStore {
           `${found.hash} were received; expected ${offer.size} bytes with hash ${offer.id}`,
       );
     };
-    // Wait for any sync in progress. If it fails, the final sync might not report the error again.
+    // Wait for the result of any running sync of this file before syncing it again. The operating
+    // system may report a write error only once, so the second sync could hide the failure.
     partial.whenSynced(() => {
       if (this.#cancellation.cancelled) return;
       if (partial.failure === null) this.#syncAndStore(path, end, describe);
@@ -268,7 +270,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Syncs and hashes a file, then stores it with the metadata from `describe`. Deletes it on error.
+   * Syncs and hashes the file at `path`, then stores it as a snapshot. `describe` supplies the
+   * snapshot's metadata. If one of these steps fails, the file is deleted.
    */
   #syncAndStore(path: string, done: SnapshotDone, describe: Describe): void {
     const fail = (error: unknown): void => {

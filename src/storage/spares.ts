@@ -43,9 +43,9 @@ interface Making {
 }
 
 /**
- * A pool of preallocated segments, so that switching to a new segment is fast. Each is filled with
- * zeros, one chunk per event loop turn, and synced in the background. This also detects a full disk
- * early, while spares remain, instead of during a write.
+ * A pool of empty journal files (segments) that are created in advance, so that the journal can
+ * switch to a new file quickly. Each file is filled with zeros and synced in the background. A full
+ * disk is therefore noticed before a journal write needs the space.
  */
 export class Spares {
   readonly #options: SparesOptions;
@@ -75,7 +75,7 @@ export class Spares {
     return this.#low;
   }
 
-  /** Sets the identity written to the headers of new spares. */
+  /** Sets the cluster and node identifiers that are written to the header of each new segment. */
   setIdentity(identity: Identity): void {
     this.#identity = identity;
   }
@@ -100,8 +100,8 @@ export class Spares {
       this.#nextSeq++;
       return spare;
     }
-    // A new segment must be created. Segment numbers must be consecutive, and any existing spares
-    // hold the next numbers, so delete them first.
+    // No spare file is suitable, so create a segment with the next number, `seq`. The spare files
+    // are numbered from `seq` too, so delete them first.
     for (const { seq: tooSmall, file } of this.#ready.splice(0)) {
       file.close();
       disk.remove(`${directory}/${segmentName(tooSmall)}`);
@@ -113,7 +113,7 @@ export class Spares {
     return segment;
   }
 
-  /** Creates spares in the background until the pool is full. */
+  /** Creates spare segment files in the background until `count` of them are ready. */
   refill(): void {
     const { count, clock } = this.#options;
     if (this.#stopped || this.#making !== null || this.#retry !== null) return;
@@ -150,7 +150,7 @@ export class Spares {
     }
   }
 
-  // Fills the spare with zeros, one chunk (about 0.3 ms of work) per event loop turn.
+  // Fills the new file with zeros. Each event loop turn writes one chunk, in about 0.3 ms.
   #fill(making: Making, at: number): void {
     if (making.cancelled) return;
     const { clock, segmentBytes } = this.#options;
@@ -169,8 +169,8 @@ export class Spares {
     try {
       if (error) throw error;
       disk.rename(making.temporary, `${directory}/${segmentName(making.seq)}`);
-      // The spare is not usable until this sync ends. If the journal needs a segment sooner, `take`
-      // creates one with the same name, which safely replaces this file.
+      // The new segment file joins the pool only after this directory sync. If the journal needs a
+      // segment sooner, it creates its own file with the same name, which safely replaces this one.
       disk.syncDirectorySoon(directory, (directoryError) => this.#made(making, directoryError));
     } catch (failure) {
       this.#failed(failure);

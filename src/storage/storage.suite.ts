@@ -1,4 +1,4 @@
-/** Conformance tests for `Disk`. Call `testDiskPort(name, make)` with an empty directory. */
+/** Tests that every implementation of `Disk` must pass. `testDiskPort` registers them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

@@ -16,7 +16,8 @@ test('SyncPolicy syncs inline on a fast disk and in the background on a slow one
   assert.equal(policy.isInline(MANY), true);
   assert.equal(record(policy, 50, 0.05).isInline(MANY), true);
   assert.equal(record(policy, 50, 0.5).isInline(MANY), false);
-  // Only inline syncs update the average, and now only every 33rd is inline, so it falls slowly.
+  // The disk becomes fast again, but the policy is slow to notice. It averages only the durations
+  // of inline syncs, and it now runs only one sync in 33 inline.
   assert.equal(record(policy, 60, 0.05).isInline(MANY), false);
   assert.equal(record(policy, 600, 0.05).isInline(MANY), true);
   assert.ok(policy.averageMs <= LIMITS.syncInlineMaxMs);
@@ -27,7 +28,8 @@ test('SyncPolicy probes the disk periodically, even if background syncs seem slo
   let probes = 0;
   for (let at = 0; at < 2_000 && policy.averageMs > LIMITS.syncInlineMaxMs; at++) {
     if (policy.isInline(MANY)) probes++;
-    // The disk is fast again, but each background sync appears to take five times as long.
+    // Simulate a disk that is fast again: an inline sync takes 0.1 ms. A background sync still
+    // takes 0.5 ms, because its time includes switching threads.
     policy.record(policy.isInline(MANY) ? 0.1 : 0.5, policy.isInline(MANY));
   }
   assert.ok(probes > 3 && probes < 40, `${probes} probes`);

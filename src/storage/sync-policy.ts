@@ -12,7 +12,8 @@ const WEIGHT = 1 / 16;
 const WINDOW = 100;
 
 /**
- * A flush of at most this many entries indicates low load, so a blocking sync delays little work.
+ * If a sync covers at most this many log entries, the load is considered low. Blocking the event
+ * loop for such a sync delays little other work.
  */
 const FEW_ENTRIES = 2;
 

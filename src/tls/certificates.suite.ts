@@ -11,7 +11,7 @@ import path from 'node:path';
 /** The fields of a test certificate. */
 export interface CertificateOptions {
   readonly commonName: string;
-  /** Host names and IPv4 addresses. */
+  /** The host names and IPv4 addresses for which the certificate is valid. */
   readonly names?: readonly string[];
   readonly from?: Date;
   readonly to?: Date;
@@ -87,7 +87,7 @@ export class Authority {
     );
     const signature = der('bitString', [0], sign('sha256', body, this.#key));
     const base64 = der('sequence', body, algorithm, signature).toString('base64');
-    // Avoid empty lines, which PEM parsers treat as the end of a header.
+    // PEM requires lines of at most 64 characters, none of them empty.
     const lines = (base64.match(/.{1,64}/g) ?? []).join('\n');
     return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
   }

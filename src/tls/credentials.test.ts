@@ -34,18 +34,18 @@ test('CredentialStore says what to do about files that cannot be used', () => {
   const text = folder.write('text', 'hello');
   const missing = path.join(folder.path, 'missing');
   refuses({ ...files, cert: missing }, /missing as certificate: there is no such file$/);
-  refuses({ ...files, cert: text }, /text as certificate: it is not in PEM format/);
-  refuses({ ...files, key: text }, /text as private key: it is not in PEM format/);
-  refuses({ ...files, ca: text }, /text as CA certificate: it is not in PEM format/);
+  refuses({ ...files, cert: text }, /text as certificate: the file is not in PEM format/);
+  refuses({ ...files, key: text }, /text as private key: the file is not in PEM format/);
+  refuses({ ...files, ca: text }, /text as CA certificate: the file is not in PEM format/);
   const { key } = folder.pair('second', second);
-  refuses({ ...files, key }, /second.key as private key: it does not belong to .*first.crt/);
+  refuses({ ...files, key }, /second.key as private key: the key does not match .*first.crt/);
 });
 
 test('CredentialStore refuses a private key that other users can read', () => {
   using folder = new CertificateFolder();
   const files = { ...folder.pair('first', first), ca: null };
   chmodSync(files.key, 0o644);
-  refuses(files, /first.key as private key: other users may read it; run chmod 600 /);
+  refuses(files, /first.key as private key: other users can access the key file; run chmod 600 /);
   chmodSync(files.key, 0o400);
   accepts(files);
 });
@@ -91,7 +91,7 @@ test('CredentialStore returns the new certificate after its files are replaced',
   folder.write('n.key', second.key);
   pass();
   assert.equal(store.current.cert.toString(), second.cert);
-  assert.match(lines[1] ?? '', /^info New connections use the new certificate/);
+  assert.match(lines[1] ?? '', /^info Reloaded the TLS certificate for new connections/);
   rmSync(files.key);
   pass();
   assert.equal(store.current.cert.toString(), second.cert);
@@ -124,7 +124,8 @@ test('CredentialStore keeps its certificate when a file becomes inaccessible', (
   const lines: string[] = [];
   const files = { ...folder.pair('n', first), ca: null };
   const store = new CredentialStore(files, recordingLogger(lines));
-  // Unlike a missing permission, a symlink to itself makes stat() fail even for root.
+  // Make stat() fail by replacing the key file with a symlink to itself. Removing permissions would
+  // not work when the test runs as root.
   rmSync(files.key);
   symlinkSync(files.key, files.key);
   pass();

@@ -73,7 +73,7 @@ export class CredentialStore {
     const { cert } = this.files;
     try {
       this.#credentials = readCredentials(this.files);
-      this.#logger.info?.('New connections use the new certificate', { cert });
+      this.#logger.info?.('Reloaded the TLS certificate for new connections', { cert });
       this.#warnOfDates();
     } catch (error) {
       const reason = messageOf(error);
@@ -101,7 +101,10 @@ export function dateProblem(certificate: X509Certificate): string | null {
   return null;
 }
 
-/** Returns a string that changes with the content, permissions or symlink target of any file. */
+/**
+ * Returns a fingerprint of the certificate files. The fingerprint changes whenever the content,
+ * permissions or symlink target of one of the files changes.
+ */
 function stampOf({ cert, key, ca }: CertificateFiles): string {
   const stamps = [cert, key, ca].map((path) => {
     if (path === null) return '';
@@ -109,7 +112,7 @@ function stampOf({ cert, key, ca }: CertificateFiles): string {
       const status = statSync(path, { bigint: true });
       return `${status.ino}-${status.size}-${status.mtimeNs}-${status.mode}-${status.ctimeNs}`;
     } catch (error) {
-      // The caller goes on to read the file, which fails too and reports the error.
+      // There is no need to throw. The caller reports the problem when it tries to read the file.
       return messageOf(error);
     }
   });
@@ -132,14 +135,15 @@ function readCredentials(files: CertificateFiles): Credentials {
 
 function checkKey(files: CertificateFiles, certificate: X509Certificate, key: KeyObject): void {
   if (!certificate.checkPrivateKey(key)) {
-    const text = `it does not belong to ${files.cert}. Use the key that matches this certificate`;
+    const text = `the key does not match the certificate ${files.cert}. Use the matching key`;
     throw unusable(files.key, 'private key', text);
   }
   // Windows has no POSIX permission bits.
   if (process.platform === 'win32') return;
   const { mode, uid } = statSync(files.key);
   if ((mode & (uid === 0 ? FORBIDDEN_MODE_FOR_ROOT : FORBIDDEN_MODE)) === 0) return;
-  throw unusable(files.key, 'private key', `other users may read it; run chmod 600 ${files.key}`);
+  const reason = `other users can access the key file; run chmod 600 ${files.key}`;
+  throw unusable(files.key, 'private key', reason);
 }
 
 function readPem(path: string, what: string): Buffer {
@@ -154,8 +158,9 @@ function parse<T>(path: string, what: string, make: () => T): T {
     let reason = messageOf(error);
     if (code === 'ENOENT') reason = 'there is no such file';
     else if (code === 'ERR_MISSING_PASSPHRASE')
-      reason = 'it is encrypted, which is not supported. Remove its passphrase';
-    else if (code?.startsWith('ERR_OSSL') === true) reason = `it is not in PEM format (${reason})`;
+      reason = 'encrypted private keys are not supported. Remove the passphrase from the key';
+    else if (code?.startsWith('ERR_OSSL') === true)
+      reason = `the file is not in PEM format (${reason})`;
     throw unusable(path, what, reason);
   }
 }

@@ -13,7 +13,7 @@ export class PeerTls {
   readonly #settings: PeerTlsSettings;
   readonly #store: CredentialStore;
 
-  /** @throws {QuorliteError} `configuration` when the files cannot be used */
+  /** @throws {QuorliteError} `configuration` if a certificate or key file cannot be loaded */
   constructor(settings: PeerTlsSettings, logger: Logger) {
     this.#settings = settings;
     this.#store = new CredentialStore(settings, logger);

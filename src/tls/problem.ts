@@ -21,8 +21,8 @@ const ERRORS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Verifies the remote certificate. Returns an error message, or null if it is acceptable. Call it
- * after the handshake, before trusting any data from the socket.
+ * Returns null if the remote certificate is acceptable, or else an error message. Call this
+ * function after the handshake, before trusting any data from the socket.
  */
 export function certificateProblem(socket: TLSSocket, expected: Expected): string | null {
   const certificate = socket.getPeerX509Certificate();

@@ -8,7 +8,10 @@ export interface ServerTlsSettings extends CertificateFiles {
   readonly verifyCommonName: string | null;
 }
 
-/** TLS settings between nodes. `verifyCommonName` applies to outgoing connections too. */
+/**
+ * TLS settings for connections between nodes. The inherited setting `verifyCommonName` is checked
+ * on both incoming and outgoing connections.
+ */
 export interface PeerTlsSettings extends ServerTlsSettings {
   /** The name required in other nodes' certificates; null uses the host that is dialled. */
   readonly verifyName: string | null;

@@ -45,7 +45,7 @@ test('a database is backed up after it changes, and can sleep afterwards', async
     const files = await readdir(directory);
     return files.join() === 'shop_db,shop_db.newest.json' ? true : null;
   });
-  // The schedule's frequent checks must not keep the database awake.
+  // The backup schedule checks often for changes. That must not keep an idle database loaded.
   await until('the idle database to be unloaded', () =>
     databases.main.status().databasesAwake === 1 ? true : null,
   );

@@ -35,7 +35,7 @@ test('a chain head that is unaware it was replaced cannot start a transaction', 
   await ordered('cut', 'n3 n1 n2');
   const head = await cluster.node(2).databases.find('cut');
   await execute(head, ['CREATE TABLE t AS SELECT 1 AS x']);
-  // Start the worker thread for transactions now, so that it does not use up the timeout below.
+  // Run a first transaction now, so that worker thread startup does not count against a timeout.
   const warmUp = workOf(['BEGIN IMMEDIATE', 'COMMIT']);
   await head.execute({ work: warmUp, mayStayOpen: true, timeoutMs: MS, forward: true });
   const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
@@ -74,7 +74,7 @@ for (const sql of ["UPDATE databases SET maker = ''", 'DELETE FROM databases']) 
 
 test('a minimum chain length above the number of nodes is rejected', async () => {
   const create = (chain: object) => databases.create('few', MS, { protocol: 'chain', chain });
-  await assert.rejects(create({ minimum: 4 }), /at least 4 members, but can have only 3/);
+  await assert.rejects(create({ minimum: 4 }), /needs 4 members, but can have only 3/);
   await create({ minimum: 3 });
   await assert.rejects(databases.configure('few', { chain: { length: 2 } }, MS), /only 2/);
 });

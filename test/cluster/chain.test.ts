@@ -115,7 +115,7 @@ describe('a database on a chain', () => {
     await assert.rejects(set({ order: ['n9'] }), /no node "n9".*"n1"/);
     await assert.rejects(set({ order: ['n1', 'n1'] }), /unique names/);
     await assert.rejects(set({ zones: ['mars:2'] }), /no zone "mars"/);
-    await assert.rejects(set({ restartEpoch: 99 }), /current epoch is \d+, not 99/);
+    await assert.rejects(set({ restartEpoch: 99 }), /current epoch, which is \d+/);
     await assert.rejects(servedBy(database, { minIndex: 999, timeoutMs: 50 }), /not yet 999/);
     await assert.rejects(database.transferLeadership('n2', MS), /Set its "order"/);
   });
@@ -128,8 +128,7 @@ describe('a database on a chain', () => {
       code: 'unavailable',
     });
     assert.deepEqual(await rows(database, COUNT), [[1]]);
-    // A write with an idempotency key keeps waiting until its timeout, so this one succeeds once
-    // the stopped node is back.
+    // The next write has a long timeout. It waits for the stopped node to restart, then succeeds.
     const key = { client: 'test', number: 1, received: 0, since: 0, digest: '' };
     const work = workOf([['DELETE FROM t']], false);
     await Promise.all([

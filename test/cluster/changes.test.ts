@@ -19,8 +19,8 @@ async function entriesAfter(database: Database, index: number): Promise<readonly
 test('changes are recorded when enabled, and can be read on every node', async () => {
   await using cluster = await TestCluster.start(1, { trailingBytes: 0 });
   const { database, databases } = cluster.node(0);
-  // This write is slow enough to be moved to a worker thread. The changes of the next write must
-  // still be recorded.
+  // Start with a write that is slow enough to move to a worker thread. This checks that such a move
+  // does not prevent later writes from having their changes recorded.
   const many = 'WITH n(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n LIMIT 200000)';
   await execute(database, [`CREATE TABLE t AS ${many} SELECT a FROM n WHERE a < 0`]);
   const off = database.changes({ after: 0, timeoutMs: 0 });

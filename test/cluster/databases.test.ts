@@ -266,11 +266,12 @@ test('databases: a database closed by an abandoned operation is reopened', async
   await databases.create('shop', TIMEOUT_MS);
   const shop = (await databases.find('shop')) as GroupDatabase;
   await execute(shop, ['CREATE TABLE t(x)']);
-  // Keep the leader's periodic check from reopening the database until a write has been rejected.
+  // The leader periodically reopens databases that were left closed. Disable that for now, so that
+  // the test can first check that a closed database rejects writes.
   const reopen = shop.reopen.bind(shop);
   const disabled = t.mock.method(DatabaseGate.prototype, 'reopen', () => Promise.resolve());
-  // Simulate a node that closes the database to start operation 99, and then crashes. A request to
-  // reopen it for a different operation (98) must have no effect.
+  // Simulate a node that closes the database for an operation, and then crashes. 99 is the id of
+  // that operation. A request to reopen the database with another id (98) must have no effect.
   await shop.close(99, TIMEOUT_MS);
   await reopen(98, TIMEOUT_MS);
   await assert.rejects(execute(shop, ['INSERT INTO t VALUES(1)']), { code: 'moved' });

@@ -123,13 +123,13 @@ test('serve exits on SIGTERM even while an endless read is running', async (t) =
 test('demo reports no lost writes', async () => {
   const { code, stdout } = await runProgram(['demo', '--seconds', '5', '--seed', '1']);
   assert.match(stdout, /^lost +0$/m);
-  assert.match(stdout, /Nothing acknowledged was lost/);
+  assert.match(stdout, /No acknowledged write was lost/);
   assert.equal(code, 0);
 });
 
 test('demo --protocol chain kills members, and prints the outages by position', async () => {
   const { code, stdout } = await runProgram(['demo', '--protocol', 'chain', '--seconds', '3']);
-  assert.match(stdout, /^(head|middle|tail) killed +\d, time to the next write: median \d+ ms/m);
+  assert.match(stdout, /^(head|middle|tail) killed +\d time\(s\); write outage: median \d+ ms/m);
   assert.match(stdout, /^reads +[1-9]\d* linearizable, 0 wrong$/m);
   assert.equal(stdout.match(/^content of n/gm)?.length, NODES);
   assert.equal(code, 0, stdout);

@@ -98,7 +98,8 @@ test('http: a real node returns results in the documented formats', async (t) =>
     assert.equal(refused.status, 400);
     assert.match(refused.text, new RegExp(text));
   }
-  // A queued request that leaves a transaction open must not affect the rest of its batch.
+  // Queued requests are executed together in a batch. A request that leaves a transaction open must
+  // not affect the other requests.
   const queued = await Promise.all(
     [
       '["INSERT INTO dumped VALUES (1)"]',

@@ -115,8 +115,8 @@ test('M14: a leaving node stays until the leader knows which databases need it',
     .node(1)
     .leaveCluster()
     .then(() => 'left');
-  // Check that the node has not left after 2.5 seconds. That is long enough, because the leader
-  // looks for nodes that it can remove once a second.
+  // Check that the node has not left after 2.5 seconds. Once a second, the leader looks for nodes
+  // to remove, so a premature removal would have happened by then.
   const early = await Promise.race([left, once(AbortSignal.timeout(2500), 'abort')]);
   read.mock.restore();
   readable.resolve();

@@ -118,7 +118,7 @@ export class TestCluster implements AsyncDisposable {
 
 /**
  * Calls `look` repeatedly until it returns a value other than null, and returns that value. Throws
- * after `timeoutMs`, with `what` in the message as the thing that was waited for.
+ * after `timeoutMs`. `what` describes the awaited condition in the error message.
  */
 export async function until<T>(
   what: string,

@@ -106,8 +106,8 @@ test('2,000 random statements leave equal files, while a node is killed and repl
   for (const [at, node] of [...nodes.values()].entries()) {
     node.signal('SIGTERM');
     assert.equal((await node.ended()).code, 0, node.stderr);
-    // With one node stopped, a majority must include the newly added node. This command therefore
-    // returns only when the new node has caught up.
+    // Wait for the newly added node to catch up. Only two of the three nodes are still running, so
+    // this command cannot commit until both of them, including the new one, have the whole log.
     if (at === 0) await client.send({ command: 'SELECT 1' });
   }
   const files = [...nodes.keys()].map((address) =>

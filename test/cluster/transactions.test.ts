@@ -99,7 +99,7 @@ test('an abandoned transaction blocks writers until it times out with an error',
     async () => {
       for (;;) await session.run('INSERT INTO t (b) VALUES (3)');
     },
-    { code: 'transaction-ended', message: /2500 ms, the time limit/ },
+    { code: 'transaction-ended', message: /reached its limit of 2500 ms/ },
   );
   assert.deepEqual(await rows(leader, 'SELECT b FROM t'), [[2]]);
 });
@@ -137,9 +137,10 @@ test('a client that lost a reply can end its transaction with an older handle', 
     const { name } = session;
     await session.run('INSERT INTO t (b) VALUES (1)');
     database.abandon(name ?? '');
-    // If the transaction stayed open, this write would time out long before the idle limit.
+    // This write proves that `abandon` ended the transaction. An open transaction would block the
+    // write until the write timed out.
     await execute(leader, ['INSERT INTO t (b) VALUES (2)']);
-    await assert.rejects(session.run('COMMIT'), { message: /its client abandoned it/ });
+    await assert.rejects(session.run('COMMIT'), { message: /client abandoned the transaction/ });
   }
   assert.deepEqual(await rows(leader, 'SELECT DISTINCT b FROM t'), [[2]]);
 });
@@ -156,7 +157,7 @@ for (const [what, texts] of [
       await session.run('INSERT INTO t (b) VALUES (0)');
       if (what === 'second') await session.run('BEGIN IMMEDIATE', 'DELETE FROM t');
       const running = session.run(...texts);
-      // Once this later query returns, the leader has started the request above.
+      // Give the request above time to start on the leader, by waiting for a query sent after it.
       await rows(database, 'SELECT 1');
       const other = execute(leader, ['INSERT INTO t (b) VALUES (1)']);
       session.reader.leave();

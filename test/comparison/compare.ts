@@ -42,8 +42,8 @@ export interface Difference {
 const CHANGING = new Set(['time', 'time_s', 'raft_index']);
 
 /**
- * JSON keys that describe the node itself, so their values always differ. They are still compared
- * inside statement results, where they are column names.
+ * JSON keys that are not compared, because their values identify the responding node. A result
+ * column that happens to have one of these names is still compared.
  */
 const OWN = new Set(['addr', 'api_addr', 'version']);
 

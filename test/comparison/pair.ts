@@ -16,8 +16,8 @@ const DUMPS = `
   WHERE m.type = 'table' AND m.name NOT LIKE 'sqlite%' GROUP BY m.name ORDER BY m.name`;
 
 /**
- * Statements that set the last rowid and the change count to the same values on both systems. A
- * later statement that changes nothing reports these leftover values.
+ * Statements that give quorlite and rqlite the same last rowid and change count. This is needed
+ * because a statement that changes no rows can report the values left by an earlier one.
  */
 const SAME_NUMBERS = [
   'CREATE TABLE IF NOT EXISTS first(id INTEGER PRIMARY KEY)',
@@ -37,7 +37,10 @@ export class Pair {
     this.#theirs = theirs;
   }
 
-  /** Sends a request to both nodes. Returns differences in their responses and their data. */
+  /**
+   * Sends a request to the quorlite node and to the rqlite node. Returns the differences between
+   * their responses and between their database contents.
+   */
   async ask(request: ApiRequest): Promise<readonly Difference[]> {
     const [ours, theirs] = await Promise.all([this.#ours.ask(request), this.#theirs.ask(request)]);
     const answers = { ours, theirs };

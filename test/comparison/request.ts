@@ -2,7 +2,7 @@ import { Agent, request } from 'node:http';
 
 import type { Target } from '../../bench/load/connection.ts';
 
-/** A request that is sent unchanged to both systems. */
+/** A request that is sent unchanged to both quorlite and rqlite. */
 export interface ApiRequest {
   readonly method: string;
   /** Path and query string. */

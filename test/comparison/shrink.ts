@@ -3,8 +3,8 @@ import type { Pair } from './pair.ts';
 import { type ApiRequest, dataRequest } from './request.ts';
 
 /**
- * Minimizes a request sequence: removes requests and statements as long as the same kind of
- * difference still occurs.
+ * Shortens a request sequence to which quorlite and rqlite respond differently. Removes requests
+ * and statements as long as the responses still differ in the same way.
  */
 export async function shrink(
   pair: Pair,

@@ -183,9 +183,11 @@ export function oddReadOf(draw: Draw, make: () => string): string {
 }
 
 /**
- * Generates unusual SQL for a write, such as comments or empty statements. Do not send this SQL as
- * a query. rqlite loops forever, using more and more memory, if a query ends with a comment or an
- * empty statement. rqlite also keeps returning old data if a query leaves a transaction open.
+ * Generates unusual SQL for a write request, such as comments or empty statements.
+ *
+ * Do not use this SQL in a read request, where it triggers two rqlite bugs. A trailing comment or
+ * empty statement makes rqlite loop forever and use more and more memory. A transaction that is
+ * left open makes later reads return old data.
  */
 export function oddWriteOf(draw: Draw, make: () => string): string {
   switch (draw.below(10)) {

@@ -67,7 +67,8 @@ export function literalOf(draw: Draw): string {
 
 /** Generates a random parameter value as JSON text. */
 export function parameterOf(draw: Draw): string {
-  // Blob parameters, which rqlite 8.26 does not support.
+  // Occasionally generate a blob. rqlite 8.26 does not support blob parameters, so `differences.ts`
+  // lists the resulting mismatch as expected.
   if (draw.percent(3)) {
     const bytes = draw.pick(BLOBS);
     return draw.pick([

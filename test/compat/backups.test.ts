@@ -123,7 +123,8 @@ test('a valid backup survives a storage crash during an upload', { skip }, async
   await db.execute`INSERT INTO city VALUES ('Tromsø', NULL)`;
   await until('an error', async () => ((await status())?.last_error === '' ? null : true));
   await storage.start();
-  // This usually reads the old backup, but a newer upload may already have replaced it.
+  // The stored backup must still be readable. It is usually the one from before the crash, but a
+  // newer upload may already have replaced it, so the number of cities varies.
   assert(Number(await storedCities()) >= 1);
   await stores(3);
   await until('the backup error to clear', async () =>

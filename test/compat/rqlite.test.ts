@@ -1,4 +1,4 @@
-/** Tests the features of the unmodified rqlite-js client that the other clients lack. */
+/** Tests the features that are specific to the rqlite-js client. The client is unmodified. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

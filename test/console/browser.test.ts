@@ -1,5 +1,5 @@
 // The tests share one cluster and one browser page, and each depends on the tests before it. The
-// nodes run as sidecars, so that the console's shard view can be tested along with the rest.
+// nodes are started with `quorlite sidecar`, because the console shows shards only in that mode.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -60,7 +60,7 @@ function inBrowser(name: string, body: () => Promise<void>): void {
   });
 }
 
-/** Requests `target` without normalizing its path, which `fetch` would do. */
+/** Sends a GET request with exactly the path `target`. (`fetch` would normalize the path.) */
 async function head(target: string, headers = {}): Promise<IncomingMessage> {
   const [response] = await once(get(cluster.url(own), { path: target, headers }), 'response');
   return response.resume();

@@ -21,7 +21,10 @@ import { ATTEMPT_MS } from '../../src/craq/node/protocol.ts';
 import { until } from '../cluster/nodes.ts';
 import { shown, testOperations } from './operations.ts';
 
-/** The stores of processes 0 to 3, which are storage nodes. Higher numbers are coordinators. */
+/**
+ * Test processes are numbered. Processes 0 to 3 are storage nodes, and this array gives the storage
+ * backend of each. Processes 4 and up are coordinators.
+ */
 const STORES = [memoryStore, sqliteStore, lmdbStore, lmdbStore];
 const FIRST = 4;
 const root = mkdtempSync(join(tmpdir(), 'quorlite-craq-'));
@@ -139,7 +142,8 @@ test('without a majority of coordinators, only reads that allow stale data succe
   await kv(5).increment('votes');
   assert.equal(shown(await kv(1).read('votes')), '3:3');
   await running.get(5)?.close();
-  // Wait until the node itself refuses a read. A client timeout could just mean a slow machine.
+  // Wait until the node refuses a read because its lease has expired. A client timeout would not
+  // prove that, so give this client enough time to receive the node's error.
   const probe = new CraqClient({ node: address(1), timeoutMs: ATTEMPT_MS + 1000 });
   await until('the lease to end', async () =>
     /cannot reach the coordinator/.exec(await probe.read('votes').then(() => '', String)),

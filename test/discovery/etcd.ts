@@ -9,7 +9,7 @@ import { until } from '../cluster/nodes.ts';
 
 /** An etcd server with a temporary data directory. */
 export class Etcd implements AsyncDisposable {
-  /** The client address, as `host:port`. */
+  /** The address on which etcd listens for clients, as `host:port`. */
   readonly address: string;
   readonly #directory: string;
   readonly #process: ChildProcess;

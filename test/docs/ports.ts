@@ -1,6 +1,9 @@
 import { findFreePorts } from '../../src/cli/ports.ts';
 
-/** The ports that examples may use. `quorlite dev` needs the first six to stay consecutive. */
+/**
+ * The ports that examples in the docs may use. Tests map them to free ports in this order. Keep
+ * 4001 to 4006 together, because `quorlite dev` uses consecutive ports.
+ */
 const PORTS: readonly number[] = [
   4001, 4002, 4003, 4004, 4005, 4006, 4007, 4008, 1234, 1235, 1236, 3001, 3002, 3003, 6001, 6002,
   7001, 7002, 7003, 7004, 8161, 8162, 50_051, 50_052, 50_053,

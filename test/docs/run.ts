@@ -24,7 +24,10 @@ const NEEDS_CLUSTER = '[example cluster](getting-started.md';
 const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
 
-/** Rejects if a block fails, or if its output differs from the output that the page shows. */
+/**
+ * Runs the code blocks of a documentation page. Rejects if a block fails, or if its output differs
+ * from the output that the page shows.
+ */
 export async function runPage(page: Page): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const directory = stack.use(mkdtempDisposableSync(join(tmpdir(), 'quorlite-docs-'))).path;

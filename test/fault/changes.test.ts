@@ -69,7 +69,8 @@ class Consumer {
           for (const event of events) this.#take(event);
         }
       } catch (error) {
-        // The node was killed, or `move()` aborted the connection.
+        // Rethrow only failed assertions. Connection errors are expected, because the test kills
+        // nodes and aborts connections.
         if (error instanceof assert.AssertionError) throw error;
       }
     }

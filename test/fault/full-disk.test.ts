@@ -134,7 +134,8 @@ async function writeRow(url: string, id: number): Promise<Answered> {
 async function refused(cluster: FaultCluster): Promise<void> {
   const answer = await until('writes to be refused', async () => {
     const tried = await write(cluster.url(0), ['UPDATE t SET id = id WHERE 0']);
-    // Nodes notice their full disks at different times, so leadership may move during a write.
+    // A leader with a full disk may hand over to a node that has not yet noticed its own full disk.
+    // Retry a write that fails because of such a leader change.
     const isLeaderChanging = ['no-leader', 'unknown-outcome', 'superseded'].includes(tried.code);
     return isAcknowledged(tried) || isLeaderChanging ? null : tried;
   });

@@ -13,12 +13,12 @@ import { isAcknowledged, numberIn, read, write } from './sql.ts';
 const LOADS = Number(process.env['LOADS'] ?? 8);
 
 /**
- * The rows per uploaded file. They make a few megabytes, so that uploading and replicating the file
- * takes long enough to be interrupted.
+ * The number of rows in each uploaded file. This makes the file a few megabytes large, so that the
+ * test has time to interrupt its upload or replication.
  */
 const ROWS = 20_000;
 
-/** The number of writes through each node after each restart. */
+/** How many successful writes the test sends to each node after every restart of the cluster. */
 const WRITES = 50;
 
 /** Creates a SQLite file in which every row contains `mark`. */
@@ -80,10 +80,10 @@ test(`${LOADS} interrupted loads each leave the old or the complete new content`
     }, randomInt(1500));
     const outcome = await loading;
     clearTimeout(interrupt);
-    // The load may have finished before the timer killed the node.
+    // If the upload finished before the timer fired, the node is still running, so kill it now.
     if (kills) await cluster.kill(at);
     if (kills) await cluster.restart(at);
-    // The load may still complete after the client has disconnected.
+    // The cluster may finish installing the uploaded file even after the client has disconnected.
     await settled(cluster);
     const seen = await until('a node to answer', async () => {
       const sql = 'SELECT CASE WHEN min(mark) = max(mark) THEN min(mark) ELSE -1 END FROM t';

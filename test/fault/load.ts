@@ -13,7 +13,10 @@ import { isAcknowledged, write as sendWrite } from './sql.ts';
 
 const VERIFY_MS = 30_000;
 
-/** The pause after a write fails on all nodes, so that retries leave CPU for starting nodes. */
+/**
+ * The pause after a write has failed on every node. Without it, the writers would take CPU time
+ * from nodes that are starting.
+ */
 const OUTAGE_PAUSE_MS = 100;
 
 /**

@@ -110,8 +110,9 @@ isolatedTest({
     const { network, cluster, lead } = await startInNetwork(3);
     await using _ = cluster;
     const [bridge = -1, apart = -1] = cluster.others(lead.at);
-    // Nothing is written for now, so the log of the partitioned node stays up to date. An outdated
-    // log would keep that node from winning an election anyway.
+    // The test checks that a node cut off from the leader cannot depose it. Write nothing yet.
+    // Otherwise that node's log would fall behind, and it would lose elections for that reason
+    // alone.
     await cluster.ready();
     network.partition(lead.at, apart);
     await until('the node to lose contact with the leader', async () => {

@@ -26,7 +26,8 @@ export interface Dialog {
 /** Starts a streaming call. */
 export async function dialog(client: ReflectionClient, method: string): Promise<Dialog> {
   const call = await client.open(method);
-  // Unlike the stream's own iterator, this one delivers all messages before an error.
+  // If the call fails, this iterator yields the buffered messages before it throws. The stream's
+  // built-in iterator would drop them.
   const responses = on(call, 'data', { close: ['end'], highWaterMark: 1 });
   return {
     next: async (request) => {

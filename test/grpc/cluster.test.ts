@@ -237,8 +237,8 @@ test('Query waits for a client that does not read, and ends when it cancels', as
   const slow = await dialog(follower, METHOD.query);
   slow.end(rows(2000));
   await slow.next();
-  // Read a second result, which is too large for a single response. When it is complete, the
-  // smaller first query must still be waiting for its client.
+  // Run a second, larger query to its end. The first query has then had enough time to finish, but
+  // must still be in flight, because its client has stopped reading.
   const pieces = await follower.call<{ rows?: unknown[] }>(METHOD.query, rows(7000));
   assert.equal(pieces.flatMap((piece) => piece.rows ?? []).length, 7000);
   assert.equal(await inFlight(), 1);

@@ -75,7 +75,7 @@ test('live() reports changes to a result, in-process and over HTTP', async () =>
   const named = follow(db, "SELECT value AS docs FROM json_each('[1]');");
   assert.deepEqual((await named.next()).added, [{ docs: 1 }]);
   named.end();
-  await assert.rejects(follow(db, 'SELECT id FROM city', ['x']).ended, { message: /no column x/ });
+  await assert.rejects(follow(db, 'SELECT id FROM city', ['x']).ended, { message: /columns: x/ });
   const events = await fetch(`${url}/db/changes?q=SELECT+name+FROM+city`);
   const reader = (events.body as ReadableStream<Uint8Array>).getReader();
   const { value } = await reader.read();

@@ -20,7 +20,7 @@ function compare(left: string, right: string): number {
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-/** Imitates SQLite's `%.3f`, which prints 16 significant digits followed by zeros. */
+/** Formats a number with three decimal places, like SQLite's `printf('%.3f')`. */
 function realOf(value: number): string {
   return Math.abs(value) < 1e16 ? value.toFixed(3) : `${value}.000`;
 }

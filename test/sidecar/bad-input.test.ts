@@ -40,7 +40,7 @@ test('running sidecars handle misuse and failures', async (t) => {
   const logs = (pattern: RegExp) => until(String(pattern), () => pattern.exec(cluster.output(0)));
 
   await t.test('a sidecar reports a table without a primary key', async () => {
-    await logs(/The rows of keyless are not replicated: it has no primary key/);
+    await logs(/The rows of keyless are not replicated: the table has no primary key/);
   });
   await t.test('a second sidecar on the file is rejected, even via a symlink', async () => {
     symlinkSync(file, `${file}.link`);
@@ -61,7 +61,7 @@ test('running sidecars handle misuse and failures', async (t) => {
   });
   await t.test('the command suggested in the log resumes a dropped table', async () => {
     a.exec('DROP TABLE t');
-    const [, command = ''] = await logs(/dropped in this file.* run quorlite (.*?) with --keep/);
+    const [, command = ''] = await logs(/dropped locally.* run quorlite (.*?) with --keep/);
     const { stdout } = await runProgram([...command.split(' '), '--keep', 'cluster']);
     assert.equal(stdout, 'Resumed t\n');
     await shows(a, 'SELECT id FROM t', '1,2');

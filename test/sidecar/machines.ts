@@ -75,7 +75,10 @@ export class Machines implements AsyncDisposable {
     return machines;
   }
 
-  /** Waits until nothing is left to send, and the files are equal. */
+  /**
+   * Waits until every sidecar has sent all its changes and all database files have the same
+   * content.
+   */
   async converged(): Promise<void> {
     const look = async (): Promise<true | null> => {
       for (const url of this.cluster.urls)

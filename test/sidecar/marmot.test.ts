@@ -11,7 +11,10 @@ import { rowsOf } from './content.ts';
 import { openApp, TIMEOUT_MS, shows } from './machines.ts';
 import { series, TABLE } from './sql.ts';
 
-/** The commands from Marmot's README, plus a third node. Only ports and /tmp are replaced. */
+/**
+ * The command-line arguments of three nodes. The first two are from Marmot's README. The test runs
+ * them unchanged, except that it substitutes its own ports and temporary directory.
+ */
 const SESSION = [
   '-bootstrap 2@127.0.0.1:8162 -bind 127.0.0.1:8161 -bind-pane localhost:6001 ' +
     '-node-id 1 -db-path /tmp/cache-1.db',

@@ -92,7 +92,7 @@ for (const keep of ['cluster', 'local'] as const) {
     const [a, b] = await world.pair(START);
     world.write(a, "INSERT INTO t VALUES (3, 'c'); DROP TABLE t");
     await world.settle();
-    assert.deepEqual(a.status.stopped, { t: 'it was dropped in this file' });
+    assert.deepEqual(a.status.stopped, { t: 'the table was dropped locally' });
     assert.deepEqual(b.rows('SELECT count(*) FROM t INDEXED BY i'), [[3]]);
     await resume(a, keep);
     await world.converge();

@@ -5,7 +5,7 @@
 
 /**
  * Latencies are stored in units of 0.1 microseconds. Whole microseconds would be too coarse,
- * because the fastest requests take only about 20.
+ * because the fastest requests take only about 20 microseconds.
  */
 const UNITS_PER_MS = 10_000;
 const SUB_BUCKET_BITS = 6;

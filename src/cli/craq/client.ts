@@ -5,7 +5,7 @@ import { CraqClient } from '../../craq/node/client.ts';
 import type { Item } from '../../craq/operations.ts';
 import { addressOf, log, parseFlags, refuse } from './flags.ts';
 
-/** The output of a successful command: go-craq prints its nil error as `<nil>`. */
+/** Printed after a successful command. This imitates go-craq, which prints `<nil>` for no error. */
 const DONE = ['<nil>'];
 
 /** `quorlite craq client`. Resolves with the exit code. */

@@ -53,7 +53,7 @@ function optionsOf(
 ): CoordinatorOptions {
   if (rest.length > 0) refuse(`"${rest[0]}"`, 'this command takes only flags');
   if (existsSync(directory) && !statSync(directory).isDirectory()) {
-    refuse(`-f ${directory}`, 'it must be a directory. BoltDB files of go-craq cannot be read');
+    refuse(`-f ${directory}`, '-f must name a directory, not a database file as in go-craq');
   }
   const address = addressOf(flags.get('p') ?? local);
   if (isWildcard(address)) refuse(address, 'set -p to an address that other processes can reach');
@@ -84,7 +84,8 @@ function run(local: string, start: () => Promise<CraqProcess>): Promise<number> 
     await running.close();
     const failure = await running.stopped;
     if (failure instanceof QuorliteError && failure.code === 'wrong-incarnation') {
-      const remedy = 'Use that directory, or run "quorlite craq client remove ADDRESS" first';
+      const remedy =
+        'Set -f to the original data directory, or first run "quorlite craq client remove ADDRESS"';
       refuse(local, `this address joined the chain with another data directory. ${remedy}`);
     }
     if (failure !== null) throw failure;

@@ -33,10 +33,12 @@ export const protocolOptions: OptionTable<ProtocolOptions> = {
     about: 'number of zones in the chain, if --chain-zones is not set',
   }),
   chainMinimum: optional(number, {
-    about: 'minimum chain length needed to accept writes; 0 means two if possible',
+    about: 'fewest chain members needed to accept writes; 0 means 2 (1 for a one-node chain)',
   }),
   chainRestartEpoch: optional(count({ min: 0, max: 2 ** 31 }), {
-    about: 'to restart a chain that lost all members, give its epoch; writes may be lost',
+    about:
+      'restart a chain that lost all its members, which may lose writes; ' +
+      "the value must be the chain's current epoch (configuration number)",
   }),
 };
 

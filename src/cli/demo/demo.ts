@@ -172,7 +172,7 @@ function catchSignals(): Signals & Disposable {
   const all = new AbortController();
   const onSignal = (): void => {
     if (run.signal.aborted) all.abort();
-    else console.log('\nStopping and checking; press Ctrl-C again to skip the check.');
+    else console.log('\nStopping, then checking the data; press Ctrl-C again to skip the check.');
     run.abort();
   };
   const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

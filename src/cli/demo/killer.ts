@@ -6,13 +6,16 @@ import { pause } from '../wait.ts';
 import type { Outages, Role } from './outages.ts';
 import { drawMember, type Position, positionsOf } from './positions.ts';
 
-/** How many of ten kills target the leader, on average. */
+/** On average, this many out of every ten kills target the leader. */
 const LEADER_KILLS_OF_TEN = 7;
 /** Upper bound of the random pause between a recovery and the next kill. */
 const PAUSE_MS_MAX = 200;
 const POLL_MS = 20;
 const REQUEST_MS = 1000;
-/** Recovery timeout. It is longer than any election or restart takes on a busy machine. */
+/**
+ * How long to wait for the cluster to recover after a kill. This is enough for an election or a
+ * restart, even on a busy machine.
+ */
 const RECOVERY_MS_MAX = 30_000;
 
 /** A node to kill. */
@@ -49,7 +52,8 @@ export async function runKiller(settings: KillerSettings): Promise<void> {
   const enough = AbortSignal.any([signal, settings.enough]);
   const due = new Set<Position>();
   for (;;) {
-    // For a chain, choosing a victim first waits until the last killed node has rejoined.
+    // With chain replication, `inChain` waits for the previously killed node to rejoin the chain
+    // before it picks the next victim.
     const victim = await (protocol === 'chain' ? inChain(settings, due) : inRaft(settings));
     if (victim === null || enough.aborted) return;
     settings.outages.onKilled(performance.now(), victim.roles);

@@ -1,6 +1,9 @@
 import type { Position } from './positions.ts';
 
-/** A node role. Killing a node with one of these roles blocks writes until failover ends. */
+/**
+ * A role that writes depend on: Raft leader, or a position in a replication chain. If a node with
+ * such a role is killed, writes are blocked until failover ends.
+ */
 export type Role = 'leader' | Position;
 
 /**
@@ -30,7 +33,8 @@ export class Outages {
     if (this.#lastMs !== null)
       this.#longestMs = Math.max(this.#longestMs, answeredMs - this.#lastMs);
     this.#lastMs = answeredMs;
-    // A write sent before the kill does not prove recovery: its response may have been in flight.
+    // Only a write sent after the node was killed shows that the cluster has recovered. An earlier
+    // write may have been committed while the node was still alive.
     if (this.#killedMs === null || sentMs < this.#killedMs) return;
     for (const role of this.#roles)
       (this.#failoversMs[role] ??= []).push(answeredMs - this.#killedMs);
@@ -38,7 +42,10 @@ export class Outages {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  /** Records that a node was killed. Does nothing if `roles` is empty, as for a Raft follower. */
+  /**
+   * Records that a node was killed. `roles` is empty if writes do not depend on that node, such as
+   * a Raft follower. The kill is then ignored.
+   */
   onKilled(atMs: number, roles: readonly Role[]): void {
     if (roles.length === 0) return;
     this.#roles = roles;
@@ -58,7 +65,7 @@ export class Outages {
     return this.#longestMs;
   }
 
-  /** For each killed node, the time until a newly sent write succeeded. Grouped by role. */
+  /** The times from killing a node until writes worked again, grouped by that node's role. */
   get failoversMs(): Failovers {
     return this.#failoversMs;
   }

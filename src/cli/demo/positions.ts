@@ -2,7 +2,10 @@ import type { ChainView } from '../../base/chain-policy.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { below, type Random } from '../../base/prng.ts';
 
-/** The positions of a node in a chain. The coordinator is also a head, middle or tail node. */
+/**
+ * The positions that a node can hold in a replication chain. One node may hold two: its place in
+ * the chain, and the role of coordinator, which decides the chain's membership.
+ */
 export const POSITIONS = ['head', 'middle', 'tail', 'coordinator'] as const;
 
 /** One of `POSITIONS`. */

@@ -4,10 +4,10 @@ import { pause } from '../wait.ts';
 import type { Ledger } from './ledger.ts';
 import { missingStatement, MONEY, MONEY_TOTAL, TOTAL } from './schema.ts';
 
-/** Each read checks that this many of every writer's latest acknowledged writes are visible. */
+/** Each read looks for each writer's last N acknowledged writes. This is N. */
 const CHECKED_WRITES = 10;
 const TIMEOUT_MS = 2000;
-/** Pause between reads, which leaves CPU time for restarting nodes. */
+/** Pause between reads, so that nodes that are restarting get enough CPU time. */
 const PAUSE_MS = 20;
 
 /** The results of all readers. */
@@ -27,8 +27,8 @@ export interface ReaderSettings {
 }
 
 /**
- * Sends linearizable reads to random nodes until aborted. Each read must see all writes that were
- * acknowledged, or seen by this reader, before it began.
+ * Sends linearizable reads to random nodes until aborted. Each read must see every write that was
+ * acknowledged before the read began, and every write that this reader has already seen.
  */
 export async function runReader(settings: ReaderSettings): Promise<void> {
   const { urls, ledger, reads, random, signal } = settings;

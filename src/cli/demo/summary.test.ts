@@ -57,7 +57,7 @@ test('formatSummary() prints one line per result', () => {
     formatSummary(sound),
     `
 acknowledged                 1000
-unknown                      3 (1 of them were applied)
+outcome unknown              3 (1 such writes were applied)
 refused                      2
 lost                         0
 duplicated                   0
@@ -65,12 +65,12 @@ unexpected                   0
 reads                        500 linearizable, 0 wrong
 kills                        25
 longest write outage         412 ms
-head killed                  3, time to the next write: median 200 ms, max 300 ms
-tail killed                  1, time to the next write: median 500 ms, max 500 ms
+head killed                  3 time(s); write outage: median 200 ms, max 300 ms
+tail killed                  1 time(s); write outage: median 500 ms, max 500 ms
 content of n1                abcd
 content of n2                abcd
 
-Nothing acknowledged was lost, nothing happened twice, and all nodes are equal.
+No acknowledged write was lost or applied twice, and all nodes have the same data.
 `,
   );
 });

@@ -52,7 +52,7 @@ export function formatSummary(summary: Summary): string {
     ...(summary.problem === null ? [] : [line('not finished', summary.problem)]),
   ];
   const verdict = isSound(summary)
-    ? 'Nothing acknowledged was lost, nothing happened twice, and all nodes are equal.'
+    ? 'No acknowledged write was lost or applied twice, and all nodes have the same data.'
     : 'THIS RUN IS NOT CLEAN.';
   return `\n${lines.join('\n')}\n\n${verdict}\n`;
 }
@@ -61,7 +61,7 @@ function auditLines(audit: Audit | null): readonly string[] {
   if (audit === null) return [];
   return [
     line('acknowledged', String(audit.acknowledged)),
-    line('unknown', `${audit.unknown} (${audit.unknownFound} of them were applied)`),
+    line('outcome unknown', `${audit.unknown} (${audit.unknownFound} such writes were applied)`),
     line('refused', String(audit.refused)),
     line('lost', String(audit.lost)),
     line('duplicated', String(audit.duplicated)),
@@ -73,7 +73,7 @@ function failoverText(timesMs: readonly number[]): string {
   const times = medianAndMax(timesMs);
   if (times === null) return 'never needed';
   const { medianMs, maxMs } = times;
-  return `${timesMs.length}, time to the next write: median ${ms(medianMs)}, max ${ms(maxMs)}`;
+  return `${timesMs.length} time(s); write outage: median ${ms(medianMs)}, max ${ms(maxMs)}`;
 }
 
 function line(name: string, value: string): string {

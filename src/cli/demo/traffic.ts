@@ -61,7 +61,8 @@ async function outcomeOf(write: Promise<unknown>): Promise<Outcome> {
     return 'acknowledged';
   } catch (error) {
     if (!(error instanceof QuorliteError)) throw error;
-    // All other error codes guarantee that the write had no effect. The audit verifies this.
+    // Every error code except `unknown-outcome` guarantees that the write had no effect. The demo
+    // checks this against the database at the end.
     return error.code === 'unknown-outcome' ? 'unknown' : 'refused';
   }
 }

@@ -3,7 +3,7 @@ import type { Ledger, Outcome } from './ledger.ts';
 import type { Outages } from './outages.ts';
 import { writeStatements } from './schema.ts';
 
-/** Pause between writes, which leaves CPU time for restarting nodes. */
+/** Pause between writes, so that nodes that are restarting get enough CPU time. */
 const PAUSE_MS = 5;
 
 /** Runs the statements as one transaction and returns its outcome. */

@@ -145,7 +145,7 @@ function banner(nodes: readonly NodeProcess[], roles: string): string {
     `  npx quorlite shell ${first}`,
     '',
     `The console is at ${first}/console/`,
-    'Kill a node with kill -9 to see the cluster keep working. Ctrl-C stops all of them.',
+    'Kill a node with kill -9 to see the cluster keep working. Ctrl-C stops all nodes.',
     '',
   ].join('\n');
 }
@@ -164,7 +164,7 @@ function count(nodes: number): string {
 }
 
 function history(kept: boolean): string {
-  return kept ? '(kept from the last run)' : '(kept for the next run)';
+  return kept ? '(reusing the data of the last run)' : '(the data will be kept for the next run)';
 }
 
 /** Returns a relative path if `directory` is inside the working directory. */

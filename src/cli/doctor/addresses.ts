@@ -47,7 +47,7 @@ async function checkListeners(options: ServeOptions): Promise<readonly Finding[]
       findings.push(judge(check, `--${name} ${address} is available`));
     } catch (error) {
       const { message } = listenError(name === 'peer' ? 'peers' : 'clients', address, error);
-      const advice = `Change --${name}. To check a running node, use \`quorlite doctor cluster\`.`;
+      const advice = `Change --${name}, or use \`quorlite doctor cluster\` if the node is running.`;
       findings.push({ level: 'error', check, message, advice });
     }
   }

@@ -4,8 +4,8 @@ import { type Finding, judge } from './finding.ts';
 
 const MIB = 2 ** 20;
 /**
- * Minimum free disk space. A node needs room for its first journal files, and rejects writes unless
- * some space remains free after that.
+ * Minimum free disk space. It covers the journal files that a node creates at startup, plus a
+ * reserve. Without that reserve, the node rejects writes.
  */
 const FREE_BYTES_MIN = 128 * MIB;
 const FREE_BYTES_LOW = 1024 * MIB;
@@ -32,12 +32,12 @@ export function judgeSync(syncMs: number): Finding {
     [
       syncMs > SYNC_MS_SLOW,
       'warning',
-      'Every write waits for a disk sync. Put --data on a local SSD.',
+      'Disk syncs are slow, and every write waits for one. Put --data on a local SSD.',
     ],
     [
       syncMs < DISK_MS_MIN,
       'warning',
-      'This is too fast for a real disk. Put --data on persistent storage.',
+      'Syncs this fast probably do not reach a real disk. Put --data on persistent storage.',
     ],
   );
 }

@@ -27,7 +27,7 @@ const TIMEDATECTL_MS = 5000;
 export async function checkNode(options: ServeOptions): Promise<readonly Finding[]> {
   const steps = [
     ['configuration', checkOptions, 'Correct this option or file, and run the check again.'],
-    ['data', checkData, 'Check --data, the owner of its files, and the version of quorlite.'],
+    ['data', checkData, 'Check that this user and this quorlite version can read --data.'],
     ['disk', checkDisk, 'Set --data to a directory that has free space and is writable.'],
   ] as const;
   const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
@@ -73,7 +73,8 @@ function checkCertificate(files: CertificateFiles): Finding {
 function checkData({ data, id }: ServeOptions): readonly Finding[] {
   const file = path.join(data, 'quorlite.json');
   const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
-  if (stored === null || stored.hasLeft) return [judge('data', `A new node will use ${data}`)];
+  if (stored === null || stored.hasLeft)
+    return [judge('data', `${data} belongs to no cluster member, so the node will start as new`)];
   const { nodeId } = stored;
   return [
     judge('data', `${data} belongs to node ${nodeId}`, [

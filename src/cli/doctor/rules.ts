@@ -4,8 +4,8 @@ import { type Finding, judge } from './finding.ts';
 import { type Observation, samplesOf } from './observe.ts';
 
 /**
- * A larger clock offset causes a warning. Replication does not need synchronized clocks, but
- * `datetime('now')` and certificate expiry checks do.
+ * A warning is shown if a node's clock differs from this machine's by more than this. Replication
+ * does not need synchronized clocks, but `datetime('now')` and certificate expiry checks do.
  */
 const OFFSET_MS_MAX = 1000;
 
@@ -23,7 +23,7 @@ export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
         'error',
         'The node has not joined a cluster. Check --join and the node log.',
       ],
-      [2 * reached <= voters.length, 'error', `Start the other voters. ${runbook('NoLeader')}`],
+      [2 * reached <= voters.length, 'error', `Start all voting nodes. ${runbook('NoLeader')}`],
       [
         2 * (reached - 1) <= voters.length,
         'warning',
@@ -91,7 +91,7 @@ export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): read
   return [
     judgeSpace(one('disk_free_bytes')),
     syncs === 0
-      ? judge('disk', 'The node has not synced to disk yet', [
+      ? judge('disk', 'Disk latency is unknown: the node has not synced to disk yet', [
           true,
           'unknown',
           'Check again after a write.',

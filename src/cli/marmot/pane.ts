@@ -90,7 +90,7 @@ export class ControlPane {
     const { key, path } = this.#options;
     const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
     if (key === '' || !timingSafeEqual(digest(key), digest(request.headers.authorization ?? '')))
-      return [401, 'The Authorization header must equal AUTH_KEY'];
+      return [401, 'The Authorization header must equal the environment variable AUTH_KEY'];
     // Prevent cross-site request forgery. Once a user has logged in, the browser also attaches the
     // Authorization header to requests that other sites trigger.
     if (/^(?:cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? ''))
@@ -107,7 +107,10 @@ export class ControlPane {
   }
 }
 
-/** Handles /start. Ignores the requested mode and members: all nodes belong to all shards. */
+/**
+ * Handles /start by creating shards. Marmot lets the request choose the members of a shard. That
+ * choice is ignored here, because all nodes belong to all shards.
+ */
 async function start({ databases, cluster }: Call): Promise<true> {
   if (cluster < 1 || cluster > SHARDS_MAX)
     throw new Error(`Clusters are numbered from 1 to ${SHARDS_MAX}`);
@@ -164,7 +167,8 @@ async function upload({ request, path }: Call): Promise<true> {
   if (!(Number(request.headers['content-length']) <= DUMP_MIB_MAX * 2 ** 20))
     throw new Error(`The request needs a Content-Length of at most ${DUMP_MIB_MAX} MiB`);
   const headers = { 'Content-Type': request.headers['content-type'] ?? '' };
-  // oxlint-disable-next-line typescript/no-deprecated -- it buffers the body, which is limited here
+  // formData() is deprecated on servers because it reads the whole body into memory.
+  // oxlint-disable-next-line typescript/no-deprecated -- the size of the body was checked above
   const field = (await new Response(request, { headers }).formData()).get('dump');
   if (!(field instanceof Blob)) throw new Error('Send a SQLite file as the form field "dump"');
   const directory = await mkdtemp(join(tmpdir(), 'quorlite-dump-'));

@@ -38,7 +38,6 @@ export const accessOptions: OptionTable<AccessOptions> = {
   }),
   user: optional(userName(), {
     group: ACCESS,
-    about:
-      'user to log in as; to hide the password, omit it to be prompted, or use the environment',
+    about: 'user to log in as; if you give only the name, you are prompted for the password',
   }),
 };

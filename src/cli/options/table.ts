@@ -35,7 +35,7 @@ export interface OptionSources {
   /** Prefix of the environment variables, such as `QUORLITE_` in `QUORLITE_HTTP_ADVERTISE`. */
   readonly envPrefix: string;
   readonly file: ConfigFile | null;
-  /** Formats a flag name for error messages. The default is `--kebab-case`. */
+  /** Formats an option name for error messages. By default, `fooBar` becomes `--foo-bar`. */
   readonly flagName?: (name: string) => string;
 }
 

@@ -26,7 +26,7 @@ const NOTHING_DONE = 'Nothing was changed. Use --yes to create the new cluster.\
 
 function done(id: string, cluster: ClusterId): string {
   return (
-    `Node ${id} now forms cluster ${cluster}. Start it as before; other nodes join with empty ` +
-    'data directories.\n'
+    `Node ${id} is now the only member of the new cluster ${cluster}. Start it as before. ` +
+    'Other nodes must join with empty data directories.\n'
   );
 }

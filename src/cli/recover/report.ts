@@ -4,7 +4,10 @@ import type { KeptDatabase, Survivor } from '../../catalog/survivor.ts';
 /** The state found in the data directory of the surviving node. */
 export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases'>;
 
-/** Formats the report: the node's logs, what recovery may lose, and which node to recover. */
+/**
+ * Formats the report of `quorlite recover`. It shows the last log entry of each database, warns of
+ * data loss, and explains how to choose the node to recover from.
+ */
 export function describe({ id, cluster, members, databases }: Found): string {
   const rows = databases.map((database) => {
     const { index, term } = database.last;

@@ -23,7 +23,7 @@ export function addResqliteCommand(program: Command, onExit: (code: number) => v
       name: 'resqlite',
       summary: 'Replicate SQL statements, as ReSqlite does.',
       usage: '[flags]',
-      about: 'the flags of a node or of the client',
+      about: 'flags for running a node or the SQL client, as listed below',
       notes: NOTES,
       run: async (all) => (await import('./resqlite.ts')).resqlite(all),
     },

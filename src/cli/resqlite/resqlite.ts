@@ -44,7 +44,7 @@ async function runNode(flags: Flags, signal: AbortSignal): Promise<number> {
   const { startServer } = await import('../../resqlite/server.ts');
   const server = await startServer({
     address,
-    // These nodes form a new cluster. If they already run one, this node joins it instead.
+    // The nodes that create the cluster. If the cluster already exists, this node joins it.
     founders: nodes,
     directory: flags.get('data') ?? `resqlite-${parseAddress(address)?.port}`,
     functions: flags.get('functions') ?? null,

@@ -12,7 +12,7 @@ export function addRqliteCommand(program: Command, onExit: (code: number) => voi
       summary: 'Run a shell with the flags and output of the rqlite shell.',
       notes:
         'Each line is one statement, with or without a semicolon. SQL errors go to standard\n' +
-        'output. The environment variable RQLITE_HOST can also specify the node.\n',
+        'output. If no flag gives the address of the node, it is read from $RQLITE_HOST.\n',
       argument: null,
       options: rqliteOptions,
       envPrefix: 'QUORLITE_RQLITE_',

@@ -15,8 +15,8 @@ export async function runLines(shell: Shell, source: AsyncIterable<string>): Pro
       await lines.take(line.trim());
     } catch (error) {
       session.signal?.throwIfAborted();
-      // Keep an open transaction, as SQLite's shell does. If it were discarded, its remaining
-      // statements would be committed without the earlier ones.
+      // An error does not end the current transaction, just as in SQLite's shell. Otherwise the
+      // statements after the error would be committed without those before it.
       session.write(errorLine(error));
     }
     if (shell.isOver) break;

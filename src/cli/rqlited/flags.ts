@@ -45,7 +45,7 @@ const PROFILE = 'Request a profile from a running node: GET /debug/pprof';
 /** The flags of rqlited 10, and how each is handled. */
 const FLAGS: Readonly<Record<string, Flag>> = {
   version: OWN,
-  'extensions-path': missing('Write the functions in JavaScript: quorlite serve --functions'),
+  'extensions-path': missing('Load JavaScript SQL functions with quorlite serve --functions'),
   'cdc-config': option('cdcConfig'),
   'otlp-endpoint': missing(EXPORT),
   'otlp-interval': missing(EXPORT),
@@ -138,14 +138,14 @@ export function nameOf(option: string): string {
 export function truth(value: string): string {
   if (/^(1|t|T|TRUE|true|True)$/.test(value)) return 'true';
   if (/^(0|f|F|FALSE|false|False)$/.test(value)) return 'false';
-  throw new ValueError('it must be true or false');
+  throw new ValueError('the value must be true or false');
 }
 
 /** Parses a Go duration to milliseconds. @throws {ValueError} */
 export function milliseconds(value: string): number {
   const parsed = parseDuration(value);
   if (parsed !== null && parsed >= 0) return parsed;
-  throw new ValueError('it must be a duration, such as 500ms or 1m30s');
+  throw new ValueError('the value must be a duration, such as 500ms or 1m30s');
 }
 
 function duration(value: string): string | null {

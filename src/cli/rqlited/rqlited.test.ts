@@ -80,8 +80,8 @@ test('errors use the flag names of rqlited', async () => {
     '-extensions-path a.so /data': /-extensions-path: it is not supported.*--functions/,
     '-http-addr nonsense /data': /Cannot use -http-addr nonsense: /,
     '-raft-snap 0 /data': /Cannot use -raft-snap 0: it must be a whole number/,
-    '-raft-reap-node-timeout 1 /data': /-raft-reap-node-timeout 1: it must be a duration/,
-    '-raft-non-voter=maybe /data': /-raft-non-voter maybe: it must be true or false/,
+    '-raft-reap-node-timeout 1 /data': /-raft-reap-node-timeout 1: the value must be a duration/,
+    '-raft-non-voter=maybe /data': /-raft-non-voter maybe: the value must be true or false/,
     '-http-addr 0.0.0.0:1 /data': /-http-adv-addr/,
   };
   for (const [line, message] of Object.entries(cases))

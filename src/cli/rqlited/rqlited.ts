@@ -19,8 +19,8 @@ import { flagOf, isSwitch, milliseconds, nameOf, truth } from './flags.ts';
 import { takePeers } from './peers.ts';
 
 /**
- * The assumed size of a log entry. `-raft-snap` is a number of entries, but quorlite limits the log
- * that it keeps after compaction in bytes.
+ * The assumed size of a log entry. It converts the flag `-raft-snap`, a number of entries, to the
+ * number of log bytes that quorlite keeps after compaction.
  */
 const TRAILING_BYTES_PER_ENTRY = 64;
 
@@ -29,7 +29,7 @@ const DEFAULTS = { http: 'localhost:4001', peer: 'localhost:4002', discoveryKey:
 const BOOTSTRAP_TIMEOUT_MS = 120_000;
 const SNAPSHOT = { intervalMs: 10_000, entries: 8192 };
 
-/** Timeout for each step of applying flags such as `-fk` to the database at startup. */
+/** Timeout for each request that applies flags such as `-fk` (foreign keys) to the database. */
 const SETTING_MS = 30_000;
 /** The delay before flags such as `-fk` are applied again after a failure. */
 const RETRY_MS = 1000;
@@ -66,7 +66,7 @@ export async function rqlited(given: readonly string[]): Promise<number> {
   }
   const [directory, ...others] = rest;
   if (directory === undefined || others.length > 0) {
-    throw wrong('the command line: it must end with one data directory, after all flags');
+    throw wrong('The command line must end with one data directory, after all flags');
   }
   const data = path.resolve(directory);
   const options = optionsOf(flags, data);
@@ -90,8 +90,9 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
   const texts: Record<string, string> = { ...DEFAULTS, data };
   for (const [name, value] of flags) {
     const flag = flagOf(name);
-    if (flag === undefined) throw wrong(`-${name}: rqlited has no such flag`);
-    if (flag.kind === 'missing') throw wrong(`-${name}: it is not supported. ${flag.instead}`);
+    if (flag === undefined) throw wrong(`Cannot use -${name}: rqlited has no such flag`);
+    if (flag.kind === 'missing')
+      throw wrong(`Cannot use -${name}: it is not supported. ${flag.instead}`);
     // Scripts pass empty values for unused flags, so treat these as unset.
     const text = flag.kind === 'option' && value !== '' ? read(name, value, flag.toText) : null;
     if (flag.kind === 'option' && text !== null) texts[flag.name] = text;
@@ -99,8 +100,9 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
   const sources = { flags: texts, env: process.env, envPrefix: 'QUORLITE_', file: null };
   const options = resolveOptions(serveOptions, { ...sources, flagName: nameOf });
   const { join, peer, peerAdvertise, bootstrapExpect, heartbeat, electionTimeout } = options;
-  // A node added later may be given the same -bootstrap-expect and -join as the initial nodes. If
-  // -join already lists enough nodes without this one, join them instead of forming a cluster.
+  // Decide whether this node helps to create the cluster. -bootstrap-expect is the number of
+  // initial nodes. If -join lists at least that many and does not list this node, then this node is
+  // a later addition and only joins.
   const isFounder = join.length < bootstrapExpect || join.includes(peerAdvertise ?? peer);
   return {
     ...options,
@@ -111,7 +113,8 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
 }
 
 /**
- * Builds the node settings, including the flags that have no `serve` option.
+ * Builds the node settings from `options`. Also applies those rqlited flags for which `quorlite
+ * serve` has no equivalent option.
  *
  * @throws {QuorliteError} `configuration`
  */
@@ -166,7 +169,7 @@ export function databaseFlagsOf(flags: Flags): DatabaseFlags {
     const { min, max } = INTERVAL_MS;
     if (ms !== 0 && (ms < min || ms > max)) {
       const range = `${durationText(min)} to ${durationText(max)}`;
-      throw wrong(`-${name} ${value}: it must be 0 or from ${range}`);
+      throw wrong(`Cannot use -${name} ${value}: it must be 0 or from ${range}`);
     }
     intervalsMs[setting] = ms;
   }
@@ -234,10 +237,10 @@ function read<T>(name: string, value: string, parse: (value: string) => T): T {
     return parse(value);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
-    throw wrong(`-${name} ${value}: ${error.message}`);
+    throw wrong(`Cannot use -${name} ${value}: ${error.message}`);
   }
 }
 
-function wrong(reason: string): QuorliteError {
-  return new QuorliteError('configuration', `Cannot use ${reason}`);
+function wrong(message: string): QuorliteError {
+  return new QuorliteError('configuration', message);
 }

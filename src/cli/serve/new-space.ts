@@ -9,8 +9,8 @@ const BYTES_MAX = 16 * 1024 * 1024;
 
 /**
  * Stops V8's new space (the young generation) from growing once it reaches `BYTES_MAX`. V8 enlarges
- * this space when many objects survive a garbage collection. Pending requests do survive, so it
- * would otherwise grow to 128 MiB.
+ * this space when many objects survive a garbage collection, as the objects of pending requests do.
+ * Without the limit, the space would grow to 128 MiB on a busy node.
  */
 export function limitNewSpace(): void {
   const observer = new PerformanceObserver(() => {

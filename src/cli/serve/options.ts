@@ -30,7 +30,10 @@ const TLS = 'TLS:';
 const BACKUPS = 'Backups:';
 const TUNING = 'Tuning:';
 
-/** Options of `quorlite serve`; durations are milliseconds, sizes bytes, paths absolute. */
+/**
+ * Options of `quorlite serve`. Durations are in milliseconds and sizes are in bytes. Paths are
+ * absolute.
+ */
 export interface ServeOptions {
   readonly data: string;
   readonly id: string | null;
@@ -117,7 +120,9 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   httpAllowHost: option(nameList(), {
     group: ADDRESSES,
-    about: 'additional public host names that clients may use for this node; * allows any',
+    about:
+      'domain names to accept in the Host header of requests, or * for any. IP addresses, local ' +
+      'names and the hosts in --http and --http-advertise are always accepted',
     default: '',
   }),
   httpAllowOrigin: optional(text('origin'), {
@@ -126,7 +131,9 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   grpc: optional(address(), {
     group: ADDRESSES,
-    about: 'listen address for gRPC clients; shares the users, TLS and limits of --http',
+    about:
+      'listen address for gRPC clients; the HTTP settings for users, TLS and limits also apply ' +
+      'to gRPC',
   }),
   grpcAdvertise: optional(reachableAddress(), {
     group: ADDRESSES,
@@ -143,7 +150,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   join: option(addressList(), {
     group: CLUSTER,
-    about: 'peer addresses of other nodes, to bootstrap with or to join',
+    about: '--peer addresses of other nodes, used to join their cluster or to form a new one',
     default: '',
   }),
   bootstrapExpect: option(count({ min: 0, max: NODES_MAX }), {
@@ -178,7 +185,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   leaveOnStop: option(flag(), {
     group: CLUSTER,
-    about: 'on SIGTERM, also remove this node from the cluster; it restarts as a new node',
+    about: 'leave the cluster on SIGTERM; if started again, this node counts as a new node',
     default: 'false',
   }),
   reapAfter: optional(duration({ min: '1s', max: '8760h' }), {
@@ -272,8 +279,8 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   cdcConfig: optional(text('url|stdout|file'), {
     about:
-      'where to send row changes of database "main", as in rqlite; set it on all nodes. The ' +
-      'database setting "sinks" has more options',
+      'where to send the changed rows of database "main"; use the same value on all nodes. For ' +
+      'more control, use the database setting "sinks" instead',
   }),
   electionTimeout: option(duration({ min: '20ms', max: '10m' }), {
     group: TUNING,
@@ -287,7 +294,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   readWorkers: optional(count({ min: 1, max: 64 }), {
     group: TUNING,
-    about: 'threads for long reads; by default the CPU count minus one, between 2 and 4',
+    about: 'number of threads for long reads (default: CPUs minus one, at least 2, at most 4)',
   }),
   writeTimeout: option(duration({ min: '10ms', max: '1h' }), {
     group: TUNING,
@@ -296,7 +303,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   transactionIdle: option(duration({ min: '10ms', max: '50s' }), {
     group: TUNING,
-    about: 'maximum idle time of an open transaction, which blocks other writes',
+    about: 'how long an open transaction may be idle; other writes wait while it is open',
     default: '5s',
   }),
   transactionTimeout: option(duration({ min: '10ms', max: '1h' }), {

@@ -142,7 +142,7 @@ function checkJoinOptions({ bootstrapExpect, join, discovery }: ServeOptions): v
     refuse('--join and --discovery together: choose one way to find the other nodes');
   } else if (bootstrapExpect > 0 && discovery.endsWith('-kv')) {
     refuse(
-      `--bootstrap-expect with ${discovery}: one node creates the cluster and the others join it`,
+      `--bootstrap-expect with ${discovery}: in this mode, one node creates the cluster alone`,
     );
   }
 }

@@ -7,7 +7,7 @@ interface Pair {
   readonly key: string | null;
 }
 
-/** Returns the TLS settings for client connections, or null if no such option is set. */
+/** Returns the TLS settings for client connections, or null if they do not use TLS. */
 export function httpTlsOf(options: ServeOptions): ServerTlsSettings | null {
   return withPair(
     'http',
@@ -20,7 +20,7 @@ export function httpTlsOf(options: ServeOptions): ServerTlsSettings | null {
   );
 }
 
-/** Returns the TLS settings for peer connections, or null if no such option is set. */
+/** Returns the TLS settings for connections between nodes, or null if they do not use TLS. */
 export function peerTlsOf(options: ServeOptions): PeerTlsSettings | null {
   return withPair(
     'peer',

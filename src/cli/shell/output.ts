@@ -11,9 +11,10 @@ export class Output {
   progress: Pick<Progress, 'clear'> | null = null;
   #descriptor: number | null = null;
   /**
-   * When output to the file ends. `closed` means only when `close()` is called. The `.once` command
-   * sets `next`, which becomes `last` when `.once` itself finishes. In the state `last`, the file
-   * is closed after one more statement or command.
+   * When the output file will be closed:
+   * - `closed`: only when `close()` is called.
+   * - `next`: after the next statement or command. This is the state while `.once` itself runs.
+   * - `last`: after the current statement or command, which is the one that follows `.once`.
    */
   #until: 'closed' | 'next' | 'last' = 'closed';
   readonly #write: (text: string | Uint8Array) => void;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { roleOf, ScriptPlan, type PlannedRequest } from './plan.ts';
 
-/** Plans a script of one-line statements, and returns a summary of each request. */
+/** Groups a script's one-line statements into requests, and returns a summary of each request. */
 function plan(statements: readonly string[]): readonly string[] {
   const script = new ScriptPlan();
   const requests = statements.flatMap((sql, at) => script.add({ sql, line: at + 1 }));

@@ -1,9 +1,11 @@
 /**
  * Groups the statements of a script into requests.
  *
- * Statements are sent in batches, each an implicit transaction. If a statement fails, the batch
- * rolls back and the statements before it are sent again, so the script stops exactly at the first
- * error. Statements that behave differently inside a transaction are therefore never batched.
+ * Statements are sent in batches, and each batch runs as one transaction. If a statement fails, the
+ * whole batch is rolled back. The shell then resends the part of the batch before that statement,
+ * so the effect is the same as if the script had stopped at the error.
+ *
+ * Statements that behave differently inside a transaction, such as VACUUM, are never batched.
  */
 
 /** A statement and the line it begins on, counted from 1. */

@@ -7,7 +7,7 @@ import { complete, type Completion } from './complete.ts';
 import { openHistory } from './history.ts';
 import type { TypedLines } from './typed-lines.ts';
 
-/** Prompts for the next line of unfinished input, keyed by what is unfinished, such as a string. */
+/** Continuation prompts. Each key names the construct that the previous line left open. */
 const CONTINUATION = {
   statement: '...> ',
   trigger: 'trigger.> ',
@@ -65,7 +65,7 @@ export class Repl {
     this.#terminal.on('SIGINT', () => this.#cancel());
     this.#terminal.on('close', () => {
       this.#isClosed = true;
-      // Lines typed before Ctrl-D still run.
+      // If a statement is running, the shell exits later, after the queued lines have run too.
       if (this.#running === null) this.#done.resolve();
     });
   }
@@ -104,8 +104,8 @@ export class Repl {
   #remember(line: string): void {
     const { pending } = this.#options.lines;
     this.#typed.push(line);
-    // In some cases the lines must stay separate. Joining them would change a multi-line string, or
-    // make the following lines part of a `--` comment.
+    // Keep the lines as separate history entries if joining them could change the SQL. Joining
+    // would remove a line break inside quotes, or pull later lines into a `--` comment.
     const isOpen = pending === 'string' || pending === 'name' || pending === 'comment';
     if (isOpen || line.includes('--')) this.#rememberSeparately();
     else if (pending === null) this.#history.add(this.#typed.splice(0));

@@ -69,8 +69,8 @@ export function nameOf(name: string): string {
 }
 
 /**
- * Quotes an SQL identifier only if it contains special characters. Tab completion uses this,
- * because a column such as `key` would not match the typed letters if it began with a quote.
+ * Quotes an SQL identifier only if it contains special characters. Keywords are left unquoted, so
+ * that tab completion can match the input `ke` to a column named `key`.
  */
 export function quoteIfSpecial(name: string): string {
   return /^[A-Za-z_]\w*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;

@@ -28,7 +28,7 @@ export class Runner {
    * Runs one request. If a statement fails, the error has its line number. Earlier statements stay
    * applied, unless they are in the same explicit transaction.
    *
-   * @throws {ScriptError} when `onFailure` throws; later statements are not applied
+   * @throws {ScriptError} if the `onFailure` callback rethrows the error to stop the script
    */
   async run(request: PlannedRequest): Promise<void> {
     switch (request.kind) {
@@ -57,7 +57,8 @@ export class Runner {
     const outcomes = await this.#request(statements, true);
     const failed = firstFailure(outcomes, statements.length);
     if (failed === null) return this.#show(outcomes);
-    // If the commit failed, treat the last statement as the cause, so that each rerun is shorter.
+    // A failed commit is reported at the position after the last statement. Blame the last
+    // statement instead, or the code below would rerun the same batch forever.
     const at = Math.min(failed.at, statements.length - 1);
     // The whole batch was rolled back. Rerun the statements before the one that failed. One of them
     // may fail this time, for example because another client has changed the data.
@@ -133,6 +134,6 @@ function placed(error: unknown, statements: readonly PlacedStatement[]): ScriptE
   const which =
     statements.length === 1
       ? 'this statement may or may not have been applied'
-      : `the ${statements.length} statements up to line ${last} were applied fully or not at all`;
+      : `all or none of the ${statements.length} statements up to line ${last} were applied`;
   return new ScriptError(first, `the outcome is unknown: ${which} (${messageOf(error)})`);
 }

@@ -10,7 +10,7 @@ import { Session } from './session.ts';
 
 /** A fake cluster that rejects statements containing FAIL. */
 class FakeCluster implements Connection {
-  /** One line per received request: `tx` for a transaction or else `one`, then the statements. */
+  /** One line per request: a prefix (`tx` for a transaction, `one` otherwise) and the SQL. */
   readonly requests: string[] = [];
   /** Statements that took effect. */
   readonly applied: string[] = [];
@@ -130,8 +130,8 @@ test('runScript() reports an unknown outcome', async () => {
   const batch = await run('\nINSERT 1;\nINSERT 2;', cluster);
   assert.equal(
     batch.error,
-    'Cannot run x.sql:2: the outcome is unknown: the 2 statements up to line 3 were applied ' +
-      'fully or not at all (the leader was lost)',
+    'Cannot run x.sql:2: the outcome is unknown: all or none of the 2 statements up to line 3 ' +
+      'were applied (the leader was lost)',
   );
   assert.equal(cluster.requests.length, 1);
   const single = new FakeCluster();

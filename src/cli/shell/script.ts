@@ -26,7 +26,7 @@ export class ScriptReader {
     return last === null ? null : { sql: last.text, line: this.#lineAt(last.start) };
   }
 
-  /** Returns what is unfinished at the end of the input, such as a string. Null if nothing is. */
+  /** Returns the SQL construct that is still open, such as a string. Null between statements. */
   pending(): ReturnType<StatementSplitter['pending']> {
     return this.#splitter.pending();
   }

@@ -77,7 +77,7 @@ export class Session {
     return this.#runner.statements;
   }
 
-  /** Adds the next statement of a script, and runs any requests that are ready. */
+  /** Adds the next statement of a script to a batch, and runs any batches that are complete. */
   async add(statement: PlacedStatement): Promise<void> {
     const { echo, eqp } = this.is;
     // Run the pending statements first, so that their results are printed before this statement's
@@ -90,8 +90,8 @@ export class Session {
       !/^explain\b/i.test(statement.sql)
     ) {
       const plan = { ...statement, sql: `EXPLAIN QUERY PLAN ${statement.sql}` };
-      // The statement may use a table that the open transaction creates. In a transaction, the
-      // EXPLAIN is therefore sent at COMMIT, together with the other statements.
+      // The shell holds back the statements of a transaction until COMMIT. Hold back the EXPLAIN
+      // too, because it may refer to a table that one of those statements creates.
       if (this.plan.begin === null) await this.#runAll([{ kind: 'alone', statement: plan }]);
       else await this.#addToPlan(plan);
     }
@@ -131,8 +131,8 @@ export class Session {
       ready = this.plan.add(statement);
     } catch (error) {
       if (!(error instanceof ScriptError)) throw error;
-      // The statement is a misplaced BEGIN, COMMIT or ROLLBACK. As with any other failure, the
-      // statements before it must run before the error is reported.
+      // The statement is a misplaced BEGIN, COMMIT or ROLLBACK. Earlier statements may still be
+      // queued. Run them first, so that the error is reported at the right point of the script.
       await this.flush();
       this.#fail(error);
       return;
@@ -140,7 +140,7 @@ export class Session {
     try {
       await this.#runAll(ready);
     } catch (error) {
-      // `statement` may be waiting in a new batch. It comes after the failure, so it must not run.
+      // `statement` may still be queued. Discard it, because an earlier statement has failed.
       this.plan.discardBatch();
       throw error;
     }

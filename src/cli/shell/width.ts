@@ -1,10 +1,13 @@
 /**
- * Measures text in terminal columns: 2 for East Asian wide characters and emoji, 0 for combining
- * characters (Unicode Standard Annex #11, terminal practice).
+ * Measures text in terminal columns. East Asian wide characters (Unicode Standard Annex #11) and
+ * emoji take two columns. Combining characters take none.
  */
 const graphemes = new Intl.Segmenter('en', { granularity: 'grapheme' });
 
-/** Code point ranges of double-width characters, from Unicode's EastAsianWidth.txt. No emoji. */
+/**
+ * Code point ranges of double-width characters, from Unicode's EastAsianWidth.txt. Emoji are
+ * detected separately.
+ */
 const WIDE: readonly (readonly [first: number, last: number])[] = [
   [0x1100, 0x115f],
   [0x2e80, 0x303e],
@@ -24,7 +27,7 @@ const WIDE: readonly (readonly [first: number, last: number])[] = [
   [0x20000, 0x3fffd],
 ];
 
-/** Returns the width of `text` in terminal columns. It must not contain control characters. */
+/** Returns the width of `text` in terminal columns. `text` must not contain control characters. */
 export function displayWidth(text: string): number {
   if (/^[\x20-\x7e]*$/.test(text)) return text.length;
   let width = 0;

@@ -11,8 +11,9 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
       name: 'sidecar',
       summary: 'Replicate the SQLite file of an unmodified application.',
       notes:
-        'Run a sidecar beside the application on each machine. It takes the options of serve.\n' +
-        'Every machine may write, and the last write of a row wins. See docs/sidecar.md.\n',
+        'Run a sidecar beside the application on each machine. Every machine may write.\n' +
+        'If two machines change the same row, the later change wins.\n' +
+        'This command also accepts all options of `quorlite serve`. See docs/sidecar.md.\n',
       argument: null,
       options: sidecarOptions,
       envPrefix: 'QUORLITE_',
@@ -26,10 +27,10 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
       name: 'sidecar-resume',
       summary: 'Resume a table that a sidecar has stopped replicating.',
       notes:
-        "--keep cluster saves a copy of the local table, and takes the cluster's definition and\n" +
-        'rows. --keep local gives all nodes the local definition; if the table was dropped\n' +
-        'here, they drop it too.\n',
-      argument: { name: '<name>', about: 'the table, index, view or trigger to resume' },
+        "--keep cluster backs up the local table, then replaces it with the cluster's table.\n" +
+        "--keep local applies the table's local definition to all nodes.\n" +
+        'If the table was dropped locally, --keep local drops it on all nodes.\n',
+      argument: { name: '<name>', about: 'the table, index, view or trigger to replicate again' },
       options: resumeOptions,
       envPrefix: 'QUORLITE_',
       run: async (options, name) => (await import('./sidecar.ts')).resumeTable(options, name ?? ''),
@@ -47,7 +48,8 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
         '-bind-pane -replicate -verbose -cleanup',
       notes:
         'Admin API requests (-bind-pane) must send $AUTH_KEY as their Authorization header.\n' +
-        'Set options of quorlite sidecar in the environment, such as QUORLITE_CLUSTER_SECRET.\n' +
+        'To set options of `quorlite sidecar`, use environment variables.\n' +
+        'For example, QUORLITE_CLUSTER_SECRET sets --cluster-secret.\n' +
         'See docs/sidecar.md.\n',
       run: async (all) => (await import('../marmot/marmot.ts')).marmot(all),
     },

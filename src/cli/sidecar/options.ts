@@ -47,7 +47,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   transactionRows: option(count({ min: 5000, max: 10_000_000 }), {
     group,
-    about: 'split incoming transactions with more rows than this, so local writes are not blocked',
+    about: 'replicate a transaction in parts if it changes more rows than this',
     default: '100000',
   }),
   cleanup: option(flag(), {
@@ -56,9 +56,9 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
     default: 'false',
   }),
   ...serveOptions,
-  // These intervals are longer than in `serve`, because fewer heartbeats use less CPU. A slow
-  // election does not block the application, which writes to its own file. Also, if the leader's
-  // process dies, its connections close and an election starts without waiting for the timeout.
+  // The sidecar has longer default intervals than `quorlite serve`, to spend less CPU on
+  // heartbeats. Elections can take longer as a result. That does not block the application, which
+  // writes directly to its local SQLite file.
   electionTimeout: withDefault(serveOptions.electionTimeout, '3s'),
   heartbeat: withDefault(serveOptions.heartbeat, '1s'),
 };
@@ -67,6 +67,6 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
 export const resumeOptions: OptionTable<ResumeOptions> = {
   db: { ...sidecarOptions.db, group: 'Options:' },
   keep: optional(oneOf(['cluster', 'local']), {
-    about: 'which definition of the table to keep; required',
+    about: "whether to keep the cluster's or the local file's definition of the table; required",
   }),
 };

@@ -18,7 +18,8 @@ const COMMON = { notes: '', argument: USER, envPrefix: 'QUORLITE_USER_' } as con
 
 const RIGHTS_NOTES =
   '--allow replaces the permissions in one scope: a table, a database, or the cluster. Other\n' +
-  'scopes are unchanged, but --allow none also clears nested ones, such as the tables of --db.\n';
+  'scopes are unchanged. The exception is --allow none: on a database it also clears the\n' +
+  'permissions on its tables, and on the cluster it clears all permissions of the user.\n';
 
 const LIST: CommandSpec<ClusterOptions> = {
   ...COMMON,
@@ -42,7 +43,8 @@ const RIGHTS_COMMANDS: readonly CommandSpec<UserOptions>[] = [
     ...COMMON,
     name: 'add',
     summary: 'Create a user, prompting for the password.',
-    notes: `The first user needs --allow all. After that, clients must log in.\n${RIGHTS_NOTES}`,
+    notes:
+      'The first user needs --allow all. Once a user exists, clients must log in.\n' + RIGHTS_NOTES,
     options: userOptions,
     run: async (options, name) => (await import('./users.ts')).add(options, name ?? ''),
   },
@@ -87,7 +89,10 @@ export function addUserCommands(program: Command, onExit: (code: number) => void
   for (const command of TOKEN_COMMANDS) addCommand(token, command, onExit);
 }
 
-/** Builds the `run` function of a command. Commander has already checked required arguments. */
+/**
+ * Builds the `run` function of a command that changes users or tokens by calling `use`. The
+ * command-line parser has already checked that the required arguments are present.
+ */
 function change(
   use: (users: Users, name: string, token: string) => Promise<void>,
 ): CommandSpec<ClusterOptions>['run'] {

@@ -33,11 +33,13 @@ export const userOptions: OptionTable<UserOptions> = {
   db: optional(text('name'), {
     about: 'apply --allow to this database only (default: all databases)',
   }),
-  tables: optional(textList('table'), { about: 'apply --allow only to these tables of --db' }),
+  tables: optional(textList('table'), {
+    about: 'grant the --allow permissions only on these tables of the database given by --db',
+  }),
   password: optional(
     // Hide the value in errors, in case the user passes the actual password by mistake.
     { ...oneOf(['ask', 'none']), isSecret: true },
-    { about: 'ask: prompt for a password, or read it from stdin; none: allow tokens only' },
+    { about: '"ask" reads a password from a prompt or stdin; "none" allows login by token only' },
   ),
   ...clusterOptions,
 };

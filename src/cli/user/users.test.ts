@@ -16,7 +16,7 @@ test('rightsIn() changes the permissions of one scope', () => {
       { allow, db: 'shop', tables },
       { databases: { shop: { tables: { city: ['query'], 'a b': ['query'] } } } },
     ],
-    // Null removes a field and everything nested in it.
+    // An empty `allow` list revokes the permissions. In the result, null means "delete this field".
     [{ allow: [] }, { perms: null, databases: null }],
     [{ allow: [], db: 'shop' }, { databases: { shop: null } }],
     [

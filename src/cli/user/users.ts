@@ -76,8 +76,9 @@ export function describeUser(user: UserInfo): string {
 }
 
 /**
- * Converts `--allow`, `--db` and `--tables` to a permission update. `--allow none` also revokes
- * more specific permissions. For example, revoking access to a database includes its tables.
+ * Converts `--allow`, `--db` and `--tables` to an update of a user's permissions. With `--db` and
+ * no `--tables`, `--allow none` revokes the permissions on that database and on all its tables.
+ * Without `--db`, it revokes all permissions.
  *
  * @throws {QuorliteError} `configuration` for `--tables` without `--db` or `--db` without `--allow`
  */
@@ -87,9 +88,9 @@ export function rightsIn({
   tables,
 }: Pick<UserOptions, 'allow' | 'db' | 'tables'>): UserFields {
   if (tables !== null && db === null)
-    throw refusal('--tables without --db: specify the database of the tables');
+    throw refusal('Cannot use --tables without --db: specify the database of the tables');
   if (allow === null) {
-    if (db !== null) throw refusal('--db without --allow: specify the permissions');
+    if (db !== null) throw refusal('Cannot use --db without --allow: specify the permissions');
     return {};
   }
   const perms = allow.length === 0 ? null : allow;
@@ -106,6 +107,6 @@ async function passwordFor(name: string, given: UserOptions['password']): Promis
   return { password: given === 'none' ? null : await readNewPassword(name) };
 }
 
-function refusal(what: string): QuorliteError {
-  return new QuorliteError('configuration', `Cannot use ${what}`);
+function refusal(message: string): QuorliteError {
+  return new QuorliteError('configuration', message);
 }

@@ -9,7 +9,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { decodeJson, encodeJson } from '../formats.ts';
 import { ATTEMPT_MS } from './protocol.ts';
 
-/** Every node is a chain member. As in go-craq, a single remaining node still accepts writes. */
+/** The replication chain's settings. As in go-craq, it accepts writes even with one node left. */
 const POLICY = { ...DEFAULT_POLICY, minimum: 1 };
 
 /** Returns whether a process is a coordinator. Coordinators store no objects. */

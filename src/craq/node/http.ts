@@ -6,7 +6,7 @@ import { decodeJson } from '../formats.ts';
 import { VALUE_BYTES_MAX } from '../operations.ts';
 import { PATH, type Request } from './protocol.ts';
 
-/** Maximum request size. Base64 encoding and keys make a request larger than its values. */
+/** Maximum request size. It leaves room for the largest value in Base64, plus keys. */
 const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 
 /** Maximum number of concurrent requests on one connection. */

@@ -7,7 +7,7 @@ import type { Sets } from '../operations.ts';
 /** The URL path of all requests. It includes the protocol version. */
 export const PATH = '/craq/1';
 
-/** The server's timeout for one attempt, after which the client retries. */
+/** How long the server works on a request before it reports a timeout. The client may retry. */
 export const ATTEMPT_MS = 2000;
 
 /** A client request. Retries of a transaction reuse its `id`, so that it runs only once. */

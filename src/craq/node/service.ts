@@ -86,8 +86,9 @@ export class Service {
   }
 
   /**
-   * Waits until the local store is recent enough for a read. If the store may be staler than the
-   * client allows, the read is made linearizable.
+   * Waits until the local store is recent enough for a read. Returns at once if the store is known
+   * to meet the staleness limits in `consistency`. Otherwise waits until it has all writes that
+   * were committed before this call.
    */
   async #catchUp(consistency: Consistency): Promise<void> {
     const { node, replica, catalog } = this.#parts;
@@ -98,7 +99,7 @@ export class Service {
         `Cannot read from ${node.host.self.id}: ${reason}. ${this.#members()}`,
       );
     if (isCoordinator(node.host.self))
-      throw refusal('no-data', 'it is a coordinator, which stores no objects');
+      throw refusal('no-data', 'the node is a coordinator, which stores no objects');
     const now = node.clock.now();
     const isWithin =
       now - this.#freshMs <= maxStalenessMs && (maxLag === undefined || replica.isWithin(maxLag));
@@ -106,11 +107,11 @@ export class Service {
     const { kind } = await new Promise<ReadOutcome>(
       (done) => void replica.read(now + ATTEMPT_MS, done),
     );
-    if (kind === 'outside') throw refusal('unavailable', 'it is not in the chain');
+    if (kind === 'outside') throw refusal('unavailable', 'the node is not in the chain');
     if (kind !== 'ready')
       throw refusal(
         'unavailable',
-        'it is catching up, or cannot reach the coordinator or the tail of the chain',
+        'the node is catching up, or cannot reach the coordinator or the tail of the chain',
       );
     this.#freshMs = Math.max(this.#freshMs, now);
   }
@@ -131,7 +132,7 @@ export class Service {
     if (order.length === 1 && order[0] === id) {
       throw new QuorliteError(
         'membership',
-        `Cannot remove ${id}: no other node has all objects. Add a node first`,
+        `Cannot remove ${id}: it is the only node with a full copy of the data. Add a node first`,
       );
     }
     const { requests } = this.#parts.node.host;

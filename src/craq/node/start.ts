@@ -24,9 +24,12 @@ export interface CoordinatorOptions extends Pick<
   RaftNodeOptions,
   'directory' | 'listen' | 'electionTimeoutMs' | 'compactBytes' | 'logger'
 > {
-  /** `host:port`, where clients and other processes reach this one. */
+  /** The `host:port` at which clients, nodes and coordinators can reach this process. */
   readonly address: Address;
-  /** The address of a coordinator whose chain to join. If omitted, a new chain is created. */
+  /**
+   * To join an existing chain, set this to the address of one of its coordinators. If omitted, a
+   * new chain is created.
+   */
   readonly coordinator?: Address | undefined;
 }
 
@@ -35,7 +38,10 @@ export interface NodeOptions extends CoordinatorOptions {
   readonly coordinator: Address;
   /** Opens the store for the node's objects. Default: `sqliteStore`. */
   readonly store?: OpenStore;
-  /** When to load the objects' version numbers into memory. Default: `start`. */
+  /**
+   * When to load the objects' version numbers into memory: at startup (`start`, the default), or
+   * when each object is first used (`demand`).
+   */
   readonly versions?: VersionLoading;
 }
 
@@ -46,7 +52,10 @@ export interface CraqProcess {
    * clean `close`.
    */
   readonly stopped: Promise<Error | null>;
-  /** Stops the process. A node leaves the chain first, and rejoins at its next start. */
+  /**
+   * Stops this coordinator or storage node. A storage node first leaves the chain, and rejoins the
+   * chain at its next start.
+   */
   close(): Promise<void>;
 }
 
@@ -181,8 +190,8 @@ function checkRole({ host, storage }: OpenedNode, { role, directory }: Settings)
 }
 
 /**
- * Checks that the data directory and the coordinator belong to the same chain. Otherwise the node
- * would ignore its coordinator and rejoin its old chain.
+ * Throws if the data directory and the given coordinator belong to different chains. Without this
+ * check, the node would ignore that coordinator and rejoin the chain recorded in the directory.
  */
 async function checkChain(
   { host }: OpenedNode,
@@ -190,11 +199,13 @@ async function checkChain(
 ): Promise<void> {
   if (host.cluster === null || coordinator === undefined) return;
   const client = new CraqClient({ node: coordinator, timeoutMs: ATTEMPT_MS });
-  // Skip the check if the coordinator is unreachable, since it may not have started yet. A mismatch
-  // is then detected by the handshake when the two connect.
+  // The coordinator may not have started yet. If it is unreachable, assume that it belongs to this
+  // node's chain. If that is wrong, the handshake detects it when the node connects later.
   const { cluster } = await client.status().catch(() => host);
   client.close();
   if (cluster === host.cluster) return;
-  const reason = `${directory} belongs to another chain. Use its coordinator, or a new directory`;
+  const reason =
+    `the data directory ${directory} belongs to another chain. ` +
+    'Specify the coordinator of that chain, or use an empty data directory';
   throw new QuorliteError('wrong-cluster', `Cannot join ${coordinator}: ${reason}`);
 }

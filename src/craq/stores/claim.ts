@@ -8,9 +8,9 @@ const OWNER = 'owner';
 const FORMAT = 1;
 
 /**
- * Binds a store to a data directory, so that they can only be used together. The log in the
- * directory is valid only for this store. Another node's store has different contents, and an empty
- * store cannot be rebuilt once the log has been compacted.
+ * Binds a key-value store to a node's data directory, so that they can only be used together. The
+ * log in the directory holds only recent writes, and relies on this store for all older ones. With
+ * an empty store or another node's store, the node would therefore have wrong data.
  *
  * @throws {QuorliteError} `configuration`
  */
@@ -21,7 +21,7 @@ export function claim(store: Store, incarnation: string, { disk, directory }: St
   const owner = encodeText(`${FORMAT} ${incarnation} ${store.isDurable ? 'durable' : 'volatile'}`);
   const found = store.get(OWNER);
   if (found === null ? store.keys('', 1).length > 0 : !equalBytes(found, owner)) {
-    refuse('it has data of another node, program or version. Give each node an empty store');
+    refuse('the store has data of another node, program or version. Give each node an empty store');
   }
   const path = `${directory}/store.owner`;
   if (!disk.exists(path)) {

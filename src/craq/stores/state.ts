@@ -22,10 +22,10 @@ const POSITION = 'position';
 
 /**
  * Maximum total size of the replies that are stored for answering retries. All nodes must evict the
- * same replies, so changing this value is a format change.
+ * same replies, so nodes with different values of this constant are incompatible.
  */
 const REPLY_BYTES_MAX = 16 * 1024 * 1024;
-/** Counted for each stored reply in addition to its length. Must be equal on all nodes. */
+/** Bytes added to each reply's size when checking `REPLY_BYTES_MAX`. Must be equal on all nodes. */
 const OVERHEAD_BYTES = 128;
 
 /** Maximum number of keys whose version is cached. For other keys it is read from the store. */
@@ -43,7 +43,7 @@ export type VersionLoading = 'start' | 'demand';
 /** The options of `StoreState`. */
 export interface StateOptions {
   readonly disk: Disk;
-  /** The directory in which a non-durable store is saved. */
+  /** If the store keeps its data only in memory, a copy of the data is saved in this directory. */
   readonly directory: string;
   readonly versions: VersionLoading;
   /**

@@ -1,6 +1,7 @@
 /**
- * Where a node keeps its committed objects: an ordered map from strings to bytes. All methods but
- * `close` are synchronous. An exception stops the node. Test an implementation with `storeCases`.
+ * Storage for a node's committed key-value data: an ordered map from strings to bytes. All methods
+ * except `close` are synchronous. If a method throws, the node stops. `storeCases` provides test
+ * cases for custom implementations.
  */
 export interface Store {
   /**
@@ -8,7 +9,7 @@ export interface Store {
    * snapshot file and the log.
    */
   readonly isDurable: boolean;
-  /** Returns a key's value, or null. Later calls must not modify the returned bytes. */
+  /** Returns a key's value, or null. The store must never modify the bytes that it has returned. */
   get(key: string): Uint8Array | null;
   /** Returns up to `limit` keys that are greater than `after`, sorted by their UTF-8 bytes. */
   keys(after: string, limit: number): readonly string[];

@@ -1,8 +1,10 @@
-// Distributes keys over several chains. At any time, at most one chain accepts requests for a given
-// key. When a chain is added, keys move only to the new chain. Each existing chain first stores the
-// new number of chains, and from then on rejects clients that still assume the old number. The new
-// chain accepts requests only once it has all its keys. Every step is idempotent, and several
-// clients may run it at once.
+// Distributes keys over several replication chains. At any time, at most one chain accepts requests
+// for a given key.
+//
+// A chain is added in three steps. First, each existing chain stores the new number of chains, and
+// from then on rejects clients that assume the old number. Second, the keys that now belong to the
+// new chain are copied to it. Third, the new chain starts to accept requests. It is safe to repeat
+// these steps, even from several clients at once.
 
 import { setTimeout } from 'node:timers/promises';
 
@@ -29,8 +31,8 @@ export interface KeyValueOptions {
    */
   readonly chains?: number;
   /**
-   * The settings, such as the length, for newly created chains. By default they are copied from the
-   * first chain.
+   * The settings of newly created chains, such as the number of nodes per chain. The default is the
+   * settings of chain 0, if that chain already exists.
    */
   readonly chain?: Partial<ChainPolicy>;
 }
@@ -87,7 +89,9 @@ class ChainSet implements Objects {
       const chain = chainOf(first, count);
       const other = others.find((key) => chainOf(key, count) !== chain);
       if (other === undefined) return this.#table(chain).transact(sets, count);
-      const reason = 'they are in different chains. Give related keys the same {tag}';
+      const reason =
+        'the keys are stored in different chains. To store keys together, ' +
+        'put the same {tag} in their names, as in {ann}cart and {ann}total';
       throw new QuorliteError(
         'invalid-request',
         `Cannot use "${first}" and "${other}" in one transaction: ${reason}`,
@@ -114,7 +118,7 @@ class ChainSet implements Objects {
     });
   }
 
-  /** Rereads the number of chains from the first chain, which is always updated first. */
+  /** Rereads the number of chains. Every chain stores it, but chain 0 is always updated first. */
   async refresh(): Promise<void> {
     const count = await this.#table(0).count();
     this.#count = Math.max(1, this.#count, count);
@@ -129,7 +133,8 @@ class ChainSet implements Objects {
     }
     await this.#create(0, policy);
     await this.refresh();
-    // Start with the newest existing chain, which may not have received all its keys yet.
+    // An earlier call may have been interrupted while it copied keys to the last existing chain.
+    // The loop therefore starts with that chain, and then adds the new ones.
     for (let chain = this.#count - 1; chain < Math.max(count, this.#count); chain++) {
       if (chain >= this.#count) await this.#create(chain, policy);
       if ((await this.#table(chain).count()) === 0) await this.#fill(chain);
@@ -152,7 +157,8 @@ class ChainSet implements Objects {
     const count = chain + 1;
     for (let from = 0; from < chain; from++) {
       await this.#table(from).raiseCount(count);
-      // Skip keys that the source chain does not own: they are left over from an interrupted move.
+      // Copy a key if it belongs to the new chain now and belonged to chain `from` before. The
+      // second test skips stale copies, which an interrupted move of keys can leave behind.
       const moves = (key: string): boolean =>
         chainOf(key, count) === chain && chainOf(key, chain) === from;
       for await (const items of this.#select(from, moves)) await this.#table(chain).adopt(items);

@@ -67,8 +67,8 @@ export class ChainTable {
   }
 
   /**
-   * Returns the total number of chains as recorded in this chain, or 0 if this chain is new and
-   * still receiving its keys.
+   * Returns the number of chains across which the keys are distributed. Each chain stores its own
+   * copy of this number. Returns 0 if this chain is new and still receiving its keys.
    */
   async count(): Promise<number> {
     const options = { ...NUMBERS, level: 'linearizable' } as const;

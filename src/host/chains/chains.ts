@@ -41,9 +41,9 @@ interface Running {
 }
 
 /**
- * Manages the chain-replicated groups of a node. It passes each chain's layout (its ordered
- * members) and the node's read lease to the chain's protocol core. It also sends status reports to
- * the chain coordinator, which runs on the catalog's leader.
+ * Manages the databases on this node that use chain replication. It informs each chain when its
+ * member list changes or this node's read lease is renewed. It also reports this node's status to
+ * the coordinator, which is the node that chooses the members of all chains.
  */
 export class Chains {
   readonly #options: NodeHostOptions;
@@ -63,7 +63,10 @@ export class Chains {
     this.#host = host;
   }
 
-  /** Applies the current catalog. A chain must be in the catalog before its group is opened. */
+  /**
+   * Updates the list of chains from the catalog. A new chain must be passed to this method before
+   * its database is opened.
+   */
   follow(catalog: ChainCatalog): void {
     this.#catalog = catalog;
     for (const group of this.#running.keys()) {
@@ -136,7 +139,7 @@ export class Chains {
     this.#reportSoon();
   }
 
-  /** Renews the lease if necessary, because a client is reading from this chain. */
+  /** Called when a read needs this node's read lease. Renews the lease if necessary. */
   needLease(group: GroupId): void {
     this.#cluster?.lease.need(this.#catalog.records.get(group)?.layout?.leaseMs ?? this.#leaseMs);
   }
@@ -165,8 +168,8 @@ export class Chains {
   }
 
   /**
-   * Leaves each chain that has enough other members, so that the chain does not have to wait for
-   * this node's lease to expire.
+   * Removes this node from its replication chains before shutdown. Otherwise, writes would block
+   * until this node's read lease expires. The node stays in any chain that would become too short.
    */
   leave(done: () => void): void {
     const { clock } = this.#ports;
@@ -194,8 +197,8 @@ export class Chains {
   }
 
   /**
-   * Passes the current layout and read lease to each chain. The layout must come first, because a
-   * renewed lease is not valid for an older layout.
+   * Gives each chain its current layout (the ordered member list), and then the read lease. The
+   * lease confirms that the layout is current, so the reverse order could confirm an outdated one.
    */
   #update(): void {
     if (this.#cluster === null) return;

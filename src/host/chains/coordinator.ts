@@ -14,8 +14,8 @@ import type { Reports } from './reports.ts';
 export const ROUNDS_PER_TIMEOUT = 5;
 
 /**
- * A node that its predecessor cannot reach is kept out of the chain for this many status report
- * intervals.
+ * If a node does not answer the node before it in the chain, it is excluded from the chain for this
+ * many status report intervals.
  */
 const SUSPECT_ROUNDS = 3 * ROUNDS_PER_TIMEOUT;
 
@@ -25,19 +25,20 @@ export interface CoordinatorPort {
   readonly cluster: () => readonly Member[];
   /** Whether a node is connected. The local node counts as connected. */
   readonly isConnected: (node: ChainNode) => boolean;
-  /** The lease duration for new chains. */
+  /** For new chains: how long a node may serve reads after its membership was last confirmed. */
   readonly leaseMs: number;
 }
 
 interface Watched {
-  /** The number of the status report interval in which the coordinator first saw the chain. */
+  /** When the coordinator first saw this chain, measured in status report intervals. */
   readonly since: number;
   suspects: readonly { readonly node: ChainNode; readonly until: number }[];
 }
 
 /**
- * Repairs and extends the chains while this node is the catalog's leader. All durable state is in
- * the catalog, so the next leader can take over as soon as each node has sent it a status report.
+ * Removes failed nodes from the replication chains and adds new nodes. It runs on the leader of the
+ * catalog, the internal database that lists all databases. The coordinator keeps all its durable
+ * state there, so a new leader can take over as soon as each node has sent it a status report.
  */
 export class Coordinator {
   readonly #port: CoordinatorPort;
@@ -69,7 +70,7 @@ export class Coordinator {
     }
   }
 
-  /** Stores a new layout for each chain that needs one. */
+  /** Decides which chains need a change of their member list, and saves the new lists. */
   decide(): void {
     if (this.#isSaving) return;
     const { records, save } = this.#port.catalog();
@@ -125,7 +126,8 @@ function unreachableIn(
   return order.filter(({ incarnation }, at) => {
     const before = reports.get(order[at - 1]?.incarnation ?? '');
     const own = reports.get(incarnation);
-    // Skip a member that has restarted. It ignores its predecessor on purpose until the next epoch.
+    // `needsEpoch` means that the member has restarted. It then ignores its predecessor until the
+    // chain is reconfigured, so its silence does not mean that it is unreachable.
     if (own === undefined || (own.epoch === epoch && own.needsEpoch)) return false;
     return before?.epoch === epoch && before.isBlocked;
   });

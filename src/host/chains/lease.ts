@@ -2,14 +2,16 @@ import type { Clock } from '../../base/clock.ts';
 import type { Index } from '../../raft/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 
-/** Timeout of one lease renewal. If reads are still waiting afterwards, they start another one. */
+/** Timeout of one attempt to renew the lease. Reads that still need the lease then try again. */
 const RENEWAL_MS = 1000;
 
 /**
- * The read lease that a node holds for all of its chains. The node renews it with a linearizable
- * read of the catalog, which proves that it knows every chain layout stored before the read began.
- * Because a renewal is only a read, the catalog keeps no list of leases. A deposed leader cannot
- * grant a lease, since it cannot confirm such a read.
+ * A lease that allows this node to serve reads of chain-replicated databases for a limited time.
+ * One lease covers all chains.
+ *
+ * The members of each chain are stored in the catalog database. The node renews its lease with a
+ * linearizable read of the catalog. After that read, the node knows of every membership change made
+ * before the read began. A renewal writes nothing to the catalog.
  */
 export class Lease {
   /** When the newest successful renewal began. */
@@ -31,13 +33,16 @@ export class Lease {
     this.#onRenewed = onRenewed;
   }
 
-  /** Renews the lease once half of `leaseMs` has passed. Only reads trigger a renewal. */
+  /** Called when a read needs the lease. Renews the lease if it is older than half of `leaseMs`. */
   need(leaseMs: number): void {
     this.#neededMs = Math.max(this.#neededMs, this.#clock.now() - leaseMs / 2);
     this.#renew();
   }
 
-  /** Called when the chains have received the layouts up to catalog entry `index`. */
+  /**
+   * Called when this node has applied the catalog up to log entry `index`. Completes a lease
+   * renewal that was waiting for those entries.
+   */
   onFollowed(index: Index): void {
     this.#followed = index;
     const renewal = this.#renewal;

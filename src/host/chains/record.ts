@@ -20,8 +20,8 @@ export interface ChainCatalog {
   /** Whether a node is kept out of all chains, whatever their policy. */
   readonly excludes?: (node: Member) => boolean;
   /**
-   * Stores new chain layouts. A layout is skipped unless its revision directly follows the stored
-   * revision. Calls `done` when the local catalog shows the result, or when the write has failed.
+   * Stores new chain layouts. A layout replaces the stored one only if its revision number is
+   * exactly one higher. Calls `done` when this node has applied the write, or the write has failed.
    */
   readonly save: (layouts: ReadonlyMap<GroupId, Layout>, done: () => void) => void;
 }

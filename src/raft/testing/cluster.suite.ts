@@ -60,7 +60,7 @@ export class Cluster {
   readonly members: Map<NodeId, Member> = new Map();
   wire: Message[] = [];
   now = 0;
-  /** The members' effects since this list was last cleared, one per line. */
+  /** A text log of what the members did, such as sending messages. Tests may clear it. */
   trace: string[] = [];
   readonly #cut = new Set<string>();
   readonly #reads = new Map<number, Index | 'failed'>();
@@ -105,7 +105,7 @@ export class Cluster {
     return this.#reads.get(context);
   }
 
-  /** Calls `listener` with all effects from now on. */
+  /** Sets a listener for the members' effects, such as messages to send and disk writes. */
   onEffects(listener: (member: Member, effects: Effects) => void): void {
     this.#onEffects = listener;
   }
@@ -117,7 +117,7 @@ export class Cluster {
     member.drain();
   }
 
-  /** Delivers the pending messages, but not the replies to them. Returns their number. */
+  /** Delivers the pending messages and returns how many there were. Any replies stay pending. */
   deliver(filter: Filter = {}): number {
     const chosen = this.take(filter);
     for (const message of chosen) if (!this.#isCut(message)) this.step(message);

@@ -72,7 +72,7 @@ export class Member {
     return this.machine.length;
   }
 
-  /** Performs the core's effects until there are none left. */
+  /** Performs all actions that Raft has requested, such as sending messages and writing to disk. */
   drain(): void {
     for (;;) {
       const effects = this.raft.takeEffects();

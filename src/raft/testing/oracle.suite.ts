@@ -12,8 +12,8 @@ const INDEX_MAX = 1_000_000;
 export class Oracle {
   readonly #leaders = new Map<Term, NodeId>();
   /**
-   * Every entry seen so far, keyed by term and index, with its data and the previous entry's term.
-   * Log Matching requires all nodes to agree on both.
+   * Every entry seen so far, keyed by term and index. Raft's Log Matching property requires all
+   * nodes to agree on an entry's `data` and on the term of the preceding entry (`before`).
    */
   readonly #entries = new Map<number, { readonly data: Uint8Array; readonly before: Term }>();
   /** The entries applied on any member, by index. */

@@ -31,12 +31,12 @@ export class Words {
   }
 }
 
-/** Runs a script command. The returned lines are printed after the members' effects. */
+/** Runs a script command. Returns lines to print after the trace of what the nodes did. */
 export type Command = (cluster: Cluster, words: Words) => readonly string[];
 
 /**
- * Runs a script and returns its text with the actual output after each `----` line. The test passes
- * if the result equals the script.
+ * Runs a test script. Each block of a script has commands, a `----` line, and the expected output.
+ * Returns the script with the actual output in place of the expected output, for comparison.
  */
 export function runScript(script: string): string {
   const cluster = new Cluster();

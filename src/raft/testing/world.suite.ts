@@ -13,7 +13,10 @@ export interface Scenario {
   readonly voters: number;
   /** Number of extra nodes that start outside the group and may be added later. */
   readonly spares: number;
-  /** If true, nodes are not told about connections, and old messages can arrive after a restart. */
+  /**
+   * If true, the network has no connections. Nodes get no connect or disconnect events, and a
+   * message sent before a node restarts can arrive after the restart.
+   */
   readonly raw: boolean;
   /** Disks may lose durable entries. The loss is detected at restart. */
   readonly lossy: boolean;

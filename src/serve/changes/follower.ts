@@ -17,7 +17,10 @@ export const KEEP_ALIVE_MS = 15_000;
 export interface Followed {
   readonly database: Database;
   readonly name: string;
-  /** The id of the last transaction that the client received. Empty for new changes only. */
+  /**
+   * The id of the last transaction that the client received. If this is empty, the client receives
+   * only changes made after it subscribed.
+   */
   readonly since: string;
   /** The tables to report changes for. Empty means all tables. */
   readonly tables: readonly string[];
@@ -31,8 +34,8 @@ export interface Followed {
 export interface ChangeBatch {
   readonly transactions: readonly ChangedTransaction[];
   /**
-   * The resume position to send to the client if the batch has no transactions. Null if the client
-   * must keep its previous position.
+   * The position from which the client can resume after this batch. It is sent if `transactions` is
+   * empty. Null if resuming here is not possible, for example in the middle of a transaction.
    */
   readonly id: string | null;
   readonly index: number;
@@ -47,7 +50,7 @@ export class Follower {
   readonly #start: number;
   #after: number | null;
 
-  /** @throws {QuorliteError} `invalid-request` */
+  /** @throws {QuorliteError} `invalid-request` if `followed.since` is malformed */
   constructor(followed: Followed) {
     const { since, tables } = followed;
     const start = since === '' ? { index: 0, count: 0 } : parsePosition(since);
@@ -87,9 +90,9 @@ export class Follower {
 }
 
 /**
- * Checks that the client may read the whole database. Per-table rights are not enough to read
- * changes. A change has the name that its table had at the time, and that name may now belong to a
- * different table or view.
+ * Checks that the client may read the whole database, which is required to subscribe to changes.
+ * Per-table rights cannot be used, because they refer to current table names. An old change may
+ * name a table that has since been renamed, and another table or view may now have that name.
  *
  * @throws {QuorliteError} `unauthorized`
  */

@@ -147,7 +147,7 @@ function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
     const start = since === '' ? null : parsePosition(since);
     const after = start === null ? null : start.index - 1;
     const part = await database.changes({ after, timeoutMs, reader: response });
-    // Rights may have been revoked during the wait.
+    // Check the client's permissions again. They may have been revoked while it waited for changes.
     checkReadsAll(await gate.admit(exchange.sender, false), name);
     const fields = { contentType: 'application/octet-stream', index: part.through };
     answers.pieces(response, 200, fields, [encodeRecords(part.records)]);

@@ -17,8 +17,8 @@ const listener = await listenGrpc('127.0.0.1:0', {
   services: resqliteServices(() => Promise.resolve([]), silentLogger),
   interceptors: [limitCalls(limits)],
 });
-// Connect on first use. Other test files may run between loading this file and running its tests,
-// and the server would close a connection that is idle for that long.
+// The session is opened on first use, not when this file loads. Other test files may run in
+// between, and the server would close the idle connection during that time.
 let session: ReturnType<typeof connect> | undefined;
 after(async () => {
   session?.destroy();

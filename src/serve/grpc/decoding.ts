@@ -1,8 +1,10 @@
 /**
  * Limits the memory used by decoded gRPC requests. A decoded message can be a hundred times larger
- * than its encoding, and stays in memory until its call ends. grpc-js decodes a message before any
- * interceptor sees it, so this module replaces the decoder in a private field of the call.
- * `decoding.test.ts` fails if a new version of grpc-js changes the private fields.
+ * than its encoding, and stays in memory until its call ends.
+ *
+ * An interceptor cannot enforce the limit, because grpc-js passes it messages that are already
+ * decoded. This module therefore replaces the decoder, which is a private field of the grpc-js call
+ * object. `decoding.test.ts` fails if a new version of grpc-js changes its private fields.
  */
 
 import { createRequire } from 'node:module';
@@ -14,16 +16,17 @@ import { silentLogger } from '../../base/logger.ts';
 import { statusOf } from './status.ts';
 
 /**
- * The methods that accept only small requests. Health checks and reflection are open to anyone. A
- * `Changes` call runs indefinitely, and keeps its request in memory all that time.
+ * Matches the gRPC methods that have a lower limit on request size. Health checks and reflection
+ * have it because they require no login. `Changes` has it because the call runs indefinitely, and
+ * its request stays in memory all that time.
  */
 const SMALL_METHODS = /^\/grpc\.|\/Changes$/;
 const SMALL_BYTES_MAX = 32_768;
 const SMALL_WAITING_MAX = 100;
 
 /**
- * Limits the fields in a protobuf message, by limiting how many 32-bit numbers the decoder may
- * read. It reads at most two for each field: the tag, and a length or value.
+ * The maximum number of 32-bit integers that the decoder may read from one protobuf message. This
+ * limits the number of fields in the message, because the decoder reads one or two per field.
  */
 const NUMBERS_MAX = 1_000_000;
 

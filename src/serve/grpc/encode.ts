@@ -16,7 +16,10 @@ const RESULT = { column: 0x0a, row: 0x12, rowsAffected: 0x18, lastInsertRowid: 0
 const ROW = { value: 0x0a };
 const VALUE = { integer: 0x08, real: 0x11, text: 0x1a, blob: 0x22 };
 
-/** Encodes a `BatchResponse`. With exactly one result, it is also a valid `ExecuteResponse`. */
+/**
+ * Encodes a `BatchResponse` message. If `results` has exactly one element, the same bytes are also
+ * a valid `ExecuteResponse` message.
+ */
 export function encodeResults(results: readonly TypedResult[], index: number): Uint8Array {
   const response = new ByteWriter();
   const part = new ByteWriter();
@@ -35,8 +38,8 @@ export function encodeResults(results: readonly TypedResult[], index: number): U
 }
 
 /**
- * Encodes columns and rows as a `QueryResponse`. The bytes can also start a `Result` message, which
- * uses the same field numbers for its columns and rows.
+ * Encodes columns and rows as a `QueryResponse` message. The output is also valid as the first part
+ * of a `Result` message, because both messages use the same field numbers for columns and rows.
  */
 export function encodeRows({ columns, types, values }: Done, withColumns: boolean): Uint8Array {
   const [response, row, value] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
@@ -56,7 +59,7 @@ export function encodeRows({ columns, types, values }: Done, withColumns: boolea
   return response.view();
 }
 
-/** Encodes a message of two strings: `Column` or `Error`. */
+/** Encodes a protobuf `Column` or `Error` message. Each consists of two string fields. */
 function pairOf(first: string, second: string): Uint8Array {
   return new ByteWriter().u8(0x0a).text(first).u8(0x12).text(second).view();
 }

@@ -22,7 +22,10 @@ export interface CallLimits {
    * anonymous health checks and reflection calls cannot use up the limit for SQL calls.
    */
   readonly callsMax: number;
-  /** The memory budget for partially received messages, and for the latest one of each stream. */
+  /**
+   * The memory budget for request messages. It covers partially received messages, and the last
+   * complete message of each streaming call.
+   */
   readonly arriving: BodyBudget;
   /** The memory budget for responses that clients have not read yet. */
   readonly unread: BodyBudget;
@@ -50,19 +53,19 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
   const counts = new Map<string, { calls: number }>();
   return (method, call) => {
     const { stream, incomingEncoding } = call as unknown as BaseCall;
-    const refuse = (what: string): void => {
-      const error = new QuorliteError('overloaded', `too many ${what}, try again later`);
+    const refuse = (reason: string): void => {
+      const error = new QuorliteError('overloaded', `${reason}, try again later`);
       call.sendStatus(statusOf(error, silentLogger));
     };
     let hasBegun = false;
     const request: ArrivingBody = new ArrivingBody(() => {
       stream.removeAllListeners('data');
       arriving.release(request);
-      // Close the stream to free its data. Report `overloaded` only if the call has not started,
-      // because that error tells the client that the call had no effect.
+      // Close the stream to free its memory. The `overloaded` error promises the client that the
+      // call had no effect, so send that error only if the call has not started.
       if (hasBegun) stream.destroy();
       else {
-        refuse('large messages are arriving');
+        refuse('too many large messages are arriving at once');
         stream.close();
       }
     });
@@ -91,7 +94,7 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
       start: (start) => {
         start({
           onReceiveMetadata: (metadata, next) => {
-            if (count.calls > callsMax) refuse(`calls are open (limit ${callsMax})`);
+            if (count.calls > callsMax) refuse(`too many calls are open (limit ${callsMax})`);
             else if (incomingEncoding === 'identity') next(metadata);
             else call.sendStatus(COMPRESSED);
           },
@@ -117,8 +120,9 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
 }
 
 /**
- * Creates an empty reservation in a memory budget, which is released when `stream` closes. If the
- * budget evicts the reservation to make room for another client, the stream is destroyed.
+ * Creates a reservation that tracks how much of `budget` the stream uses. The reservation is
+ * released when the stream closes. If the budget takes the memory back for another client, the
+ * stream is destroyed.
  */
 function reservationOf(stream: ServerHttp2Stream, budget: BodyBudget): ArrivingBody {
   const reservation: ArrivingBody = new ArrivingBody(() => {

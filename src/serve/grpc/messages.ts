@@ -41,7 +41,7 @@ export function statementOf(message: StatementMessage | null): Statement {
   };
 }
 
-/** Counts statements, but stops soon after the second, because `sql` can contain millions. */
+/** Counts the statements in `sql`. To save time, may return 'more' once it has found two. */
 function countStatements(sql: string): number | 'more' {
   const splitter = new StatementSplitter();
   let count = 0;

@@ -56,8 +56,8 @@ export function resqliteServices(port: ResqlitePort, logger: Logger): GrpcServic
       throw new QuorliteError('invalid-request', 'the request has neither a command nor a query');
     return (await port(request)).map((row) => `${row.map(textOf).join(' | ')}\n`).join('');
   };
-  // Report errors in the response message, not in the gRPC status. ReSqlite's client looks for them
-  // there, and gives up if the gRPC call itself fails.
+  // ReSqlite's client expects errors in the response message, and gives up if the gRPC call itself
+  // fails. Errors are therefore not reported as a gRPC status.
   const ClientCommand: handleUnaryCall<
     { command: string; query: string },
     ClientCommandResponse

@@ -104,7 +104,7 @@ async function* transaction(
 ): AsyncGenerator<object> {
   const opened = await openCall(parts, call);
   if (opened.key !== null) {
-    const text = 'the Transaction method does not support idempotency-key: use an atomic Batch';
+    const text = 'the Transaction RPC accepts no idempotency key: call Batch with atomic = true';
     throw new QuorliteError('invalid-request', text);
   }
   let stream: Stream | undefined;

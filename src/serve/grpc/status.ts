@@ -68,7 +68,7 @@ export class NotLeaderError extends QuorliteError {
 
 /** A statement failed. */
 export class SqlError extends QuorliteError {
-  /** SQLite's error name, such as `SQLITE_CONSTRAINT_UNIQUE`. Null for other errors. */
+  /** SQLite's error name, such as `SQLITE_CONSTRAINT_UNIQUE`. Null if SQLite supplied none. */
   readonly sqliteCode: string | null;
 
   constructor(message: string, sqliteCode: string | null) {

@@ -129,7 +129,7 @@ function* elementsOf(
   }
 }
 
-/** Encodes results as newline-terminated cursor entries. */
+/** Encodes results for the response of Hrana's cursor endpoint: one JSON object per line. */
 export function entriesOf(results: readonly HranaResult[]): Json {
   return joined(function* parts() {
     for (const [step, { kind, json }] of results.entries()) {

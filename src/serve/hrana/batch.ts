@@ -1,4 +1,4 @@
-/** Converts Hrana statements and batches to the database's types. */
+/** Parses statements and batches sent in Hrana, the protocol of libSQL's clients. */
 
 import type { Condition, Statement, Value } from '../../command/command.ts';
 import { CONDITION_DEPTH_MAX, WORK_BYTES_MAX } from '../../command/limits.ts';
@@ -23,7 +23,7 @@ let last = { sql: 'SELECT 1', statement: 'SELECT 1' };
  */
 const NO_VALUES: readonly never[] = [];
 
-/** The statements of one Hrana request. */
+/** The statements of one request in Hrana, the protocol of libSQL's clients. */
 export interface Batch {
   readonly statements: readonly Statement[];
   /** Whether at least one statement must return its rows. */
@@ -39,12 +39,12 @@ export function readBatch(given: unknown, texts: StoredTexts): Batch {
   const { steps, atomic } = objectOf(given, 'batch');
   const statements = arrayOf(steps, 'steps').map((element) => {
     const { stmt, condition } = objectOf(element, 'a step');
-    // Check the size before parsing. By repeating the id of a long stored statement, a small
-    // request could otherwise make the server parse gigabytes of SQL.
+    // A client can store SQL on the server and refer to it by id. Check the total size before
+    // parsing, because a small request that repeats one id could expand to gigabytes of SQL.
     const fields = objectOf(stmt, 'stmt');
     if (typeof fields['sql'] !== 'string') storedLength += texts.of(fields).length;
     if (storedLength > WORK_BYTES_MAX) {
-      const text = `A batch cannot have more than ${WORK_BYTES_MAX} bytes of stored SQL`;
+      const text = `The SQL that this batch refers to by sql_id exceeds ${WORK_BYTES_MAX} bytes`;
       throw new HranaError('TOO_LARGE', text);
     }
     const read = readStatement(stmt, texts);

@@ -1,7 +1,9 @@
 /**
- * A baton is the token that a Hrana client sends back to continue a stream. It holds the stream's
- * entire state, so any node can continue the stream. It identifies an open transaction by a random
- * name, so other clients cannot forge a baton for that transaction.
+ * A baton is the token that a Hrana client sends back to continue a stream (a session). The baton
+ * holds the stream's entire state, so any node can continue the stream.
+ *
+ * If a transaction is open, the baton contains the transaction's random name. Other clients cannot
+ * guess that name, so they cannot forge a baton for the transaction.
  */
 
 import type { Context } from './answer.ts';
@@ -18,7 +20,11 @@ export function batonOf({ stream, texts }: Context): string | null {
   return Buffer.from(JSON.stringify({ transaction, entries })).toString('base64url');
 }
 
-/** Decodes a baton. @throws {HranaError} if it is malformed */
+/**
+ * Decodes a baton, the token that a client sends to continue its stream.
+ *
+ * @throws {HranaError} if the baton is malformed
+ */
 export function readBaton(baton: unknown): {
   readonly transaction: OpenTransaction | null;
   readonly texts: StoredTexts;

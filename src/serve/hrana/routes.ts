@@ -1,6 +1,6 @@
 /**
- * libSQL's protocol Hrana over HTTP, versions 2 and 3 in JSON:
- * https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
+ * Implements Hrana, the client protocol of libSQL. Versions 2 and 3 are supported, as JSON over
+ * HTTP. See https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -37,12 +37,15 @@ export interface HranaRoutesOptions {
 /** The content type has no charset parameter, because libSQL clients require this exact value. */
 const contentType = 'application/json';
 
-/** A pipeline keeps all its results in memory, so it stops once they exceed this size. */
+/**
+ * Size limit for the results of one pipeline (a list of requests), which are all kept in memory.
+ * Once the limit is exceeded, the pipeline's remaining statements are rejected.
+ */
 const RESULTS_BYTES_MAX = 134_217_728;
 
 /**
- * A pipeline yields to the event loop at this interval. Its requests may never wait for I/O, and
- * each can refer to a long stored SQL text that has to be parsed.
+ * How often a pipeline of requests yields to the event loop. Without this, a series of requests
+ * that parse long SQL texts and do no I/O would block all other work.
  */
 const YIELD_MS = 10;
 
@@ -143,7 +146,8 @@ export async function runPipeline(context: Context, body: JsonObject): Promise<J
     }
     const mayStayOpen = requests[at + 1]?.['type'] !== 'close';
     const isRefused = bytes > RESULTS_BYTES_MAX && request['type'] !== 'close';
-    // Close the stream, so that a transaction cannot be committed without the refused statements.
+    // Closing the stream rolls back any open transaction. Otherwise the client could commit the
+    // transaction even though some of its statements were refused.
     if (isRefused) context.stream.close();
     const { isError, json } = isRefused
       ? RESULTS_TOO_LARGE
@@ -158,9 +162,11 @@ export async function runPipeline(context: Context, body: JsonObject): Promise<J
 }
 
 /**
- * Handles a pipeline request that the database rejected. If no write came before it, this throws,
- * and the whole pipeline gets an HTTP error. After a write it returns an error for this request
- * only, because a client may retry after an HTTP error and would then repeat the write.
+ * Handles the database's rejection of one request in a pipeline. Normally this function throws, so
+ * that the whole pipeline fails with an HTTP error.
+ *
+ * If the pipeline may already have written data, the function returns an error for the one request
+ * instead. An HTTP error could make the client retry the pipeline, which would repeat the write.
  */
 function failRequest(stream: Stream, cause: unknown): Answer {
   if (!(cause instanceof QuorliteError) || !stream.mayHaveWritten) throw cause;

@@ -69,7 +69,10 @@ export class HranaSocket {
   #waiting = 0;
   /** The number of pending requests, plus the responses not yet written to the socket. */
   #backlog = 0;
-  /** Resolves when the latest message may be parsed. This keeps messages in arrival order. */
+  /**
+   * A large message waits before it is parsed. Each message chains its wait onto this promise, so
+   * that a small message cannot overtake a large one.
+   */
   #readyToParse: Promise<void | null> = Promise.resolve();
   #isGone = false;
 
@@ -109,7 +112,10 @@ export class HranaSocket {
     }
   }
 
-  /** Handles `hello`. Requests sent directly after it are already checked against the new token. */
+  /**
+   * Handles a `hello` message, which carries the client's token. The token applies to all later
+   * requests, even if the client sends them without waiting for the reply.
+   */
   async #onHello(token: unknown): Promise<void> {
     try {
       if (typeof token === 'string' && token !== '') await this.#options.logIn(token);

@@ -120,7 +120,7 @@ export class HranaSockets {
   }): void {
     const sender = senderOf(request);
     let { authorization } = sender;
-    /** The permissions at the last login. `Stream` also checks the current ones per request. */
+    /** The client's permissions as of its last login. They may have changed since. */
     let known = first;
     const isAuthorized = (): boolean => mayAsk(known, name);
     const { gate, answers, inFlight, limits, logger, tracker } = this.#options;
@@ -141,7 +141,8 @@ export class HranaSockets {
           authorization = `Bearer ${token}`;
           known = accessOf([]);
           const access = gate.admit({ ...sender, authorization }, false);
-          // Avoid `await` if possible: pipelined requests must see the new permissions at once.
+          // Await only a real promise. Any `await` would let the client's next request run before
+          // `known` holds the new permissions.
           known = access instanceof Promise ? await access : access;
         },
         checkAccess: () => {
@@ -187,8 +188,8 @@ export class HranaSockets {
   }
 
   /**
-   * Charges partly received messages to the memory budget for request bodies. An unauthorized
-   * client that sends a large message is disconnected.
+   * Counts the bytes of partly received messages against the memory limit for request bodies. An
+   * unauthorized client that sends a large message is disconnected.
    */
   #countArriving(socket: Socket, client: WebSocket, isAuthorized: () => boolean): void {
     const { budget } = this.#options;

@@ -1,7 +1,10 @@
 import { HranaError } from './error.ts';
 import { type JsonObject, numberOf, textOf } from './json.ts';
 
-/** Maximum stored SQL statements. libSQL's client stores 30 per stream and 100 per connection. */
+/**
+ * Maximum number of SQL statements that a client may store. This is enough for libSQL's client,
+ * which stores up to 30 per stream or 100 per connection.
+ */
 const TEXTS_MAX = 128;
 
 /**

@@ -44,7 +44,10 @@ export interface StreamOptions {
   readonly read: Omit<ReadRequest, 'work' | 'transaction' | 'mayStayOpen'> & Parameters['promise'];
 }
 
-/** Builds the read options. `level` is the `X-Quorlite-Level` header, or empty if absent. */
+/**
+ * Builds the options for a stream's reads. `level` is the consistency level from the
+ * `X-Quorlite-Level` header. If it is empty, the level from the query string applies.
+ */
 export function readsOf(
   database: Database,
   { bounds, promise, level: usual, timeoutMs }: Parameters,

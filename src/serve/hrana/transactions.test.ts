@@ -13,7 +13,10 @@ function statement(sql: string, condition?: Condition): Statement {
   return condition === undefined ? plain : { ...plain, condition };
 }
 
-/** Applies `insideOf` to SQL texts and returns the remaining texts. */
+/**
+ * Returns the SQL statements without the BEGIN and COMMIT or ROLLBACK that enclose them. Returns
+ * null if the list uses those commands in another pattern.
+ */
 function inside(...texts: readonly string[]): readonly string[] | null {
   return insideOf(texts.map((sql) => statement(sql)))?.map(({ sql }) => sql) ?? null;
 }
@@ -29,7 +32,7 @@ test('insideOf() strips only a transaction that encloses all statements', () => 
     ['BEGIN', 'SELECT 1', 'COMMIT', 'SELECT 2', 'COMMIT', 'BEGIN'],
   ])
     assert.equal(inside(...texts), null, texts.join());
-  // ROLLBACK TO does not end the transaction, so it is not stripped.
+  // `inside` removes the statements that begin or end a transaction. ROLLBACK TO does neither.
   assert.deepEqual(inside('BEGIN', 'ROLLBACK TO a', 'COMMIT'), ['ROLLBACK TO a']);
 });
 
@@ -63,7 +66,7 @@ test('matching SQL with long runs of spaces takes linear time', () => {
       assert.equal(inside(sql)?.length, 1);
       assert.ok(!beginsReadOnly(withoutConcurrent(statement(sql))));
     }
-  // A quadratic regular expression would take hours.
+  // If matching took quadratic time, the million spaces in these inputs would take hours.
   assert.ok(performance.now() - startedMs < 5_000);
 });
 

@@ -1,4 +1,4 @@
-/** Recognizes statements that begin or end transactions, and rewrites them for read requests. */
+/** Helpers that recognize and rewrite transaction statements, such as BEGIN and COMMIT. */
 
 import type { Condition, Statement } from '../../command/command.ts';
 
@@ -39,8 +39,8 @@ export function commitNothing(statements: readonly Statement[], isOpen: boolean)
 }
 
 /**
- * Strips an enclosing `BEGIN` and `COMMIT` or `ROLLBACK` from `statements`. Returns null if they
- * use transactions in any other way.
+ * Returns `statements` without the leading `BEGIN` and the closing `COMMIT` or `ROLLBACK`, if
+ * present. Returns null if the list has transaction statements that do not fit this pattern.
  */
 export function insideOf(statements: readonly Statement[]): readonly Statement[] | null {
   const inside = statements.filter(({ sql }) => !BEGIN.test(sql) && !END.test(sql));
@@ -53,9 +53,11 @@ export function insideOf(statements: readonly Statement[]): readonly Statement[]
 }
 
 /**
- * Rewrites statements for a snapshot read, which does not support BEGIN or COMMIT. Those become
- * empty statements, so that positions are preserved. The argument `isOpen` says whether a
- * transaction is open before the statements, and the result says whether one is open afterwards.
+ * Prepares statements for a read request, which cannot run BEGIN, COMMIT or ROLLBACK. Each of those
+ * is replaced with an empty statement, so that the other statements keep their array indexes.
+ *
+ * The argument `isOpen` says whether a transaction is open before the first statement. The returned
+ * `isOpen` says whether one is open after the last.
  */
 export function asRead(
   statements: readonly Statement[],

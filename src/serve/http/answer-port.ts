@@ -52,7 +52,8 @@ export interface StreamPort extends AnswerPort {
 }
 
 /**
- * A `finite` stream, such as a backup, continues when the client closes its side of the connection.
- * An `endless` stream of events stops then, because that is how a client unsubscribes.
+ * Determines what happens when the client closes its sending side of the connection. A `finite`
+ * stream, such as a backup, is still sent to the end. An `endless` stream, such as an event
+ * subscription, is stopped.
  */
 export type StreamKind = 'finite' | 'endless';

@@ -1,7 +1,10 @@
-/** Default size limit of a JSON body. A node id fits, and larger bodies could be slow to parse. */
+/**
+ * Default size limit of a JSON body. It is low because these bodies hold only short values, such as
+ * a node id, and a large body could be slow to parse.
+ */
 const BYTES_MAX = 4096;
 
-/** Returns the node id in a `DELETE /remove` body, or null unless the body is `{"id":"…"}`. */
+/** Returns the node id from a `DELETE /remove` body, `{"id":"…"}`, or null for any other body. */
 export function parseRemove(body: Buffer): string | null {
   const document = parseObject(body);
   if (document === null || Object.keys(document).length !== 1) return null;

@@ -16,7 +16,7 @@ const OVERLOADED: BodyOutcome = { kind: 'overloaded' };
 /**
  * Reads request bodies, enforcing a size limit for each body and a memory budget for all of them.
  *
- * The rest of a rejected body, up to twice `bodyBytesMax`, is read and discarded. This lets the
+ * The rest of a rejected body, up to twice the size limit, is read and discarded. This lets the
  * client finish writing, receive the error and reuse the connection. Closing immediately would
  * reset the connection (RFC 9112 9.6).
  */
@@ -51,8 +51,8 @@ class Reading {
   });
   #discarded = 0;
   /**
-   * In the state `dropping`, the client was too slow and its data is discarded until the connection
-   * closes. In the state `settled`, the outcome has been reported to `#done`.
+   * `dropping`: the client sent the body too slowly, so further data is discarded until the
+   * connection closes. `settled`: reading has ended, and the caller has been given the outcome.
    */
   #state: 'reading' | 'dropping' | 'settled' = 'reading';
 
@@ -79,7 +79,7 @@ class Reading {
     request.on('close', () => {
       this.#settle(GONE);
     });
-    // A connection error is followed by 'close', which cleans up.
+    // Ignore errors here. A 'close' event always follows, and its listener above cleans up.
     request.on('error', () => undefined);
     const declared = request.headers['content-length'];
     if (declared !== undefined && Number(declared) > this.#bytesMax)

@@ -18,12 +18,12 @@ interface Underway {
 }
 
 /**
- * Represents a fully received request that did not pass through Node's HTTP parser, because it came
- * over the fast path or a WebSocket.
+ * Placeholder for a fully received request that has no `IncomingMessage` object. WebSocket requests
+ * have none, nor do HTTP requests that we parse ourselves for speed.
  */
 const ELSEWHERE: Underway = { complete: true };
 
-/** Placeholder for a fast-path request whose body is still arriving. */
+/** Placeholder for a partly received request that bypasses Node's HTTP parser. */
 const ARRIVING: Underway = { complete: false };
 
 /** The request queue of one connection. */
@@ -150,8 +150,8 @@ export class ConnectionTracker {
   }
 
   /**
-   * Records that the current response is being streamed. From now on, `sendAhead` must not probe a
-   * half-closed connection, because its bytes would end up inside the response body.
+   * Records that the current response is being streamed. This stops `sendAhead`, which writes bytes
+   * to the socket to test whether the client is still there. Those bytes would corrupt the stream.
    */
   beginStream(socket: Socket, kind: StreamKind): void {
     const connection = this.#connections.get(socket);

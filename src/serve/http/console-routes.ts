@@ -94,7 +94,7 @@ function fileHandler({ answers }: ConsoleRoutesOptions): Handler {
 function sessionHandler({ answers, databases, asksUsers }: ConsoleRoutesOptions): Handler {
   return ({ response, access, parameters }) => {
     if (access.isPending === true)
-      throw new QuorliteError('not-ready', 'this node does not know its users yet');
+      throw new QuorliteError('not-ready', 'this node has not loaded the user accounts yet');
     const permissions = PERMISSIONS.filter((one) => access.permits(one, ''));
     const seesAll = permissions.includes('status');
     const visible = databases.known().flatMap((info) => {

@@ -32,7 +32,7 @@ const before =
   (message: string): string =>
     `${text}: ${message}`;
 
-/** An error reported in a 200 response on `/db/…`, and with `status` on other routes. */
+/** Defines an error that the SQL routes send in a 200 response. Other routes use `status`. */
 function inside(status: number, text: (message: string) => string): Wording {
   return { inResults: true, status, text };
 }

@@ -37,7 +37,7 @@ export interface Exchange {
   readonly namespace: string;
   /** The `Last-Event-ID` header, sent to resume an event stream, or empty if absent. */
   readonly lastEventId: string;
-  /** The `Accept-Encoding` header. Undefined on the fast path, which does not parse it. */
+  /** The `Accept-Encoding` header. Available only if Node's HTTP server parsed the request. */
   readonly acceptEncoding?: string;
   /** The request's trace context, or null. */
   readonly trace: TraceFields | null;
@@ -74,7 +74,7 @@ export interface Route {
   readonly usesFastPath?: true;
 }
 
-/** Extracts the headers that the gate checks from a request parsed by Node. */
+/** Extracts the headers that tell who sent a request, for use in access checks. */
 export function senderOf({ headers }: IncomingMessage): Sender {
   return {
     host: headers.host ?? '',
@@ -144,8 +144,8 @@ export async function bodyOf({ readBody }: Pick<Exchange, 'readBody'>): Promise<
 export function waitToParse(bytes: number): Promise<void> | null {
   if (bytes < LONG_BODY_BYTES) return null;
   const isOverloaded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
-  // Always accept a body if no other is waiting. The operator may have allowed single bodies that
-  // are larger than the total limit.
+  // Always accept a body if no other is waiting. The configured size limit for one body may exceed
+  // `bodyBytesTotalMax`, and a body of that size would otherwise never be accepted.
   if (isOverloaded && waitingBytes > 0) throw bodyError({ kind: 'overloaded' });
   waitingBytes += bytes;
   readyToParse = readyToParse.then(async () => {

@@ -24,7 +24,7 @@ import { PLAIN_OPTIONS } from './server.suite.ts';
  */
 const TESTDATA = new URL('./testdata/', import.meta.url);
 
-/** A header that has no effect except to move the request from the fast path to Node's server. */
+/** A harmless header that makes our fast HTTP parser pass the request to Node's HTTP server. */
 const NOT_PLAIN = 'TE: trailers\r\n';
 
 for (const [name, more] of readdirSync(TESTDATA).flatMap((file) => [
@@ -142,7 +142,7 @@ function describe(call: Call): string {
     forward: true,
     ...NO_BOUNDS,
   };
-  // Reads always return rows, so `rows` is shown only for writes.
+  // The `rows` option (whether to return rows) matters only for writes, so omit it for reads.
   const shown = { transaction, ...(call.kind === 'execute' ? { rows } : {}), ...rest };
   const unusual = Object.entries(shown).filter(([name, value]) => usual[name] !== value);
   const texts = statements.map(({ sql, positional, named, condition }) =>

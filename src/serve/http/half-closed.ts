@@ -4,8 +4,9 @@ import type { Socket } from 'node:net';
 const BEGINNING = 'HTTP/1.1 ';
 
 /**
- * The interval between the bytes that are sent early to probe the connection. There are only nine
- * such bytes, and together they must last longer than a round trip on a slow network.
+ * The interval between probes of the connection. Each probe sends one of the nine bytes of
+ * `BEGINNING`. A closed connection is detected only after a round trip, so nine intervals must be
+ * longer than a round trip on a slow network.
  */
 const BYTE_MS = 250;
 

@@ -91,7 +91,8 @@ async function queryProblem(database: Database, timeoutMs: number): Promise<stri
       timeoutMs,
       ...NO_BOUNDS,
       statementTimeoutMs: timeoutMs,
-      // At this read level, the query is forwarded only if this node has no copy of the data.
+      // With level `none`, the query goes to another node only if this node has no copy of the
+      // data.
       forward: true,
     });
     const text = Buffer.from(body).toString('utf8');

@@ -16,7 +16,7 @@ const STRINGS_MAX = 2_000_000;
 /** Maximum number of distinct object keys in a request. V8 spends a few microseconds on each. */
 const NAMES_MAX = 100_000;
 
-/** Maximum key length. V8 needs quadratic time for keys longer than 16,383 characters. */
+/** Maximum key length. If many keys exceed 16,383 characters, V8 parses them in quadratic time. */
 const NAME_LENGTH_MAX = 1_000;
 
 /**
@@ -48,7 +48,8 @@ export function checkJson(json: string): void {
         if (end - start > NAME_LENGTH_MAX)
           throw tooLarge(NAME_LENGTH_MAX, 'characters in a JSON key');
         if (names.size <= NAMES_MAX) names.add(json.slice(start, end));
-        // Forget the key, so that repeated colons in malformed JSON do not hash it again.
+        // Reset the key to an empty range. Otherwise malformed JSON such as `"key"::::` would cost
+        // one hash of the whole key per colon.
         start = end;
         break;
       default:

@@ -93,7 +93,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
     client.socket.end(request + request);
     for (const { asked, reply } of [first, second]) {
       await asked;
-      // The server sends the first bytes of the response early, to probe the connection.
+      // The server sends the "H" of "HTTP/1.1" early, to check that the client is still there.
       await client.received('H');
       reply('{"late":1}');
       assert.match(await client.answer(), /^HTTP\/1.1 200 OK\r\n[^]*"late":1/);

@@ -55,7 +55,7 @@ test('/debug/pprof takes one profile at a time and stops it on disconnect', asyn
   await setup.arrived();
   assert.equal((await get(setup, '/debug/pprof/heap')).status, 503);
   await client[Symbol.asyncDispose]();
-  // Use a CPU profile: a heap snapshot of this shared test process would be slow.
+  // Wait until profiling is available again. Poll with a CPU profile, as heap snapshots are slow.
   const next = '/debug/pprof/profile?seconds=0.05';
   while ((await get(setup, next)).status === 503);
 });

@@ -55,7 +55,7 @@ function countNumbers(part: string, max: number): number {
   while (MATTERS.test(part)) {
     if (++count > max)
       throw tooLarge(
-        `the request has more than ${NUMBERS_MAX} numbers with a fraction or over 15 digits`,
+        `the request has more than ${NUMBERS_MAX} floating-point numbers or very long integers`,
       );
   }
   return count;

@@ -24,7 +24,7 @@ export interface Parameters {
   readonly noLeader: boolean;
   readonly nonVoters: boolean;
   readonly sync: boolean;
-  /** quorlite extension for `/verify`: every node reads its whole database from disk. */
+  /** quorlite extension for `/verify`: if true, each node checks its whole database on disk. */
   readonly full: boolean;
   readonly level: ReadLevel | 'auto';
   /** Time limit for the whole request. A zero or negative parameter selects the default. */
@@ -33,8 +33,9 @@ export interface Parameters {
   readonly linearizableTimeoutMs: number | null;
   readonly bounds: ReadBounds;
   /**
-   * quorlite extension: options to add to a write request. With the parameter `acknowledge=head`, a
-   * chain confirms the write as soon as its head has it. Without it, the object is empty.
+   * quorlite extension: holds the parameter `acknowledge=head` if it was given, and is empty
+   * otherwise. With chain replication, this parameter confirms a write as soon as the first node of
+   * the chain has the write.
    */
   readonly promise: Pick<WriteRequest, 'acknowledge'>;
   /** quorlite extension: the database name, or null if not specified. */
@@ -50,7 +51,7 @@ export interface Parameters {
   readonly since: string;
   /** For `/db/changes`: the tables to report. Empty means all tables. */
   readonly tables: readonly string[];
-  /** For `/db/changes`: `records` selects binary records, anything else server-sent events. */
+  /** For `/db/changes`: `records` for a binary response. Other values select server-sent events. */
   readonly format: string;
   /** The response format version. Only `/nodes` uses it. */
   readonly version: string;
@@ -145,7 +146,10 @@ function escapeProblem(pair: string): string {
   return `invalid URL escape ${JSON.stringify(pair.slice(at, at + 3))}`;
 }
 
-/** Validates parameters in rqlite's order. Returns the message for a 400, or null if valid. */
+/**
+ * Validates the parameters in the same order as rqlite does. Returns the error message for an HTTP
+ * 400 response, or null if all parameters are valid.
+ */
 function findProblem(values: ReadonlyMap<string, string>): string | null {
   if (values.has('freshness_strict') && !values.has('freshness')) {
     return 'freshness_strict requires freshness';
@@ -207,7 +211,8 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
       statementTimeoutMs: timeout('db_timeout'),
       freshnessMs: milliseconds('freshness'),
       isFreshnessStrict: values.has('freshness_strict'),
-      // quorlite extension: clients pass the `raft_index` of an earlier write.
+      // quorlite extension: the read must see the log up to this index. To read its own write, a
+      // client passes the `raft_index` from the response to that write.
       minIndex: Math.max(0, Number(values.get('min_index') ?? 0)),
       ...(values.has('max_lag') ? { maxLag: Number(values.get('max_lag')) } : {}),
     },

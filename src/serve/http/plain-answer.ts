@@ -11,7 +11,7 @@ import type { StreamPort } from './answer-port.ts';
  */
 const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 
-/** Options for writing a response on the fast path. */
+/** Options for writing an HTTP response directly to a socket. */
 export interface PlainAnswerOptions {
   readonly socket: Socket;
   /** The idle timeout announced in the `Keep-Alive` header. */
@@ -22,8 +22,8 @@ export interface PlainAnswerOptions {
 }
 
 /**
- * A response on the fast path. It writes the same bytes as Node's HTTP server would, but directly
- * to the socket. A small response takes a single write.
+ * An HTTP response that is written directly to the socket, which is faster than using Node's HTTP
+ * server. The bytes sent are the same. A small response takes a single write.
  */
 export class PlainAnswer implements StreamPort, Reader {
   shouldKeepAlive = true;
@@ -64,14 +64,15 @@ export class PlainAnswer implements StreamPort, Reader {
   end(rest: string): void {
     const { socket, onEnd } = this.#options;
     this.writableEnded = true;
-    // The write callback also runs if the socket closes first.
+    // `#left` is the listener for this response's 'close' event. As the write callback, it runs
+    // once the data has been written or the socket has closed.
     if (this.#left === null) socket.write(this.#takeHead() + rest, 'latin1');
     else socket.write(this.#takeHead() + rest, 'latin1', this.#left);
     onEnd(this.shouldKeepAlive);
   }
 
   stream(): never {
-    throw new Error('Cannot stream a response on a route marked usesFastPath');
+    throw new Error('Cannot stream this response: the HTTP fast path does not support streaming');
   }
 
   get closed(): boolean {
@@ -95,7 +96,7 @@ export class PlainAnswer implements StreamPort, Reader {
   }
 
   setTimeout(): void {
-    // Not needed: `PlainConnection` applies the slow-reader timeout to every response.
+    // Nothing to do: the connection already times out clients that read a response too slowly.
   }
 
   destroy(): void {

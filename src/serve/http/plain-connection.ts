@@ -9,7 +9,7 @@ import type { PlainConnectionsOptions } from './plain-connections.ts';
 import { type PlainHead, parsePlainHead } from './plain-head.ts';
 import { SLOW_READER_MS } from './unread-responses.ts';
 
-/** The options of one fast-path connection. */
+/** Options for a connection whose requests are served directly, bypassing Node's HTTP server. */
 export interface PlainConnectionOptions extends PlainConnectionsOptions {
   /** Called when the connection closes or is handed over to Node's HTTP server. */
   readonly onGone: () => void;
@@ -94,10 +94,11 @@ export class PlainConnection {
   };
 
   /**
-   * Buffers pipelined data until the previous response is sent. The data cannot go to Node's server
-   * yet. That server rejects some requests immediately (with 417, or 400 for a missing Host), and
-   * its response would overtake ours. If the buffer fills up, we pause the socket, and will not
-   * notice a disconnect until it resumes.
+   * Buffers pipelined requests until the previous response has been sent. Passing them to Node's
+   * HTTP server now could reorder the responses, because that server rejects some requests
+   * immediately.
+   *
+   * If the buffer fills up, the socket is paused. A disconnect is not noticed while it is paused.
    */
   #defer(chunk: Buffer): void {
     this.#unread.push(chunk);
@@ -253,7 +254,7 @@ export class PlainConnection {
   #leave(): void {
     if (this.#gone) return;
     this.#gone = true;
-    // Keep the no-op 'error' listener. The socket's next owner still receives errors.
+    // The 'error' listener is not removed. It does nothing, so it does not affect other listeners.
     this.#socket.off('data', this.#onData);
     this.#socket.off('end', this.#onEnd);
     this.#socket.off('close', this.#onClose);

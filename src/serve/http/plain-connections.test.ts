@@ -52,7 +52,7 @@ const FIELDS = fc.constantFrom(
   'Host: b\r\n',
   'Sec-Fetch-Site: cross-site\r\n',
   'X: \x7f\r\n',
-  // The length must not exceed the body, or the server would wait for more data.
+  // Use 0, because with a Content-Length larger than the body the server would wait for more data.
   'Content-Length: 0\r\n',
   'Expect: 200-ok\r\n',
 );

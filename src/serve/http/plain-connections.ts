@@ -1,8 +1,8 @@
 /**
- * The fast path. It reads simple ("plain") requests directly from their sockets and serves them in
- * order; see `plain-head.ts` for the definition. When any other request arrives, the connection and
- * its unprocessed bytes go to Node's HTTP server for good. So this code never responds to a request
- * that it does not fully understand.
+ * The HTTP fast path. It reads simple requests directly from their sockets and serves them in
+ * order. `plain-head.ts` defines which requests count as simple ("plain"). At the first request
+ * that is not simple, the connection and its unprocessed bytes are handed over permanently to
+ * Node's HTTP server. So this code never responds to a request that it does not fully understand.
  */
 
 import type { Socket } from 'node:net';
@@ -29,7 +29,7 @@ export interface PlainConnectionsOptions {
 /** How often connections are checked for idle and request timeouts. */
 const CHECK_INTERVAL_MS = 1_000;
 
-/** All connections that Node's HTTP server has not taken over. */
+/** The connections whose requests are read directly from the socket, bypassing `node:http`. */
 export class PlainConnections {
   readonly #options: PlainConnectionsOptions;
   readonly #connections = new Set<PlainConnection>();

@@ -13,7 +13,7 @@ import type { TraceFields } from '../../trace/tracer.ts';
 import type { Sender } from '../gate.ts';
 import { parseTarget, type Target } from './exchange.ts';
 
-/** The parsed request line and headers of a fast-path request, and the position of its body. */
+/** The parsed request line and headers of an HTTP request, and the position of its body. */
 export interface PlainHead {
   readonly method: 'GET' | 'POST';
   readonly target: Target;

@@ -56,7 +56,11 @@ export function profileRoutes(answers: Answers): Readonly<Record<string, Route>>
   };
 }
 
-/** @throws {QuorliteError} `invalid-request` */
+/**
+ * Returns the duration of the profile, from the `seconds` query parameter.
+ *
+ * @throws {QuorliteError} `invalid-request` if the value is not a number in the allowed range
+ */
 function secondsIn({ query }: Target): number {
   const seconds = Number(new URLSearchParams(query).get('seconds') ?? SECONDS);
   if (seconds > 0 && seconds <= SECONDS_MAX) return seconds;

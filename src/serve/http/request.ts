@@ -25,12 +25,13 @@ export async function readStatements(
   const text = (await bodyOf(exchange)).toString('utf8');
   const isPlain = kind !== 'request' && contentType.startsWith('text/plain');
   if (isPlain) return plainStatement(text);
-  // A client can queue an empty list to wait for all earlier queued writes.
+  // Accept an empty statement list if the request has the `queue` and `wait` parameters. A client
+  // sends such a request to wait until all previously queued writes have been executed.
   const isMark = kind === 'execute' && parameters.queue && parameters.wait;
   return isMark && text.trim() === '[]' ? [] : parseStatements(text);
 }
 
-/** Builds the database's write request. */
+/** Converts an HTTP request to a `WriteRequest`. */
 export function toWrite(
   statements: readonly Statement[],
   { parameters, key, access, name }: Pick<Admitted, 'parameters' | 'key' | 'access' | 'name'>,
@@ -42,7 +43,7 @@ export function toWrite(
   return key === null ? request : { ...request, key: requestKey(key, work) };
 }
 
-/** Builds the database's read request. The caller has already resolved the level `auto`. */
+/** Converts an HTTP request to a `ReadRequest` with the read consistency level `level`. */
 export function toRead(
   statements: readonly Statement[],
   { parameters, access, name }: Pick<Admitted, 'parameters' | 'access' | 'name'>,

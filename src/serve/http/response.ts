@@ -14,12 +14,12 @@ import { SLOW_READER_MS, UnreadResponses } from './unread-responses.ts';
 export const API_VERSION = 'v10.2.7';
 
 /**
- * Bodies up to this size are joined with the headers as a latin1 string and sent in one write. For
- * larger bodies, copying costs more than a second write.
+ * A body up to this size is copied into a string, so that it is sent in the same socket write as
+ * the headers. A larger body is written separately, which is cheaper than copying it.
  */
 const ONE_WRITE_BYTES_MAX = 16_384;
 
-/** Larger responses are never indented, because that is slow and multiplies their size. */
+/** JSON responses above this size are not indented, because indenting is slow and bloats them. */
 const PRETTY_BYTES_MAX = 1_048_576;
 
 /** The values of the response headers. */
@@ -56,7 +56,7 @@ export interface ResultsAnswer {
   readonly code?: ErrorCode;
   /** The elapsed time, or null if the client did not request timings. */
   readonly timeSeconds: number | null;
-  /** The log index, or 0 if it was not requested or there is none. */
+  /** The Raft log index that the results reflect, or 0 to omit the index from the response. */
   readonly raftIndex: number;
   readonly servedBy: string;
   readonly pretty: boolean;
@@ -106,7 +106,10 @@ export class Answers {
     return this.#unread.bytes;
   }
 
-  /** Returns whether a response of this size can be buffered. May disconnect slow clients. */
+  /**
+   * Returns whether a response of this size fits in the memory for unread responses. To make room,
+   * this may disconnect clients that read too slowly.
+   */
   hasSpace(bytes: number): boolean {
     return bytes <= ONE_WRITE_BYTES_MAX || this.#unread.freeSpace(bytes);
   }

@@ -8,8 +8,8 @@ import { StatementSplitter } from '../../sql/splitter.ts';
 import type { WriteResult } from './results.ts';
 
 /**
- * The result format for scripts. rqlite's format is not used, because there a statement that
- * changes nothing repeats the row count of the previous statement.
+ * The result format for scripts. It reports 0 changed rows for a statement that changes nothing.
+ * rqlite's format would report the row count of the previous statement instead.
  */
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
@@ -21,7 +21,10 @@ const CHARACTERS_MAX = 1_048_576;
 /** Statements to skip: `runScript` controls the transaction and foreign key checks itself. */
 const LEFT_OUT = /^(?:BEGIN|COMMIT|END|PRAGMA\s+foreign_keys)\b/i;
 
-/** A ROLLBACK would end the transaction, and each later statement would then commit by itself. */
+/**
+ * The error for a script that contains ROLLBACK. A ROLLBACK would end the script's transaction, and
+ * each later statement would then be committed separately.
+ */
 const ROLLBACK_REJECTED: WriteResult = {
   error: 'Cannot load the script: it contains ROLLBACK. The database was not changed',
 };
@@ -96,7 +99,10 @@ class Run {
     this.#characters += sql.length;
   }
 
-  /** Executes the buffered statements. Returns the first error, or the latest change's result. */
+  /**
+   * Executes the buffered statements and returns the first error. If there is no error, returns the
+   * result of the last statement that changed rows.
+   */
   async flush(): Promise<WriteResult> {
     const transaction = this.#transaction;
     const reply = await this.#database.execute({

@@ -125,7 +125,7 @@ test('parseStatements() rejects JSON that is slow to parse, and names the limit'
     '2000000 JSON strings': `[["a",${many('""', 2_000_000)}]]`,
     '100000 distinct JSON keys': `[["a",{${names}}]]`,
     '1000 characters in a JSON key': `[["a",{"${'x'.repeat(70_000)}":1}]]`,
-    '1000000 numbers with a fraction or over 15 digits': `[["a",${many('1.0', 1_000_000)}]]`,
+    '1000000 floating-point numbers or very long integers': `[["a",${many('1.0', 1_000_000)}]]`,
   };
   for (const [limit, body] of Object.entries(bodies)) {
     assert.equal(refusal(body), `too-large: the request has more than ${limit}`);
@@ -135,7 +135,7 @@ test('parseStatements() rejects JSON that is slow to parse, and names the limit'
     refusal(`[["a",${values}]]`),
     'too-large: more than 2000000 parameters in one request',
   );
-  // Bytes of a blob and brackets inside a string do not count toward the limits.
+  // The limits do not count the elements of a blob's byte array, or brackets inside a string.
   const text = JSON.stringify(many('["a"]', 400_000));
   assert.equal(refusal(`[["a",[${values}],${text}]]`), 'none');
 });
@@ -148,7 +148,7 @@ test('parseStatements() takes as long for numbers with a fraction as for others'
     return performance.now() - startedMs;
   };
   const usualMs = timed(`[["x",[${many}1],1]]`, 'none');
-  // Regression check: each of these once took 4 to 15 s, against under 0.5 s for the baseline.
+  // Regression check: parsing each body below once took 4 to 15 s, while `usualMs` was under 0.5 s.
   assert(timed(`[["x",[${many}1],1.0]]`, 'none') < 5 * usualMs + 500);
   assert(timed(`[["x",${'7'.repeat(16_000_000)}]]`, 'too-large') < 5 * usualMs + 500);
 });

@@ -29,7 +29,7 @@ const MAYBE_REAL = new RegExp(
  * Thrown when `JSON.parse` may have altered a number. `parseStatements` catches it and parses the
  * request again with `markNumbers`, which preserves the original digits.
  */
-const NEEDS_SOURCE = new Error('The source text of a number is needed');
+const NEEDS_SOURCE = new Error('JSON.parse may have altered a number in the request');
 
 /**
  * Parses rqlite's JSON request body: an array of SQL strings or `[sql, parameter, …]` arrays.
@@ -49,7 +49,7 @@ export function parseStatements(body: string): readonly Statement[] {
   return toStatements(parseJson(markNumbers(body)));
 }
 
-/** Wraps SQL text, which may contain several statements, without parameters. */
+/** Returns a list of one `Statement` with no parameters. `sql` may hold several SQL statements. */
 export function plainStatement(sql: string): readonly Statement[] {
   return [{ sql, positional: NO_VALUES, named: NO_NAMES }];
 }
@@ -90,7 +90,8 @@ function toStatement(element: unknown): Statement {
     if (typeof item === 'object' && item !== null && !Array.isArray(item)) {
       named ??= [];
       for (const [name, value] of Object.entries(item)) {
-        // `{1.5:2}` is invalid JSON, but it parsed because `markNumbers` put the key in quotes.
+        // Reject a number used as a key, as in `{1.5:2}`. That is invalid JSON, but `JSON.parse`
+        // accepted it because `markNumbers` had turned the number into a string beforehand.
         if (sourceOf(name) !== null) throw refusal('invalid JSON body');
         named.push([name, toValue(value)]);
       }
@@ -116,7 +117,7 @@ function toValue(item: unknown): Value {
   }
 }
 
-/** Converts an unmarked number: a safe integer becomes INTEGER, and a fraction stays REAL. */
+/** Converts a number from `JSON.parse`: a safe integer becomes INTEGER, and a fraction REAL. */
 function toNumber(value: number): Value {
   if (Number.isSafeInteger(value)) return BigInt(value);
   // Beyond 2^53, parsing may have lost digits or a fraction, so the source text is needed.
@@ -124,7 +125,10 @@ function toNumber(value: number): Value {
   return value;
 }
 
-/** Converts a string: a marked number, a blob literal such as `x'0102'`, or ordinary text. */
+/**
+ * Converts a JSON string to an SQL value. The string holds ordinary text, a blob literal such as
+ * `x'0102'`, or a number that `markNumbers` turned into a string to preserve its digits.
+ */
 function toText(text: string): Value {
   const source = sourceOf(text);
   return source === null ? (toHexBlob(text) ?? text) : toExactNumber(source);
@@ -163,7 +167,8 @@ function toBlob(items: readonly unknown[]): Uint8Array {
 function toByte(item: unknown): number {
   if (typeof item !== 'number') throw unsupported(item);
   if (Number.isInteger(item) && item >= 0 && item <= 255) return item;
-  // The error message must quote the number exactly as the client wrote it.
+  // The error message below quotes the number, but `JSON.parse` may have rounded it. Throwing
+  // `NEEDS_SOURCE` makes the request be parsed again with the original digits preserved.
   if (!Number.isSafeInteger(item)) throw NEEDS_SOURCE;
   throw refusal(`unsupported type ${item}`);
 }

@@ -119,7 +119,7 @@ function storeDocument({ database, nodes, ready }: StatusSources): Document {
     })),
     ready,
     dir: database.directory,
-    // There is at most one snapshot: the database file at the point where the log starts.
+    // The list has at most one entry, because the database file itself is the only snapshot.
     snapshot_store: {
       snapshots: database.snapshotIndex === 0 ? [] : [String(database.snapshotIndex)],
     },

@@ -4,7 +4,7 @@ import { CLIENT_RATE_MIN } from './limits.ts';
 /** A client that reads nothing of a large response for this long is disconnected. */
 export const SLOW_READER_MS = 60_000;
 
-/** Extra time for a client to start reading. */
+/** Time allowed for a client to start reading a response, on top of the time for the download. */
 const GRACE_MS = 1_000;
 
 /** The parts of a response object that are needed to track and disconnect a slow client. */
@@ -13,7 +13,7 @@ type TrackedResponse = Pick<AnswerPort, 'closed' | 'destroy' | 'once' | 'setTime
 interface UnreadResponse {
   readonly response: TrackedResponse;
   readonly bytes: number;
-  /** The time by which a client at the minimum rate would have read the whole response. */
+  /** The deadline for reading the whole response, based on the slowest acceptable download rate. */
   readonly dueMs: number;
 }
 

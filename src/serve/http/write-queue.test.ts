@@ -145,7 +145,8 @@ test('a full queue limits the size of waiting requests, and drops abandoned ones
   const database = new FakeDatabase();
   const queue = queueOf(database, { capacity: 1 });
   await queue.add(plainStatement('a'), 60_000, new WaitingReader());
-  // The size of this request is estimated at 15 MB, so four of them may wait.
+  // The queue estimates this request at 15 MB. Waiting requests are limited to 64 MiB in total, so
+  // four can wait and a fifth is rejected.
   const large = [{ sql: 'b', positional: ['x'.repeat(5_000_000)], named: [] }];
   const clients = Array.from({ length: 4 }, () => new WaitingReader());
   const requests = [...clients, new WaitingReader()].map((client) =>

@@ -96,7 +96,7 @@ interface Waiter {
 
 /** The result of executing a batch. */
 interface Outcome {
-  /** Each statement's error or null. The list may be shorter than the batch. */
+  /** The error of each statement, in order. A null or missing element means no error. */
   readonly errors: readonly (string | null)[];
   /** Whether the batch is known to have been rolled back as a whole. */
   readonly isRolledBack: boolean;
@@ -138,11 +138,12 @@ export class WriteQueue {
   }
 
   /**
-   * Queues statements. `written` resolves after they have run, with their first error or null. An
-   * empty list can be used to wait for all earlier writes.
+   * Queues statements. The `written` promise in the result resolves after they have run, with their
+   * first error or null. To wait for all earlier writes, queue an empty list.
    *
-   * @throws {QuorliteError} `too-large`; `overloaded` if the queue stays full for `timeoutMs`, if
-   * too many requests already wait for space, or if `client` disconnects while waiting
+   * @throws {QuorliteError} `too-large` if the request exceeds a size limit
+   * @throws {QuorliteError} `overloaded` if the queue stays full for `timeoutMs`, if too many
+   * requests already wait for space, or if `client` disconnects while waiting
    */
   async add(
     statements: readonly Statement[],
@@ -189,7 +190,7 @@ export class WriteQueue {
     return { sequenceNumber, written: promise };
   }
 
-  /** Queues the waiting requests that fit now. Each takes its space before the next is checked. */
+  /** Moves waiting requests into the queue, skipping those for which there is still no space. */
   #admitWaiters(): void {
     if (this.#isClosing) return;
     for (const waiter of this.#waiters) {
@@ -262,8 +263,8 @@ export class WriteQueue {
         return { errors, isRolledBack: work.transaction && errors.some((one) => one !== null) };
       } catch (cause) {
         const error = QuorliteError.from(cause, 'sql');
-        // The batch ran, but its results are lost. A transaction may have been rolled back, so it
-        // must not be reported as written.
+        // `already-done` means that an earlier attempt ran the batch, but its results are lost.
+        // Report success, unless the batch was a transaction, which may have been rolled back.
         if (error.code === 'already-done' && !work.transaction) return outcomeForAll(work, null);
         if (FINAL.has(error.code)) return outcomeForAll(work, messageOf(error));
         this.#logger.warn?.('Queued writes failed; retrying', { reason: messageOf(error) });
@@ -275,8 +276,8 @@ export class WriteQueue {
 
   #done(batch: readonly Queued[], errors: readonly (string | null)[]): void {
     const failures = errors.filter((error) => error !== null);
-    // The reason is reported in the log, because clients usually do not wait for the result.
-    // `/status` shows only a count, because an error message could reveal table names.
+    // Log the first error message, because clients usually do not wait for the result. Keep the
+    // message out of `/status`, where it could reveal table names.
     if (failures.length > 0)
       this.#logger.warn?.('Queued statements failed', {
         count: failures.length,
@@ -306,7 +307,7 @@ function queueFull(): QuorliteError {
   return new QuorliteError('overloaded', 'the queue for writes is full, try again later');
 }
 
-/** Gives every statement the same error, or none. For a batch without individual results. */
+/** Builds an outcome in which every statement has the same `error`. Null means success. */
 function outcomeForAll({ statements }: Work, error: string | null): Outcome {
   return { errors: statements.map(() => error), isRolledBack: false };
 }

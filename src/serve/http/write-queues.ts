@@ -13,7 +13,10 @@ interface QueueDocument {
   readonly errors: number;
 }
 
-/** Holds one write queue for each combination of database and table rights. */
+/**
+ * Holds the write queues. Clients share a queue if they write to the same database and have the
+ * same table permissions.
+ */
 export class WriteQueues {
   readonly #options: WriteQueueOptions;
   readonly #logger: Logger;
@@ -57,7 +60,9 @@ export class WriteQueues {
     return { [MAIN]: common, ...Object.fromEntries(entries) };
   }
 
-  /** Writes the remaining requests of all queues. After `graceMs`, no batch or retry is started. */
+  /**
+   * Flushes all queues to their databases. Stops starting new writes or retries after `graceMs`.
+   */
   async close(graceMs: number): Promise<void> {
     await Promise.all([...this.#queues.values()].map((queue) => queue.close(graceMs)));
   }

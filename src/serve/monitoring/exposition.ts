@@ -1,6 +1,6 @@
 import { BOUNDS_MS, type Histogram } from '../../base/histogram.ts';
 
-/** Names and values that tell the series of a metric apart. */
+/** Prometheus labels: name-value pairs that identify one time series of a metric. */
 export type Labels = Readonly<Record<string, string>>;
 
 /** The labels and the current value of one time series. */

@@ -23,14 +23,14 @@ export interface MonitoringSources {
   readonly node: () => NodeReport | null;
   /** Returns null if automatic backups are not configured. */
   readonly backups: () => BackupCounts | null;
-  /** Adds the metrics of a service that only some nodes run. */
+  /** Appends the metrics of an optional service, if this node runs one. */
   readonly writeMore?: ((out: Exposition) => void) | undefined;
 }
 
 /** Builds the `/metrics` response. docs/monitoring.md must list the same metrics. */
 export function metricsText(sources: MonitoringSources): string {
   const out = new Exposition();
-  out.gauge('quorlite_build_info', 'Always 1; the labels hold the versions.', [
+  out.gauge('quorlite_build_info', 'Always 1; the labels give the Quorlite and Node.js versions.', [
     [{ version: sources.version, node: process.version }, 1],
   ]);
   writeServer(out, sources);
@@ -111,7 +111,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
     measures.compactions,
   );
   out.gauge('quorlite_threads', 'Threads for long reads, writes and backups.', node.threads);
-  out.gauge('quorlite_databases', 'Databases of this node, by state: awake, asleep.', [
+  out.gauge('quorlite_databases', 'Databases, by state: awake (in memory), asleep (unloaded).', [
     [{ state: 'awake' }, node.databasesAwake],
     [{ state: 'asleep' }, node.databases - node.databasesAwake],
   ]);
@@ -138,7 +138,7 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   );
   out.counter(
     'quorlite_chain_reads_total',
-    'Strong reads under chain replication: clean (answered locally) or dirty (asked the tail).',
+    'Strong reads in a replication chain: clean (served at once) or dirty (asked the last node).',
     Object.entries(measures.chainReads).map(([version, count]) => [{ version }, count] as const),
   );
   out.counter(
@@ -148,7 +148,7 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   );
   out.gauge(
     'quorlite_chain_members_missing',
-    'Expected members of a chain that are missing from it or unreachable from this node.',
+    'Nodes that should be in the replication chain, but are absent or unreachable from this node.',
     node.chains.map(({ name, missing }) => [{ database: name }, missing]),
   );
 }
@@ -182,7 +182,11 @@ function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): 
       'Writes that are queued, executing, or waiting for replication.',
       'writesWaiting',
     ],
-    ['requests_waiting', 'Requests waiting for a leader or a log entry.', 'requestsWaiting'],
+    [
+      'requests_waiting',
+      'Requests waiting until a leader is known or a log entry is applied.',
+      'requestsWaiting',
+    ],
   ] as const;
   for (const [name, help, key] of gauges) {
     out.gauge(
@@ -213,7 +217,7 @@ function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): 
 function writeBackups(out: Exposition, backups: BackupCounts | null): void {
   out.counter(
     'quorlite_backups_total',
-    'Automatic backups by outcome: stored, failed, unchanged.',
+    'Automatic backups by outcome: stored, failed, unchanged (skipped because nothing changed).',
     backups === null
       ? []
       : [

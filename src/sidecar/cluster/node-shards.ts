@@ -47,8 +47,8 @@ export function nodeShards(
   { count, sink }: { readonly count: number; readonly sink: string | null },
 ): Shards {
   /**
-   * The database id of each shard when `open` was last called. A different id means that the
-   * database was replaced, which makes the caller's log indexes invalid.
+   * The database id of each shard when `open` was last called. If a shard's id has changed since,
+   * its database was replaced. Log indexes from the old database do not apply to the new one.
    */
   let groups: readonly number[] = [];
   const find = async (shard: number): Promise<Database> => {

@@ -12,11 +12,15 @@ export interface ShardRequest {
 }
 
 /**
- * The replicated databases through which sidecars exchange rows. Arguments and results can be
- * passed between threads. Every promise eventually settles; errors are the same as for `Database`.
+ * Access to the shards, which are the replicated databases through which sidecars exchange rows.
+ * All arguments and results can be sent between threads. No method waits forever. The methods throw
+ * the same errors as those of `Database`.
  */
 export interface Shards {
-  /** Creates missing shards. Returns an id per shard, which changes if its database is replaced. */
+  /**
+   * Creates any missing shards, and returns the ids of all shards. A shard gets a new id when its
+   * database is replaced.
+   */
   open(): Promise<readonly string[]>;
   execute(
     request: ShardRequest & { readonly transaction: string | null; readonly mayStayOpen: boolean },

@@ -65,8 +65,8 @@ export class Store {
   }
 
   /**
-   * Appends schema revisions to the cluster's list. Does nothing if the list already has a revision
-   * with the same number as the first of them.
+   * Appends `revisions` to the schema history stored in the cluster. Does nothing if the revision
+   * number of `revisions[0]` is already taken.
    */
   async propose(revisions: readonly Revision[]): Promise<void> {
     const sql = `INSERT INTO ${SCHEMA} SELECT value ->> 'number', value FROM json_each(?1)
@@ -118,9 +118,9 @@ export class Store {
   }
 
   /**
-   * Reads the next transactions, omitting rows sent by `sender`.
+   * Reads a shard's transactions after the log index `after`, omitting rows sent by `sender`.
    *
-   * @throws {QuorliteError} `not-kept`
+   * @throws {QuorliteError} `not-kept` if the cluster no longer has these changes
    */
   async receive(
     shard: number,
@@ -163,7 +163,10 @@ export class Store {
     );
   }
 
-  /** Executes requests as one transaction. Each is encoded while the previous one runs. */
+  /**
+   * Executes `requests` as one transaction. To save time, the next request is encoded while the
+   * cluster executes the current one.
+   */
   async #commit(shard: number, requests: Iterable<readonly Change[]>): Promise<Reply> {
     let transaction: string | null = null;
     const execute = async (work: Uint8Array, mayStayOpen: boolean): Promise<Reply> => {

@@ -15,8 +15,9 @@ interface Shown extends WrittenTable {
 }
 
 /**
- * Translates changes of a shard into changes of the application's tables, for streams and sinks.
- * Transactions keep their ids. `revisionOf` returns a revision of the schema by its number.
+ * The cluster stores the rows of all application tables in one internal table per shard. This
+ * function converts changes of that table back into changes of the application's tables.
+ * Transactions keep their ids. `revisionOf` looks up a schema revision by its number.
  */
 export async function showChanges(
   { records, through }: HistoryPart,

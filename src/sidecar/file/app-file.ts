@@ -8,8 +8,9 @@ import { type FileState, INITIAL_STATE, STATE } from './layout.ts';
 const LOCK_WAIT_MS = 1000;
 
 /**
- * After a write, the sidecar leaves the write lock free for as long as it held it, so that the
- * application can write too. Pauses shorter than this minimum are postponed and added up.
+ * The shortest pause between the sidecar's writes. After holding the write lock, the sidecar pauses
+ * for an equal time, so that the application can write too. If a pause would be shorter than this
+ * minimum, the sidecar skips it and adds its time to the next pause.
  */
 const PAUSE_MS_MIN = 20;
 /**

@@ -3,13 +3,18 @@ import { PREFIX } from './layout.ts';
 import { reducedTrigger } from './sql-text.ts';
 
 /**
- * Hides triggers from this connection until it reads the schema again. Needs the write lock.
+ * Disables triggers on this connection until it reloads the schema. The caller must hold the write
+ * lock.
  *
- * Rows received from the cluster must not fire the sidecar's capture triggers, or they would be
- * sent again. They must not fire the application's triggers either: those already ran on the node
- * that wrote the row, and their changes are replicated too. The exception is trigger statements
- * that write to a local table (one not in `shared`), such as a full-text index. These stay active.
- * If `captures` is true, the capture triggers also stay active.
+ * This is needed to write rows received from the cluster. There are two kinds of triggers:
+ *
+ * The sidecar's capture triggers record writes for replication. They would send the received rows
+ * back to the cluster, so they are disabled unless `captures` is true.
+ *
+ * The application's triggers already ran on the node that wrote the row, so they are disabled too.
+ * However, each node must maintain its own unreplicated tables, such as full-text indexes. Trigger
+ * statements that write to those tables therefore stay active. `shared` lists the replicated
+ * tables.
  *
  * node:sqlite has no option to disable triggers. Instead, this function edits sqlite_schema, makes
  * SQLite load the edited schema, and rolls the edit back. Other connections never see the edit, so

@@ -53,7 +53,8 @@ export function lockFile(path: string): Disposable {
 /** Adds the sidecar's tables unless they exist. Needs the write lock. */
 export function install(file: AppFile): void {
   if (isInstalled(file)) return;
-  // If Marmot replicated this file before, remove its tables and triggers. They use our names.
+  // Marmot, another replication tool, may have left tables and triggers in this file. Remove them,
+  // because their names would conflict with the sidecar's.
   uninstall(file);
   file.exec(CREATE_TABLES);
 }
@@ -101,12 +102,14 @@ function check(file: AppFile): void {
   const pragma = (name: string): string => file.all<[string]>(`PRAGMA ${name}`)[0]?.[0] ?? '';
   if (file.number('PRAGMA page_count') === 0) pragma('journal_mode = WAL');
   if (pragma('journal_mode') !== 'wal')
-    throw new Error(`it is not in WAL mode. Run: sqlite3 ${file.path} 'PRAGMA journal_mode=WAL'`);
+    throw new Error(
+      `the database is not in WAL mode. Run: sqlite3 ${file.path} 'PRAGMA journal_mode=WAL'`,
+    );
   if (pragma('encoding') !== 'UTF-8')
-    throw new Error('its text encoding is UTF-16. Dump it, and load the dump into a new file');
+    throw new Error('the database uses UTF-16. Dump it, and load the dump into a UTF-8 database');
   if (isInstalled(file) && file.get('version') > FILE_VERSION)
     throw new QuorliteError(
       'wrong-version',
-      'it was used by a newer version of quorlite. Upgrade quorlite',
+      'the database was used by a newer version of quorlite. Upgrade quorlite',
     );
 }

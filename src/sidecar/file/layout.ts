@@ -50,7 +50,10 @@ export const CREATE_TABLES: string = `
     reason TEXT, row TEXT);
   INSERT INTO ${STATE} VALUES ('version', ${FILE_VERSION})`;
 
-/** Which definition to keep when the replication of a stopped table is resumed. */
+/**
+ * Which definition of a table to keep, this file's or the cluster's, when an operator resumes the
+ * table's replication after a schema conflict.
+ */
 export type Keep = 'local' | 'cluster';
 
 /** The keys of the table `STATE`; values are JSON. */
@@ -62,9 +65,9 @@ export interface FileState {
   readonly shards: readonly string[];
   /** The applied index of each shard; 0 or missing if the shard has not been read yet. */
   readonly applied: readonly number[];
-  /** The cluster-wide ids of the tables that must be copied because this file may lack rows. */
+  /** The cluster-wide ids of the tables whose rows must still be copied from the cluster. */
   readonly incomplete: readonly number[];
-  /** Pending requests from `quorlite sidecar-resume`, by slot. */
+  /** Pending `quorlite sidecar-resume` requests, keyed by the local id of the table to resume. */
   readonly resume: Readonly<Record<number, Keep>>;
 }
 

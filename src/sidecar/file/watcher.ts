@@ -66,7 +66,8 @@ export class FileWatcher implements Disposable {
   #watch(): FSWatcher {
     const onEvent = (): void => {
       this[Symbol.dispose]();
-      // An event right after the sidecar's own write is probably caused by it, so poll less.
+      // A notification normally starts a period of rapid polling. If the sidecar has just written
+      // to the file, that write probably caused the notification, so poll at longer intervals.
       const now = performance.now();
       const isOwn = now - this.#file.writtenAt < WATCH_AFTER_MS / 2;
       this.#activeAt = Math.max(this.#activeAt, isOwn ? now - WATCH_AFTER_MS : now);

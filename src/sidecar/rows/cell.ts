@@ -10,12 +10,12 @@ import type { Value } from '../../command/command.ts';
 import { TAG } from '../../result/typed-layout.ts';
 
 /**
- * A value in the application's file. A TEXT is represented by its bytes in upper-case hexadecimal,
- * because node:sqlite would change a text that is not valid UTF-8.
+ * A column value from the application's SQLite database. A TEXT value is represented by its bytes
+ * in upper-case hexadecimal, because node:sqlite would alter text that is not valid UTF-8.
  */
 export type Cell = Value;
 
-/** Wraps a SQL expression so that it yields a `Cell`, which means that text is hex-encoded. */
+/** Returns SQL that evaluates `expression` and hex-encodes the result if it is text. */
 export function cellColumn(expression: string): string {
   return `iif(typeof(${expression}) = 'text', hex(${expression}), ${expression})`;
 }
@@ -90,7 +90,10 @@ export function cellFromHex(hex: string): Cell {
 const DIGITS = Buffer.from('0123456789ABCDEF');
 const digits = Buffer.alloc(4 * LOOP_BYTES_MAX);
 
-/** Reads bytes as hexadecimal. For short strings, a loop is faster than creating a buffer view. */
+/**
+ * Reads a length-prefixed byte string and returns it in hexadecimal. Short strings are converted in
+ * a loop, which is faster than creating a `Buffer`.
+ */
 function readHex(reader: ByteReader): string {
   const length = reader.varint();
   if (2 * length > digits.length)

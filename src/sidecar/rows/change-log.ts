@@ -25,7 +25,10 @@ export class ChangeLog {
   readonly #file: AppFile;
   /** The ids of log entries that are known to be the last of a transaction, in ascending order. */
   #ends: number[] = [];
-  /** Reading continues after this id. Entries that remain before it belong to stopped tables. */
+  /**
+   * The next read starts after this id. Entries up to this id remain in the log only if replication
+   * of their table is stopped.
+   */
   #after = 0;
   #sizes = '0';
 
@@ -44,17 +47,19 @@ export class ChangeLog {
   /** Records the current end of the log and returns whether entries are pending. Needs no lock. */
   observe(): boolean {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
-    // Keep the list short by remembering only about one transaction boundary per batch of rows.
+    // `#ends` lists the ids at which transactions end. About one id per `BATCH.rows` entries is
+    // enough, so drop the newest id if the ids would be closer together than that.
     if (last - (this.#ends.at(-2) ?? -Infinity) < BATCH.rows) this.#ends.pop();
     if (last > (this.#ends.at(-1) ?? this.#after)) this.#ends.push(last);
     return last > this.#after;
   }
 
-  /** Restarts from the first entry, after a schema change or a rollback. */
+  /** Makes the next read start at the first entry. Called after a schema change or a rollback. */
   rewind(): void {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
     const names = this.#file.all<[string]>(`SELECT name FROM pragma_table_info('${LOG}')`).flat();
-    // Sum the terms in groups, because SQLite limits the depth of an expression.
+    // Build an SQL expression that adds up the column sizes of an entry. Put each 100 columns in
+    // parentheses, because one long sum would exceed SQLite's limit on expression depth.
     const terms = names.map(
       (name, at) => `${at % 100 === 0 ? ') + (' : '+'} ifnull(octet_length(${name}), 0)`,
     );

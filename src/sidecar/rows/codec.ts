@@ -8,10 +8,10 @@ import { type Key, malformedRow } from './row.ts';
 const writer = new ByteWriter(4096);
 
 /**
- * Encodes and decodes the rows of one revision of a table. An encoded row is a list of (column id,
- * value) pairs. A column is omitted if it holds its `absent` value, which is the default it had
- * when it was added. Adding or renaming a column therefore does not change any encoded row, and
- * rows written under any revision can be decoded.
+ * Encodes and decodes rows for one version of a table's schema. An encoded row is a list of (column
+ * id, value) pairs. A pair is omitted if the value equals the column's original default. Adding or
+ * renaming a column therefore does not change any encoded row, and rows written under any version
+ * of the schema can be decoded.
  */
 export class RowCodec {
   /** The value of each column when an encoded row omits it. */
@@ -37,7 +37,11 @@ export class RowCodec {
     return Buffer.from(writer.view());
   }
 
-  /** @throws {QuorliteError} `corrupt` */
+  /**
+   * Decodes a row into one cell per column.
+   *
+   * @throws {QuorliteError} `corrupt` if `data` is malformed
+   */
   decode(data: Uint8Array): Cell[] {
     const reader = new ByteReader(data);
     const cells = [...this.absent];

@@ -10,7 +10,7 @@ import { type Key, readRows, type Row, sizeOf, writeRow } from './row.ts';
 import type { Table } from './table.ts';
 import { compareVersions, nextTime, UNKNOWN_TIME, type Version } from './version.ts';
 
-/** Maximum size of a replicated row, which must fit in one request to the cluster. */
+/** Maximum size of a replicated row. Each row must fit in one request to the cluster. */
 const ROW_MIB_MAX = 15;
 
 /** Maximum number of conflicting rows resolved per transaction. Each takes several statements. */
@@ -18,11 +18,14 @@ const RESOLVED_ROWS_MAX = 500;
 
 const NO_VERSION: Version = { time: 0n, hash: 0 };
 
-/** Assigns versions to rows and keeps the newest, within one write transaction of the file. */
+/**
+ * Merges local writes with rows received from the cluster, keeping the newest version of each row.
+ * An instance lasts for one write transaction on the application's SQLite file.
+ */
 export class Merge {
-  /** The highest row timestamp that this file has seen. */
+  /** The highest timestamp of any row written locally or received from the cluster. */
   clock: bigint;
-  /** The row versions created in this transaction. The caller adds them to the outbox. */
+  /** The row versions created in this transaction. The caller queues them for replication. */
   readonly outgoing: Row[] = [];
   readonly #file: AppFile;
   readonly #revisions: readonly Revision[];
@@ -42,7 +45,7 @@ export class Merge {
         table,
         table.rowOf(key, isDeleted ? null : cells, nextTime(this.clock, createdMs)),
       );
-    else if (!isDeleted) table.report(cells, 'not replicated: its primary key is NULL');
+    else if (!isDeleted) table.report(cells, "not replicated: the row's primary key is NULL");
   }
 
   /** Stores the version of a local row, and queues the row for sending. */
@@ -55,7 +58,7 @@ export class Merge {
       const key = table.codec
         .decode(row.data)
         .map((cell, at) => (columns[at]?.keyPlace === 0 ? null : cell));
-      table.report(key, `not replicated: it is larger than ${ROW_MIB_MAX} MiB`);
+      table.report(key, `not replicated: the row is larger than ${ROW_MIB_MAX} MiB`);
     }
   }
 
@@ -64,7 +67,7 @@ export class Merge {
     const own = table.tracked.hasOwnRows || row.time === UNKNOWN_TIME ? ownRow(table, row) : null;
     if (!table.advance(row)) return;
     if (row.time > this.clock) this.clock = row.time;
-    if (own !== null) table.report(own, 'replaced: the cluster has another row with this key');
+    if (own !== null) table.report(own, "replaced: the cluster's version overwrote this local row");
     const complete = this.#completed(table, row);
     if (store(this.#file, table, complete)) return;
     // The new version violates a constraint and is retried later. Delete the outdated version now,
@@ -95,7 +98,8 @@ export class Merge {
         const table = tables.get(row.object);
         if (table !== undefined) this.#resolve(table, row);
         else {
-          // Replication of the table is stopped. The row is copied again when replication resumes.
+          // The table is not being replicated at the moment, so discard the received row. Mark the
+          // table as incomplete, so that the row is fetched again when replication resumes.
           file.run(
             `DELETE FROM ${VERSIONS} WHERE slot = ? AND key = ? AND time = ?`,
             slot,
@@ -124,23 +128,26 @@ export class Merge {
       this.#remove(table, row, cells);
     } catch (error) {
       if (!this.#file.isRefusal(error)) throw error;
-      // The row violates a constraint other than UNIQUE, probably after a schema change. Mark it as
-      // deleted in this file only, because the node that changed the schema may still send a valid
-      // version of the row.
+      // The row violates a constraint other than UNIQUE, probably after a schema change. Mark the
+      // row as deleted locally, but do not replicate the deletion. The node that changed the schema
+      // may still send a valid version of the row.
       const sql = `UPDATE ${VERSIONS} SET deleted = 1 WHERE slot = ? AND key = ?`;
       this.#file.run(sql, table.tracked.slot, row.key);
       table.report(cells, `refused: ${messageOf(error)}`);
     }
   }
 
-  /** Deletes a row that lost a conflict. A later write still overrides this deletion. */
+  /**
+   * Deletes a row that lost a UNIQUE conflict. The deletion gets the timestamp of the deleted row,
+   * so any later write to that row wins over the deletion.
+   */
   #remove(
     table: Table,
     { key, time, hash }: Version & { readonly key: Key },
     cells: readonly Cell[],
   ): void {
     table.delete(key);
-    table.report(cells, 'deleted: a newer row has the same unique value');
+    table.report(cells, 'deleted: this row had the same value in a UNIQUE column as a newer row');
     this.publish(table, { ...table.rowOf(key, null, time), hash: hash + 1 });
   }
 
@@ -180,8 +187,9 @@ function isCurrent(table: Table, row: Row): boolean {
 }
 
 /**
- * Returns the local row with the same key as a received row, if their values differ and one of them
- * was written before replication began. Otherwise returns null.
+ * Detects a conflict that involves data written before replication began. Returns the local row
+ * that has the same key as the received row. Returns null if there is no such row, if the two rows
+ * are equal, or if both were written after replication began.
  */
 function ownRow(table: Table, { key, time, data }: Row): readonly Cell[] | null {
   const cells = table.read(key);

@@ -8,7 +8,7 @@ import { readRows, type Row, writeRow } from './row.ts';
 /** The size limits of a batch. Processing one takes a few tens of milliseconds. */
 export const BATCH = { rows: 5000, bytes: 2_097_152 } as const;
 
-/** A transaction larger than this is sent in parts, because nodes must hold each part in memory. */
+/** A transaction larger than this is sent in parts, to limit the memory that nodes need for it. */
 const TRANSACTION_BYTES_MAX = 67_108_864;
 
 /** Smaller batches are not worth compressing. */

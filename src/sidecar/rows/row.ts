@@ -3,7 +3,7 @@ import { QuorliteError } from '../../base/errors.ts';
 import { readCell, writeCell } from './cell.ts';
 import type { Version } from './version.ts';
 
-/** A primary key: a bigint for a single integer, otherwise the encoded cells. */
+/** A primary key: a bigint if the key is one integer, otherwise its column values as bytes. */
 export type Key = bigint | Uint8Array;
 
 /** One version of one row, in the form in which sidecars exchange it. */
@@ -17,7 +17,7 @@ export interface Row extends Version {
   readonly data: Uint8Array | null;
 }
 
-/** Writes a row as: varint object, varint revision, cell key, i64 time, u53 hash, cell data. */
+/** Encodes a row: its table id, schema revision, primary key, timestamp, hash and values. */
 export function writeRow(writer: ByteWriter, row: Row): ByteWriter {
   writeCell(writer.varint(row.object).varint(row.revision), row.key);
   return writeCell(writer.i64(row.time).u53(row.hash), row.data);

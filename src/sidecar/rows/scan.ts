@@ -24,7 +24,7 @@ export const SCAN_START: ScanPosition = { phase: 'deleted', after: null };
 
 /** The result of scanning one batch. */
 export interface Scanned {
-  /** The keys of rows that may have changed. The function `correct` rechecks and sends them. */
+  /** The keys of rows that may have changed. Each row is checked again before it is replicated. */
   readonly suspects: readonly Key[];
   /** The number of rows whose primary key is NULL. */
   readonly keyless: number;
@@ -65,8 +65,9 @@ export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition
 }
 
 /**
- * Sends the rows in `keys` that still differ from their stored versions. The change log must be
- * empty. Returns false if a row is missing and the operator has not confirmed its deletion.
+ * Checks the rows in `keys` again, and replicates those that differ from their last recorded
+ * version. The caller must have processed the whole change log first. Stops and returns false if a
+ * row has vanished from the table and the operator has not confirmed its deletion.
  */
 export function correct(file: AppFile, table: Table, keys: readonly Key[], merge: Merge): boolean {
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;

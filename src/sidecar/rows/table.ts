@@ -11,7 +11,7 @@ import { RowCodec } from './codec.ts';
 import type { Key, Row } from './row.ts';
 import { hashOf, IS_NEWER, type Version } from './version.ts';
 
-/** The version of a row as stored in this file. */
+/** A row's version (write time and hash), as stored in the application's SQLite file. */
 export interface StoredVersion extends Version {
   readonly revision: number;
   readonly isDeleted: boolean;

@@ -1,21 +1,23 @@
 /**
- * The version of a row. The version with the later time wins, and the larger hash breaks a tie.
- * Every file and shard keeps only the winner, so versions may arrive in any order or more than
- * once.
+ * The version of a row. When two versions conflict, the one with the later time wins, and the
+ * larger hash breaks a tie. Every copy of the data keeps only the winner, so versions may arrive in
+ * any order or more than once.
  */
 export interface Version {
   /**
-   * A hybrid logical timestamp: milliseconds since 1970, a 10-bit write counter, and a 10-bit
-   * correction counter. The sidecar increments the correction counter when it amends a row itself,
-   * for example after a scan. The amended row then wins over the original, but not over a later
-   * write by the application.
+   * A hybrid logical timestamp. From high to low bits, it holds milliseconds since 1970, a 10-bit
+   * write counter, and a 10-bit correction counter.
+   *
+   * The sidecar increments the correction counter when it creates a row version itself, for example
+   * on finding a change that was never recorded. That counter is in the lowest bits, so the new
+   * version wins over the previous one but loses to any later write by the application.
    */
   readonly time: bigint;
   /** The 47-bit hash of the encoded row; 0 for a deleted row. */
   readonly hash: number;
 }
 
-/** The timestamp of a row that existed before the capture triggers were created. */
+/** The timestamp of a row that existed before the sidecar began to record changes to its table. */
 export const UNKNOWN_TIME = 1n;
 
 /** The SQL condition with which an upsert keeps the newer of two row versions. */
@@ -35,7 +37,7 @@ export function calendarOf(time: bigint): number {
   return Number(time >> 20n);
 }
 
-/** Positive when `left` wins, negative when `right` does, else 0. */
+/** Returns a positive number if `left` is newer, a negative one if `right` is, and 0 if equal. */
 export function compareVersions(left: Version, right: Version): number {
   return left.time === right.time ? left.hash - right.hash : Number(left.time - right.time);
 }

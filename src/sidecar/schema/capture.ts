@@ -10,9 +10,11 @@ import { forget, loadTracked, saveTracked, track, type Tracked } from './tracked
 import { captureSql, dropCapture, matchesKey, presentColumns, presentTables } from './triggers.ts';
 
 /**
- * Updates the tracked objects, the capture triggers and the change log to match the file's current
- * schema. Needs the write lock, but works without the cluster. Returns the slots of the tables that
- * got new triggers. These need a scan, because the old triggers may have missed changes.
+ * Adapts the sidecar's triggers and bookkeeping tables to the file's current schema. The caller
+ * must hold the file's write lock. This function does not contact the cluster.
+ *
+ * Returns the ids of the tables that got new triggers. These tables must be scanned for changes
+ * that the old triggers missed.
  */
 export function followSchema(file: AppFile, patterns: TablePatterns): readonly number[] {
   for (const one of loadTracked(file).filter(({ object }) => !isIncluded(object, patterns))) {
@@ -29,7 +31,8 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   for (const { one } of changed) if (one.capture !== '') dropCapture(file, one.object.name);
   for (const [one, now] of pairs) one.object = now;
   for (const { one, names } of changed) {
-    // The table has lost its triggers, so any row may have changed.
+    // `names` is empty if the table had no capture triggers. Changes to its rows were then not
+    // logged, so scan the whole table.
     if (names.length === 0) [one.scanFrom, one.missingRows] = [0, 'none'];
     if (one.object.sql !== null) capture(file, one, names);
   }
@@ -39,7 +42,10 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   return changed.map(({ one }) => one.slot);
 }
 
-/** Pairs each tracked object with its current definition, and starts tracking new objects. */
+/**
+ * Pairs each tracked schema object, such as a table, with its current definition in `objects`. Also
+ * starts tracking the objects that are new.
+ */
 function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, SchemaObject][] {
   const isAwaited = (one: Tracked): boolean => one.object.sql === null && one.revision === 0;
   const all = loadTracked(file);
@@ -51,8 +57,9 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
     if (id !== idOf(one.object)) renamed.set(one, id);
   }
   const free = new Map(objects.map((object) => [idOf(object), object]));
-  // Match renamed tables after the others. A migration often drops a table and renames a copy to
-  // the same name, and that copy must be matched with the dropped table.
+  // A migration often copies table `t` to `t_new`, drops `t`, and renames `t_new` to `t`. The
+  // result must be tracked as the original `t`, not as `t_new`. So match renamed tables later than
+  // tables that were not renamed.
   const rank = (one: Tracked): number => (isAwaited(one) ? 2 : Number(renamed.has(one)));
   const pairs = all
     .sort((a, b) => rank(a) - rank(b))
@@ -67,9 +74,11 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
 }
 
 /**
- * Returns a function that computes a digest of a table's schema. The digest changes whenever the
- * capture triggers must be recreated. This includes when the application adds a trigger: SQLite
- * fires the newest trigger first, and ours must log a row before another trigger changes it.
+ * Returns a function that computes a digest of a table's schema. When the digest changes, the
+ * sidecar recreates its capture triggers, which log changed rows.
+ *
+ * The digest also covers the application's triggers. The capture triggers must fire before those,
+ * and SQLite fires the newest trigger first, so the capture triggers must be created last.
  */
 function readDigests(file: AppFile): (table: SchemaObject) => string {
   // Read all tables in one query. sqlite_schema has no index, so each lookup would be a full scan.
@@ -104,7 +113,8 @@ function capture(file: AppFile, one: Tracked, names: readonly string[]): void {
     keyColumns(old).length === keyColumns(columns).length &&
     columns.every(({ keyPlace }, at) => keyPlace === (old[sources[at] ?? -1]?.keyPlace ?? 0));
   if (!isSameKey) file.run(`DELETE FROM ${LOG} WHERE slot = ?`, slot);
-  // This fails if the table uses a collation or function that only the application defines.
+  // The statements below fail if the table uses a custom collation or function, because those exist
+  // only on the application's connection.
   const refusal = file.attempt(() => {
     if (keyColumns(columns).length === 0) return;
     widenLog(file, columns.length);

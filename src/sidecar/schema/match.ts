@@ -25,9 +25,10 @@ export interface Match {
 }
 
 /**
- * Pairs each schema object in the file with its revisions in the cluster. If both sides have made
- * the same change, records that they agree. An object that exists only in the cluster is tracked
- * with `sql: null`, meaning that the file lacks it. Needs the write lock.
+ * Pairs each schema object (such as a table) in the local file with the history of its definition
+ * in the cluster. If the file already has a newer definition from that history, the definition is
+ * recorded as applied. Objects that exist only in the cluster are returned with `sql: null`. The
+ * caller must hold the file's write lock.
  */
 export function match(
   file: AppFile,
@@ -70,8 +71,10 @@ export function match(
 }
 
 /**
- * Records that an object matches `revision`, and copies the revision's column ids to it. `by`
- * selects whether columns are looked up by their current name or by their name when proposed.
+ * Records that a local schema object matches the cluster's definition `revision`. Each local column
+ * gets the id of the column with the same name in `revision`. `by` selects which local name to use:
+ * the current one, or the one that the column had when this node sent its definition to the
+ * cluster.
  */
 export function bind(tracked: Tracked, revision: Revision, by: 'name' | 'proposedAs'): void {
   const ids = new Map(revision.columns.map(({ name, id }) => [foldName(name), id]));
@@ -93,9 +96,11 @@ export function unbind(tracked: Tracked): Tracked {
 }
 
 /**
- * Finds a past revision of an index or trigger that the cluster has since dropped, provided that
- * its table still exists. This keeps an old copy of the file from proposing the object as new.
- * Bringing back a dropped unique index would cause valid rows to be deleted as duplicates.
+ * Looks for a local index or trigger among those that the cluster has dropped, and returns the
+ * revision that defined it. Returns undefined if the cluster no longer has the object's table.
+ *
+ * Without this check, a node that joins with an old copy of the file would re-create the object on
+ * all nodes. A re-created unique index could cause valid rows to be deleted as duplicates.
  */
 function droppedAs({ object }: Tracked, revisions: readonly Revision[]): Revision | undefined {
   if (object.kind !== 'index' && object.kind !== 'trigger') return undefined;
@@ -118,8 +123,8 @@ function compare(file: AppFile, tracked: Tracked, history: readonly Revision[]):
     const base = history.find(({ number }) => number === tracked.revision);
     return !isSameSql(tracked.object.sql, base?.sql ?? null);
   };
-  // The application changed this table and may have filled new columns without the triggers logging
-  // it. Make the next scan check every row.
+  // If the application altered the table, it may have written to new columns that our triggers did
+  // not cover yet. To find those writes, make the next scan check every row.
   if (isChanged()) tracked.scanFrom = 0;
   const accepted = acceptedOf(tracked, newer());
   if (accepted !== undefined) bind(tracked, accepted, 'proposedAs');

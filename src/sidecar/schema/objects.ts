@@ -48,8 +48,9 @@ export function hasData({ kind }: SchemaObject): boolean {
  * virtual tables, and the sidecar's own objects.
  */
 export function readObjects(file: AppFile): readonly SchemaObject[] {
-  // If a virtual table's module is not loaded, SQLite cannot tell which shadow tables belong to it.
-  // The query recognizes those by their name prefix instead.
+  // A virtual table stores its data in shadow tables, whose names start with its own name. SQLite
+  // identifies them only if the virtual table's module is loaded. If the module is not loaded, this
+  // query identifies them by name.
   const sql = `
     WITH foreign_table AS MATERIALIZED (
       SELECT name || '_' AS prefix FROM sqlite_schema WHERE type = 'table' AND rootpage = 0

@@ -23,7 +23,7 @@ export function propose(file: AppFile, changes: readonly LocalChange[], count: n
     const { tracked, history } = change;
     const latest = history.at(-1);
     if (latest !== undefined && needsReplacing(file, change)) {
-      // Propose a drop first. The local object is then proposed as a new one.
+      // Propose only to drop the old table. A later call proposes its replacement, if any.
       proposals.push({ ...latest, number: next(), sql: null });
       continue;
     }
@@ -47,8 +47,8 @@ export function needsReplacing(file: AppFile, change: LocalChange): boolean {
 }
 
 /**
- * Returns a change's sort rank. Renames come first, because they alter the definitions of other
- * objects and make names available.
+ * Returns a change's sort rank. Renames come first, for two reasons. A rename rewrites the SQL of
+ * dependent objects such as indexes, and another change may reuse the old name.
  */
 function rankOf({ tracked: { object, columns }, history }: LocalChange): number {
   const latest = history.at(-1);
@@ -74,8 +74,8 @@ function columnsOf(file: AppFile, { tracked, history }: LocalChange): readonly S
 }
 
 /**
- * Evaluates a column's DEFAULT expression. Returns null if that fails, which is safe because
- * encoded rows then include the column's value explicitly.
+ * Evaluates a column's DEFAULT expression, so that replicated rows can omit values that equal the
+ * default. Returns null if the evaluation fails. Rows then omit only NULL values for this column.
  */
 function defaultOf(file: AppFile, table: string, column: string): Cell {
   const select = 'SELECT dflt_value FROM pragma_table_info(?) WHERE name = ?';

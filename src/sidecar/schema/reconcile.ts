@@ -13,20 +13,25 @@ import type { Revision } from './revision.ts';
 import { forget, loadTracked, markIncomplete, saveTracked, type Tracked } from './tracked.ts';
 
 /**
- * Compares each object with the last revision on which the file and the cluster agreed. Changes
- * made only in the cluster are applied to the file. Changes made only by the application are
- * proposed to the cluster. If both changed an object differently, its replication stops.
+ * Reconciles the schema of the application's database file with the cluster's schema. Each table,
+ * index, view or trigger is compared with the last definition on which both sides agreed.
+ *
+ * Changes made only in the cluster are applied to the file. Changes made only in the file are
+ * proposed to the cluster. An object that the two sides changed differently stops being replicated.
  *
  * One instance makes one comparison, within one write transaction.
  */
 export class Reconciliation {
-  /** The slots of the tables whose capture triggers were recreated. These tables need a scan. */
+  /**
+   * The local ids of the tables whose change-recording triggers were recreated. The triggers may
+   * have missed changes, so these tables must be scanned.
+   */
   readonly recaptured: Set<number> = new Set();
-  /** The slots of the tables whose rows must be copied from the cluster again. */
+  /** The local ids of the tables whose rows must be copied from the cluster again. */
   readonly restored: Set<number> = new Set();
   /**
-   * The error for each object (by slot) whose schema change could not be applied to the file. The
-   * cause may be existing rows, so a later retry can succeed.
+   * The errors of the schema changes that failed in the local database, keyed by object id. A retry
+   * may succeed, for example after rows that violate a new constraint have been deleted.
    */
   readonly failures: Map<number, string> = new Map();
   readonly #file: AppFile;
@@ -41,7 +46,10 @@ export class Reconciliation {
     this.#resume = file.get('resume');
   }
 
-  /** Returns the revisions to propose. After proposing them, compare the schemas again. */
+  /**
+   * Reconciles the schemas, and returns the local schema changes to propose to the cluster. After
+   * proposing them, the caller must run a new reconciliation.
+   */
   run(): readonly Revision[] {
     let matches = this.#match();
     const blocked = stoppedTables(matches);
@@ -79,7 +87,9 @@ export class Reconciliation {
     return match(this.#file, this.#revisions, this.#patterns);
   }
 
-  /** Whether the cluster's definition of an object should be applied to the file. */
+  /**
+   * Whether the cluster's definition of a schema object should be applied to the local database.
+   */
   #isWanted(one: Match, stopped: ReadonlySet<string>): boolean {
     const { slot, object } = one.tracked;
     const keep = this.#resume[slot];
@@ -93,16 +103,18 @@ export class Reconciliation {
     const { slot, object } = one.tracked;
     const failure = this.failures.get(slot);
     if (failure !== undefined)
-      return `the cluster's definition cannot be applied here (${failure})`;
+      return `the cluster's schema change cannot be applied to the local database (${failure})`;
     if (!one.isChanged)
       return one.tracked.missingRows === 'found'
         ? 'rows have disappeared without a DELETE, for example because the table was re-created'
         : null;
-    if (object.sql === null) return hasData(object) ? 'it was dropped in this file' : null;
+    if (object.sql === null) return hasData(object) ? 'the table was dropped locally' : null;
     const latest = one.history.at(-1);
-    if (one.newer.length > 0) return `its definition differs from the cluster's (${latest?.sql})`;
+    if (one.newer.length > 0)
+      return `the local definition differs from the cluster's (${latest?.sql})`;
     if (!needsReplacing(this.#file, one)) return null;
-    return `its ${object.kind === 'table' ? 'primary key' : 'definition'} was changed in this file`;
+    const part = object.kind === 'table' ? 'primary key' : 'definition';
+    return `the table's ${part} was changed locally`;
   }
 
   #apply(wanted: readonly Match[]): void {
@@ -127,7 +139,8 @@ export class Reconciliation {
     }
     // Drop views last: SQLite rejects any rename while a view refers to a missing view.
     for (const object of existing) if (object.kind === 'view') file.exec(dropSql(object));
-    // Dropped views and restored tables have lost their triggers, which must be recreated.
+    // Dropping a view, or replacing a table with the cluster's version, can drop its triggers too.
+    // Collect the names of these views and tables, so that their triggers can be recreated.
     const parents = new Set(
       wanted
         .filter(({ tracked }) => tracked.object.kind === 'view' || this.restored.has(tracked.slot))
@@ -138,8 +151,8 @@ export class Reconciliation {
   }
 
   /**
-   * Creates views, indexes and triggers from the cluster's definitions: the new versions of the
-   * objects in `old`, and the missing objects of the tables and views named in `parents`.
+   * Recreates dropped views, indexes and triggers from the cluster's latest definitions. An object
+   * is recreated if it is listed in `old`, or if it belongs to a table or view named in `parents`.
    */
   #createMissing(old: ReadonlyMap<number, SchemaObject>, parents: ReadonlySet<string>): void {
     const file = this.#file;
@@ -153,7 +166,7 @@ export class Reconciliation {
       if (this.failures.has(slot)) stopped.add(foldName(object.name));
       if (hasData(object) || !isMissing || latest === undefined) continue;
       const failure = waitsFor(stopped, one)
-        ? 'replication of its table is stopped'
+        ? 'this schema object depends on a table whose replication is stopped'
         : file.attempt(() => create(file, latest));
       if (failure === null) saveTracked(file, { ...one.tracked, revision: latest.number });
       else {
@@ -181,8 +194,8 @@ export class Reconciliation {
     const hasOtherKey = isForced && keyOf(before.columns) !== keyOf(target.columns);
     if (exists && target.sql !== null && target.kind === 'table' && !hasOtherKey) {
       rename(file, before, target);
-      // Record the renames now. They are detected from the SQL of the capture triggers, and
-      // rebuilding the table drops those triggers.
+      // Record the renames before a rebuild drops the table's change-recording triggers. SQLite
+      // writes the new names into the SQL of those triggers, which is how renames are detected.
       this.#follow();
       if (isForced) rebuild(file, target, 'IGNORE');
       else reshape(file, target);
@@ -192,7 +205,8 @@ export class Reconciliation {
       create(file, target);
       const { kind, name, table, sql } = target;
       saveTracked(file, { ...this.#tracked(slot), object: { kind, name, table, sql } });
-      // A newly created table is done. The next schema comparison links it to its revision.
+      // A table that is new to this database needs no further migration. The next schema comparison
+      // records which of the cluster's definitions the table matches.
       if (before.revision === 0 && !isForced) return;
     }
     this.#follow();
@@ -217,7 +231,7 @@ function byKind(a: Match, b: Match): number {
   return KINDS.indexOf(a.tracked.object.kind) - KINDS.indexOf(b.tracked.object.kind);
 }
 
-/** Returns the tables that were dropped in this file, or changed both here and in the cluster. */
+/** Returns the tables that the application dropped, or that both it and the cluster altered. */
 function stoppedTables(matches: readonly Match[]): Set<string> {
   const stopped = matches.filter(
     ({ tracked: { object }, isChanged, newer }) =>
@@ -226,7 +240,10 @@ function stoppedTables(matches: readonly Match[]): Set<string> {
   return new Set(stopped.map(({ tracked }) => foldName(tracked.object.name)));
 }
 
-/** Whether an object depends on a stopped table. `user_version` depends on all tables. */
+/**
+ * Whether a schema object depends on a table whose replication is stopped. `PRAGMA user_version`
+ * versions the whole schema, so it counts as depending on every table.
+ */
 function waitsFor(stopped: ReadonlySet<string>, { tracked: { object } }: Match): boolean {
   return object.kind === 'pragma' ? stopped.size > 0 : stopped.has(foldName(object.table));
 }

@@ -6,7 +6,10 @@ import { KINDS, type SchemaObject } from './objects.ts';
 export interface SharedColumn extends Column {
   /** The column's id. It survives a rename, and is never reused within the table. */
   readonly id: number;
-  /** The column's value in rows written before it was added, as an encoded cell in hexadecimal. */
+  /**
+   * The value that this column has in rows that are older than the column. The string is the
+   * value's binary encoding, in hexadecimal.
+   */
   readonly absent: string;
 }
 
@@ -27,14 +30,19 @@ export function latestOf(revisions: readonly Revision[]): ReadonlyMap<number, Re
   return new Map(revisions.map((revision) => [revision.object, revision]));
 }
 
-/** Returns a string that is equal for compatible primary keys; empty if there is no key. */
+/**
+ * Describes a table's primary key as a string. Two keys are compatible if their strings are equal.
+ * Returns an empty string if the table has no primary key.
+ */
 export function keySignature(columns: readonly SharedColumn[]): string {
   return keyColumns(columns)
     .map(({ id, collation, affinity }) => `${id} ${collation} ${affinity}`)
     .join();
 }
 
-/** The format version of the shard tables and their contents. A higher version is rejected. */
+/**
+ * The format version of the data that sidecars store in the cluster. Other versions are rejected.
+ */
 const FORMAT = 1;
 
 /** Matches the statements that a revision may contain. Others, such as ATTACH, are rejected. */
@@ -46,7 +54,11 @@ export function encodeRevision(revision: Revision): string {
   return JSON.stringify({ format: FORMAT, ...revision });
 }
 
-/** @throws {QuorliteError} `wrong-version`, `corrupt` */
+/**
+ * Decodes a revision from JSON.
+ *
+ * @throws {QuorliteError} `wrong-version` if its format is unknown; `corrupt` if it is invalid
+ */
 export function decodeRevision(text: string): Revision {
   const { format, ...revision } = JSON.parse(text) as Revision & { readonly format: number };
   const start = `Cannot read revision ${revision.number} of the schema`;

@@ -4,43 +4,59 @@ import { LOG, OBJECTS, VERSIONS, WAITING } from '../file/layout.ts';
 import { type Column, keyColumns } from './columns.ts';
 import type { SchemaObject } from './objects.ts';
 
-/** A column of a table in this file. */
+/** A column of a table in the local database. */
 export interface TrackedColumn extends Column {
   /** The column's id in the cluster; 0 if it has none yet. */
   readonly id: number;
-  /** The column's name in the definition last proposed to the cluster; null if it was not in it. */
+  /**
+   * The column's name in the table definition that this node last proposed to the cluster. Null if
+   * that definition did not have this column.
+   */
   readonly proposedAs: string | null;
 }
 
-/** The sidecar's stored state for one schema object in this file. */
+/** The sidecar's stored state for a table or other schema object of the local database. */
 export interface Tracked {
-  /** The object's id in this file. Other files may use a different slot for the same object. */
+  /** The object's id in the local database file. Its id on other nodes may differ. */
   readonly slot: number;
   /** The object's definition when the file's schema was last read. */
   object: SchemaObject;
-  /** The columns, in change log order. They are kept when the table is dropped. */
+  /**
+   * The table's columns, in the order in which their values are logged when a row changes. This
+   * list remains after the table is dropped.
+   */
   columns: readonly TrackedColumn[];
-  /** A digest of the capture triggers and of the schema for which they were made. */
+  /** A hash of the table's schema and of the triggers that record changes to its rows. */
   capture: string;
-  /** The number of the last revision on which the file and the cluster agreed, or 0 if none. */
+  /**
+   * The cluster numbers the successive definitions of each object. This is the number of the last
+   * definition that the local database shared with the cluster, or 0 if there was none.
+   */
   revision: number;
   /**
-   * The definition last proposed to the cluster, or null if there is none. `after` is the number of
-   * revisions that the cluster had then. The application may have changed the object again since.
+   * The object's definition as this node last proposed it to the cluster, or null if there is no
+   * proposal. `after` is how many definitions of the object the cluster had recorded at that time.
    */
   proposed: { readonly sql: string | null; readonly after: number } | null;
   /**
-   * A scan ignores changes in rows that were last written before this schema revision. Such changes
-   * come from a migration, and the node that first ran the migration sends them.
+   * A revision number of the table's schema. A scan for unlogged changes does not send a modified
+   * row if the row's last recorded write was under an older revision. A schema migration is assumed
+   * to have modified that row, and the node that first ran the migration sends it.
    */
   scanFrom: number;
-  /** Whether the table has rows that predate its capture triggers and are not scanned yet. */
+  /**
+   * Whether the table still has to be scanned for rows that were written before the sidecar began
+   * to record its changes.
+   */
   hasOwnRows: boolean;
-  /** Whether the next scan must send every row, because the set of shards has changed. */
+  /**
+   * Whether the next scan of the table must send even unchanged rows to the cluster. This is set
+   * when the cluster's shards have been replaced, because the new shards may lack those rows.
+   */
   needsResend: boolean;
   /**
-   * Whether rows have disappeared without a logged DELETE. Other nodes delete them only after the
-   * operator confirms it.
+   * Whether rows have disappeared from the local table although no trigger recorded a DELETE. These
+   * deletions are replicated only after the operator has confirmed them.
    */
   missingRows: 'none' | 'found' | 'confirmed';
   /** Why replication of the object is stopped; null if it is not stopped. */

@@ -55,8 +55,9 @@ export function dropCapture(file: AppFile, name: string): void {
 }
 
 /**
- * Returns a function that maps a table's name at the time its capture triggers were created to its
- * current name. This works because triggers keep their own names when their table is renamed.
+ * Returns a function that finds the current name of a table that may have been renamed. Its
+ * argument is the name that the table had when its triggers were created. The trigger names still
+ * contain that old name, because renaming a table does not rename its triggers.
  */
 export function presentTables(file: AppFile): (name: string) => string {
   const select = `SELECT name, tbl_name FROM sqlite_schema WHERE type = 'trigger'`;
@@ -110,7 +111,7 @@ function replacedRows(file: AppFile, table: Captured): { create: string[]; log: 
   const noted = replacedTable(name);
   const keys = key.map((_, at) => `key_${at}`).join(', ');
   const note = (filter: string): string[] => [
-    // Without `WHERE 1`, SQLite truncates the table, which writes a page even if it is empty.
+    // `WHERE 1` disables SQLite's truncate optimization, which writes even to an empty table.
     `DELETE FROM ${noted} WHERE 1;`,
     ...conditions.map((condition) => {
       const words = new Set(tokensIn(condition).map(wordOf));

@@ -47,10 +47,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
     },
   },
   {
-    ...switchOf(
-      '.headers',
-      'Set whether column names are shown; auto uses the default of the mode',
-    ),
+    ...switchOf('.headers', 'Set whether column names are shown; with auto, this depends on .mode'),
     usage: 'on|off|auto',
     run: ({ session }, [word]) => {
       const chosen = choose('.headers', word, [...ON_OFF, 'auto']);
@@ -70,7 +67,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     name: '.mode',
     usage: '[MODE]',
-    about: `Show or set how rows are printed: ${ROW_MODES.join(', ')} TABLE`,
+    about: `Show or set how rows are printed: ${ROW_MODES.join(', ')} (takes a table name)`,
     words: ROW_MODES,
     run: ({ session }, [word, table]) => {
       if (word === undefined) session.write(`${session.format.mode}\n`);
@@ -92,7 +89,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
     run: ({ session }, args) => {
       const widths = args.map(Number);
       if (!widths.every((width) => Number.isInteger(width) && Math.abs(width) <= 10_000)) {
-        throw refusal('Cannot run .width: the widths must be whole numbers');
+        throw refusal('Cannot run .width: the widths must be whole numbers from -10000 to 10000');
       }
       change(session, { widths });
     },

@@ -2,7 +2,11 @@ import { configOf, logOf } from '../cluster.suite.ts';
 import { emptyImage } from '../member.suite.ts';
 import type { Command } from '../script.suite.ts';
 
-/** `add-node n1 voters=n1,n2,n3 term=7 log=1,1,4 [commit=2] [bytes=30]`: adds a node with state. */
+/**
+ * Adds a node that starts with the given Raft state. `log` lists the term of each log entry.
+ *
+ * Usage: `add-node n1 voters=n1,n2,n3 term=7 log=1,1,4 [commit=2] [bytes=30]`
+ */
 export const addNode: Command = (cluster, words) => {
   const voters = (words.named.get('voters') ?? '').split(',').filter((id) => id !== '');
   const terms = (words.named.get('log') ?? '').split(',').filter((term) => term !== '');

@@ -2,7 +2,10 @@ import { configOf } from '../cluster.suite.ts';
 import { emptyImage } from '../member.suite.ts';
 import type { Command } from '../script.suite.ts';
 
-/** `add-nodes 3 [leases=true] [learners=1] [outside=1]`: adds voters, learners and non-members. */
+/**
+ * The script command `add-nodes 3 [leases=true] [learners=1] [outside=1]`. This example creates
+ * three voters, one learner, and one node that is not a member of the group.
+ */
 export const addNodes: Command = (cluster, words) => {
   const learners = Number(words.named.get('learners') ?? 0);
   const outside = Number(words.named.get('outside') ?? 0);

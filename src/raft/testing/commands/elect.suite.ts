@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `elect n1`: makes a node the leader without printing the election. */
+/** The script command `elect n1` makes node n1 the leader. Election messages are not printed. */
 export const elect: Command = (cluster, words) => {
   cluster.elect(words.word(0));
   cluster.trace = [];

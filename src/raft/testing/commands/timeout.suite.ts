@@ -1,6 +1,9 @@
 import type { Command } from '../script.suite.ts';
 
-/** `timeout n1`: advances the time and ticks only n1, until a timeout changes its role or term. */
+/**
+ * The test script command `timeout <node>`. Advances the clock until a timeout changes that node's
+ * role or term. The timers of the other nodes do not fire.
+ */
 export const timeout: Command = (cluster, words) => {
   cluster.timeout(words.word(0));
   return [];
