@@ -51,7 +51,8 @@ function beginAtOnce(replica: Replica): void {
   const execution = executionOf(replica);
   const drain = replica.drain.bind(replica);
   replica.drain = () => {
-    if (replica.isLeader) execution.begin();
+    // Call `begin` only once. Each call schedules another drain, which would loop forever.
+    if (replica.isLeader && !replica.isReady) execution.begin();
     drain();
   };
 }
