@@ -193,7 +193,7 @@ export class Users {
   /** Waits until another password check may start. */
   async #enter(): Promise<void> {
     if (this.#waiting.length >= WAITING_MAX)
-      throw new QuorliteError('overloaded', 'too many passwords to check, try again later');
+      throw new QuorliteError('overloaded', 'too many logins are in progress, try again later');
     if (this.#checks >= CHECKS_MAX)
       await new Promise<void>((resolve) => {
         this.#waiting.push(resolve);

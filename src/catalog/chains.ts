@@ -66,7 +66,10 @@ export function checkNames(
   for (const id of order) checkName('node', id, idsOf(nodes));
   for (const zone of zones) checkName('zone', parseZone(zone).name, known);
   if (restartEpoch !== 0 && restartEpoch !== layout?.epoch)
-    throw refusal(`restartEpoch must be the chain's current epoch, which is ${layout?.epoch ?? 0}`);
+    throw refusal(
+      "to restart the replication chain, set restartEpoch to the chain's current epoch " +
+        `(the version number of its member list), which is ${layout?.epoch ?? 0}`,
+    );
 }
 
 /** @throws {QuorliteError} `invalid-request` if the chain could not reach its minimum length */
@@ -79,7 +82,10 @@ export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Memb
   const widest = isChosen ? { ...policy, zoneCount: nodes.length } : policy;
   const { length } = place(widest, { key: '', nodes, healthy: nodes, members: [] });
   if (length < policy.minimum)
-    throw refusal(`the chain needs ${policy.minimum} members, but can have only ${length}`);
+    throw refusal(
+      `the replication chain needs at least ${policy.minimum} members, ` +
+        `but its settings and the available nodes allow only ${length}`,
+    );
 }
 
 function checkName(kind: string, name: string, names: readonly string[]): void {
@@ -89,5 +95,5 @@ function checkName(kind: string, name: string, names: readonly string[]): void {
 }
 
 function refusal(reason: string): QuorliteError {
-  return new QuorliteError('invalid-request', `Cannot set up the chain: ${reason}`);
+  return new QuorliteError('invalid-request', `Cannot set up the replication chain: ${reason}`);
 }

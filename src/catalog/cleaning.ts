@@ -29,7 +29,8 @@ export class Cleaning {
     this.#timer ??= setTimeout(() => {
       this.#clean()
         .catch((error: unknown) => {
-          this.#logger.warn?.('Cannot clean up unfinished databases', { reason: messageOf(error) });
+          const reason = messageOf(error);
+          this.#logger.warn?.('Cannot remove databases whose creation was interrupted', { reason });
         })
         .finally(() => {
           this.#timer = null;

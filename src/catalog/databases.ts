@@ -225,7 +225,7 @@ export class NodeDatabases implements Databases {
       await this.#catchUp(timeoutMs);
       return this.#describe(name);
     } catch (error) {
-      this.#logger.warn?.('Cannot read the catalog after changing it', {
+      this.#logger.warn?.('Cannot read the updated list of databases', {
         reason: messageOf(error),
       });
       const [id, json] = values;
@@ -391,7 +391,8 @@ export class NodeDatabases implements Databases {
     return (layouts, done) => {
       const saved = saveLayouts(table, layouts).then(() => this.#refresh());
       saved.then(done, (error: unknown) => {
-        this.#logger.warn?.('Cannot store the members of a chain', { reason: messageOf(error) });
+        const reason = messageOf(error);
+        this.#logger.warn?.('Cannot save the member list of a replication chain', { reason });
         done();
       });
     };

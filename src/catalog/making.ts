@@ -173,14 +173,14 @@ async function prepare(
     if (rowsAffected !== 1) throw givenUp();
     // The change is committed, so report success even if this node cannot apply it yet.
     await catchUp(STEP_MS).catch((error: unknown) => {
-      logger.warn?.('Cannot read the catalog after changing it', { reason: messageOf(error) });
+      logger.warn?.('Cannot read the updated list of databases', { reason: messageOf(error) });
     });
     return id;
   } catch (error) {
     // Only log a failed cleanup, so that the client receives the original error. A background task
     // will retry the cleanup.
     await giveUp(parts, { id, replaces }).catch((failure: unknown) => {
-      logger.warn?.('Cannot clean up an unfinished database', { reason: messageOf(failure) });
+      logger.warn?.('Cannot clean up a partly created database', { reason: messageOf(failure) });
     });
     throw error;
   } finally {
@@ -220,7 +220,7 @@ async function closeOld(
 function givenUp(): QuorliteError {
   return new QuorliteError(
     'moved',
-    'the cluster lost contact with this node and aborted the operation: try again',
+    'the cluster lost contact with this node and aborted the database creation: try again',
   );
 }
 
@@ -243,7 +243,7 @@ async function whenReplicated(
     // Fail instead of waiting for the missing nodes. The database being replaced may already be
     // closed, and would reject all requests for the whole wait.
     if (node.lacksNodes(id)) {
-      const text = 'Cannot create the database: its chain has too few members';
+      const text = 'Cannot create the database: its replication chain has too few members';
       throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
     }
     const leader = group.leader();

@@ -163,7 +163,7 @@ export class CatalogTable {
       if (result?.message.includes('no such table') === true) return pairs;
       throw new QuorliteError(
         'corrupt',
-        `Cannot read the catalog: ${result?.message ?? 'no result'}`,
+        `Cannot read the system catalog: ${result?.message ?? 'no result'}`,
       );
     }
     const { values } = result;
@@ -222,7 +222,7 @@ export function recordsIn(body: Uint8Array): Records {
   if (result?.kind === 'done') return recordsOf(result.values);
   const reason = result?.message ?? 'no result';
   if (reason.includes('no such table')) return MAIN_ONLY;
-  throw new QuorliteError('corrupt', `Cannot read the catalog: ${reason}`);
+  throw new QuorliteError('corrupt', `Cannot read the system catalog: ${reason}`);
 }
 
 function recordsOf(values: readonly unknown[]): Records {
@@ -260,5 +260,5 @@ function errorOf(result: TypedResult | undefined): QuorliteError {
   if (result?.kind === 'error' && result.code === 'SQLITE_CONSTRAINT_UNIQUE')
     return new QuorliteError('name-taken', 'another database already has this name');
   const reason = result?.kind === 'error' ? result.message : 'no result';
-  return new QuorliteError('sql', `Cannot change the catalog: ${reason}`);
+  return new QuorliteError('sql', `Cannot change the system catalog: ${reason}`);
 }

@@ -148,6 +148,9 @@ export class Upkeep {
     if (free === 'little') return null;
     if (free === 'much') return run(group, 'VACUUM', WORK_MS);
     if (free !== 'too large') return `cannot measure the free space in the database: ${free}`;
-    return 'the database is too large for automatic VACUUM: load a backup made with --vacuum';
+    return (
+      'the database is too large for automatic VACUUM. To reclaim its free space, ' +
+      'make a backup with --vacuum, then restore that backup'
+    );
   }
 }

@@ -76,7 +76,7 @@ test('duplicate and unknown user names and token names are refused', async () =>
   await users.addToken('root', 'app', TIMEOUT_MS);
   await assert.rejects(users.add('root', {}, TIMEOUT_MS), { code: 'name-taken' });
   await assert.rejects(users.addToken('root', 'app', TIMEOUT_MS), { code: 'name-taken' });
-  const unknown = { code: 'invalid-request', message: 'there is no user rot in the catalog' };
+  const unknown = { code: 'invalid-request', message: 'the cluster stores no user named rot' };
   await assert.rejects(users.set('rot', {}, TIMEOUT_MS), unknown);
   await assert.rejects(users.remove('rot', TIMEOUT_MS), unknown);
   await assert.rejects(users.addToken('rot', 'app', TIMEOUT_MS), unknown);

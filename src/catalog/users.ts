@@ -193,13 +193,16 @@ function existing(document: string | null, username: string): User {
 }
 
 function unknown(username: string): QuorliteError {
-  return new QuorliteError('invalid-request', `there is no user ${username} in the catalog`);
+  return new QuorliteError('invalid-request', `the cluster stores no user named ${username}`);
 }
 
 /** Validates a user's fields and replaces a plain password with its hash. */
 async function withHash(username: string, given: unknown): Promise<object> {
   if (typeof given !== 'object' || given === null || 'tokens' in given)
-    throw new QuorliteError('invalid-request', 'a user must be an object without a "tokens" field');
+    throw new QuorliteError(
+      'invalid-request',
+      'user settings must be an object and must not include "tokens"; add tokens separately',
+    );
   const fields = { ...given, username };
   const { password } = parseUser(mergePatch({}, fields));
   if (password === null || isHashed(password)) return fields;

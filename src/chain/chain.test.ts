@@ -142,7 +142,8 @@ test('a node defers messages of future epochs, and reports those that contradict
   world.run();
   assert.deepEqual(world.errors, [
     'Committed entries differ between node a and this node',
-    'The tail committed entry 9, but this node is at entry 1',
+    'The last node of the replication chain committed entry 9, ' +
+      'but this node has verified its log only up to entry 1',
   ]);
   assert.deepEqual([core.currentTerm, core.commit], [2, 1]);
 });

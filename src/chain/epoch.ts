@@ -23,7 +23,7 @@ export function adoptLayout(state: ChainState, layout: Layout): void {
   if (layout.epoch < state.epoch) return;
   if (layout.epoch > state.epoch) enterEpoch(state, layout.epoch);
   const { settings } = state;
-  const tail = must(layout.order.at(-1), () => 'The chain has no members').id;
+  const tail = must(layout.order.at(-1), () => 'The replication chain has no members').id;
   if (includes(layout.removed, settings) && tail !== settings.id) {
     const { incarnation } = settings;
     state.outbox.send({ kind: 'fenced', ...state.envelope(tail), incarnation });

@@ -103,7 +103,9 @@ function learnCommit(
   { from, commit }: { readonly from: string; readonly commit: Index },
 ): boolean {
   if (commit > place.verified) {
-    const text = `The tail committed entry ${commit}, but this node is at entry ${place.verified}`;
+    const text =
+      `The last node of the replication chain committed entry ${commit}, ` +
+      `but this node has verified its log only up to entry ${place.verified}`;
     state.outbox.protocolError(from, text);
     return false;
   }

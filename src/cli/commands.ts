@@ -78,7 +78,7 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'demo',
       summary: 'Kill nodes while clients write, and check that no write is lost.',
       notes:
-        'The demo starts its own cluster on free ports and kills no other nodes. It exits with\n' +
+        'The demo starts its own cluster and kills only nodes of that cluster. It exits with\n' +
         'status 1 if an acknowledged write is missing or duplicated, or if the nodes end up\n' +
         'with different data.\n',
       argument: null,
@@ -94,9 +94,9 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'recover',
       summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
       notes:
-        'Stop the node first. This command shows the state of its logs, and changes nothing\n' +
-        'until you confirm. Run it on all surviving nodes, but confirm only the one with the\n' +
-        'newest log. Then have the other nodes join that node with empty data directories.\n',
+        'Stop all surviving nodes and run this command on each. It shows where the Raft logs of\n' +
+        'the node end, and changes nothing until you confirm. Confirm only on the node with the\n' +
+        'newest log. Then empty the data directories of the others and have them join that node.\n',
       argument: null,
       options: recoverOptions,
       envPrefix: 'QUORLITE_RECOVER_',

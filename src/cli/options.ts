@@ -135,7 +135,7 @@ export const devOptions: OptionTable<DevOptions> = {
     default: './quorlite-dev',
   }),
   protocol: optional(oneOf(['raft', 'chain']), {
-    about: 'replication protocol of database "main" (default: unchanged; raft on the first run)',
+    about: 'replication protocol of database "main" (default: same as the last run, else raft)',
   }),
   httpBase: option(count({ min: 1, max: 65_000 }), {
     about: 'HTTP port of the first node; each node uses two consecutive ports',
@@ -228,7 +228,7 @@ export const setOptions: OptionTable<SetOptions> = {
     about: "time limit per statement; 0 uses each node's own limit",
   }),
   optimize: optional(duration({ min: '0', max: '24000h' }), {
-    about: 'how often to update query planner statistics (waits for idle time); 0 disables',
+    about: 'interval between updates of query planner statistics, run when idle; 0 disables',
   }),
   vacuum: optional(duration({ min: '0', max: '24000h' }), {
     about: 'interval between automatic VACUUMs, run when idle; 0 disables',

@@ -35,7 +35,7 @@ export function authorizationOf({ user = '', password = '', token }: Credentials
   };
   if (token !== undefined) {
     if (user !== '') refuse('specify a user or a token, not both');
-    if (!TOKEN.test(token)) refuse('the token has characters that HTTP cannot send');
+    if (!TOKEN.test(token)) refuse('the token has characters that are invalid in an HTTP header');
     return `Bearer ${token}`;
   }
   if (user === '') return password === '' ? '' : refuse('a password was given without a user');

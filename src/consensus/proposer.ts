@@ -95,7 +95,7 @@ export class Proposer {
 /** Returns the error text for a failed proposal. */
 function errorOf(outcome: ProposalOutcome): string {
   if (outcome.kind === 'applied')
-    return 'forgotten: the idempotency key is too old to check whether the command already ran';
+    return 'forgotten: cannot tell whether the command already ran: its idempotency key expired';
   if (outcome.kind === 'unknown') return `unknown-outcome: ${outcome.reason}`;
   if (outcome.kind === 'superseded') return 'no-leader: the leader changed';
   if (outcome.reason === 'disk-full') return "disk-full: the leader's disk is full";

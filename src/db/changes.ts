@@ -99,7 +99,9 @@ export class Changes {
       });
     });
     if (kind === 'ready' && index > replica.applied)
-      throw notKept(`log entry ${index} does not exist. The database may have been replaced`);
+      throw notKept(
+        `the log ends before entry ${index}. The database may have been deleted and created again`,
+      );
   }
 
   #checkKept(): void {
@@ -210,12 +212,13 @@ function notReachable(index: Index, silent: readonly NodeId[]): QuorliteError {
   const nodes = `${silent.length === 1 ? 'node' : 'nodes'} ${silent.join(', ')}`;
   const cause = new QuorliteError('unavailable', `${nodes} did not answer`);
   const text = `Cannot read the changes after entry ${index}: no reachable node has them`;
-  const remedy = "Try again later, or take a backup and read the changes after the backup's index";
+  const remedy =
+    'Try again later, or get the current data from a new backup and read only later changes';
   return new QuorliteError('not-kept', `${text}, and ${cause.message}. ${remedy}`, { cause });
 }
 
 function notKept(reason: string): QuorliteError {
-  const remedy = "Take a backup to get the data, then read the changes after the backup's index";
+  const remedy = 'Take a backup to get the current data, then read the changes since that backup';
   return new QuorliteError('not-kept', `Cannot read the changes: ${reason}. ${remedy}`);
 }
 

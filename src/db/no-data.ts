@@ -51,14 +51,14 @@ export const NO_DATA: DatabaseEngine = {
 export function noData(leader: NodeView | null): QuorliteError {
   const address = leader?.clientAddress ?? '';
   const other = address === '' ? 'another node' : `${leader?.id ?? ''} (${address})`;
-  const text = `Cannot serve the request: this node is a witness and has no data. Ask ${other}`;
+  const text = `This node is a witness: it votes but has no data to serve requests. Ask ${other}`;
   return new QuorliteError('no-data', text);
 }
 
 /** Returns the error for a request that only chain members can serve. It lists the members. */
 export function outsideChain({ core }: Replica): QuorliteError {
   const members = core.config.voters.join(', ');
-  const text = `This node is not a member of the chain. Send the request to one of ${members}`;
+  const text = `This node is not in the replication chain. Send the request to one of ${members}`;
   return new QuorliteError('no-data', text);
 }
 

@@ -50,7 +50,7 @@ function refusal(reason: RefusalReason): QuorliteError {
         'Cannot accept the write: too many writes are waiting to be replicated. Try again later',
       );
     case 'ended':
-      return transactionEnded('the leader has changed, so it was rolled back');
+      return transactionEnded('the leader has changed, so the transaction was rolled back');
     case 'busy':
       return new QuorliteError(
         'timeout',
@@ -70,8 +70,10 @@ function refusal(reason: RefusalReason): QuorliteError {
           'Start the nodes that are down, or lower the minimum chain length (--chain-minimum)',
       );
     case 'pending':
+      return new QuorliteError('not-ready', 'Another cluster membership change is in progress');
     case 'not-ready':
+      return new QuorliteError('not-ready', 'Cannot accept the write: the leader is not ready');
     case 'invalid':
-      return new QuorliteError('not-ready', `Cannot accept the write: ${reason}`);
+      return new QuorliteError('not-ready', 'The requested cluster membership change is invalid');
   }
 }

@@ -452,10 +452,14 @@ export class ReadService {
 function unconfirmed({ damaged, isChain }: Replica): QuorliteError {
   if (damaged) return damagedHere();
   if (!isChain)
-    return new QuorliteError('no-leader', 'leader not found: no majority confirmed the read');
+    return new QuorliteError(
+      'no-leader',
+      'leader not found: this read requires a majority of the nodes to confirm the leader',
+    );
   return new QuorliteError(
     'unavailable',
-    'Cannot read here: this node cannot reach the coordinator or the tail of its chain. ' +
+    'Cannot read here: this node cannot reach the coordinator (the node that manages the ' +
+      'replication chain) or the last node of the chain. ' +
       'This node may have been removed from the chain. Ask another node',
   );
 }

@@ -96,7 +96,7 @@ export class Verification {
       if (outcome.kind === 'ready') settle.resolve(outcome.index);
       else if (outcome.kind === 'outside') this.#hold(deadline, settle);
       else
-        settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare the nodes'));
+        settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare replicas'));
     });
   }
 
@@ -118,7 +118,7 @@ export class Verification {
       };
       replica.propose({ run, deadline, done });
     } else if (leader === null) {
-      settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare the nodes'));
+      settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare replicas'));
     } else {
       const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
       const body = new ByteWriter(4).u32(timeoutMs).copy();
@@ -240,7 +240,7 @@ export class Verification {
       const digest = full ? null : machine.digestAt(index);
       if (full) machine.contentHash(index, settle);
       else if (digest !== null) settle.resolve(digest);
-      else settle.reject(new QuorliteError('not-ready', `Index ${index} is too old to verify`));
+      else settle.reject(new QuorliteError('not-ready', `Log index ${index} is too old to verify`));
     });
   }
 }

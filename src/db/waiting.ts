@@ -15,7 +15,7 @@ export function rejectIfOverloaded(
   settle: Pick<Settle<never>, 'reject'>,
 ): boolean {
   if (waiting < WAITING_MAX) return false;
-  const text = `too many requests are waiting for a leader or a log entry (limit ${WAITING_MAX})`;
+  const text = `too many requests are waiting for a leader or replication (limit ${WAITING_MAX})`;
   settle.reject(new QuorliteError('overloaded', `${text}, try again later`));
   return true;
 }

@@ -217,7 +217,7 @@ export class Writes {
           else settle.reject(transactionEnded('the transaction was rolled back'));
         },
         reject: (cause) => {
-          const text = `the transaction ended, and its result is unavailable (${cause.message})`;
+          const text = `cannot find out whether the transaction was committed (${cause.message})`;
           const isKnown = cause.code === 'invalid-request' || cause.code === 'already-done';
           settle.reject(isKnown ? cause : unknownOutcome(text));
         },

@@ -66,6 +66,6 @@ test('parseDiscovery() says which field is wrong, and what it must be', () => {
   }
   assert.throws(() => parse({}, 'a:0'), /port: it must be a number from 1/);
   for (const key of ['', '/a', 'a//b', 'a/..'])
-    assert.throws(() => parse({ key }), /it must be a name such as quorlite or shop\/quorlite/);
+    assert.throws(() => parse({ key }), /it must be a path such as shop\/quorlite/);
   assert.throws(() => parse({ config: `${FOLDER}/no` }), /^QuorliteError: Cannot use .*ENOENT/);
 });

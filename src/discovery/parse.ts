@@ -36,8 +36,8 @@ export function parseDiscovery(
   surroundings: DiscoverySurroundings,
 ): Discovery {
   if (key.split('/').some((part) => /^\.{0,2}$/.test(part))) {
-    const reason = 'it must be a name such as quorlite or shop/quorlite';
-    throw new QuorliteError('configuration', `Cannot use the key ${key} for discovery: ${reason}`);
+    const reason = 'it must be a path such as shop/quorlite, with no empty, "." or ".." segments';
+    throw new QuorliteError('configuration', `Invalid service discovery key "${key}": ${reason}`);
   }
   const fields = readFields(config ?? '{}', surroundings.environment);
   const discovery = discoveryIn(fields, { mode, key, ...surroundings });

@@ -46,8 +46,8 @@ const JOINS_BY_NAME =
   'Cannot use USING or NATURAL JOIN with per-table rights: join with ON instead';
 
 const TEXT_IN_DOUBLE_QUOTES =
-  'Cannot use this view with per-table rights: its definition ' +
-  'must put string literals in single quotes';
+  'Cannot use this view as a user who is restricted to certain tables: the view contains ' +
+  'a double-quoted string. Recreate the view with its strings in single quotes';
 
 /** The name prefix of the scratch database that SQLite attaches during VACUUM. */
 const VACUUM_PREFIX = 'vacuum_';

@@ -127,7 +127,7 @@ export class Request {
   #giveUp(): Unfinished {
     const { length, numbers, place } = must(
       this.#resumePoint,
-      () => 'The request has no resume point',
+      () => 'Cannot suspend the request: no position was saved from which to resume it',
     );
     this.#session.rollback();
     this.#writer.rewind(length);

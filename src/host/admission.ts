@@ -42,8 +42,8 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
   }
   if (member !== undefined) {
     return (
-      `wrong-incarnation: Cannot join as ${peer.id}: a member with this id used another data ` +
-      `directory. The current directory is new, and lacks that member's votes and log entries. ` +
+      `wrong-incarnation: Cannot join as ${peer.id}: a member with this id already joined with ` +
+      `another data directory. The new directory lacks that member's votes and log entries. ` +
       `Remove the member from the cluster (DELETE /remove with {"id":"${peer.id}"}) and start ` +
       `this node again, or restore the old data directory`
     );

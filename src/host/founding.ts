@@ -37,7 +37,10 @@ export function foundingWriteOfOne(founder: Member, members: readonly Member[]):
 /** Builds the initial state of a new replication group from the group's first journal write. */
 export function foundedGroup(write: Write): RestoredGroup {
   const { installed: mark, entries, commit } = write;
-  const hardState = must(write.hardState, () => 'The first write of a new group has no term');
+  const hardState = must(
+    write.hardState,
+    () => 'The first journal write of a new replication group lacks the Raft term and vote',
+  );
   return { hardState, mark, entries, commit, recovering: null };
 }
 

@@ -120,7 +120,7 @@ export class Group {
     const group = this.id;
     if (recovering) {
       logger.warn?.('This node may have lost log entries; the leader must resend them', { group });
-      journal.damaged(group, 'the group committed entries this node does not have', () => {});
+      journal.damaged(group, 'this node is missing committed log entries', () => {});
     } else {
       logger.info?.('The log of this node is complete again', { group });
       journal.healed(group, () => {});

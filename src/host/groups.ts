@@ -398,7 +398,7 @@ export class Groups {
 
   /** Unloads a group from memory if all its members agree that it is idle. */
   #offer(hosted: HostedGroup): void {
-    const { replica } = must(hosted.open, () => 'The group is not awake').group;
+    const { replica } = must(hosted.open, () => 'The Raft group is not loaded in memory').group;
     hosted.isOffered = true;
     const { group } = hosted.plan;
     // Move the group to the end of the map, so that others are tried first next time.
@@ -476,7 +476,7 @@ export class Groups {
   }
 
   #sleep(hosted: HostedGroup): void {
-    const { group, machine } = must(hosted.open, () => 'The group is not awake');
+    const { group, machine } = must(hosted.open, () => 'The Raft group is not loaded in memory');
     hosted.stage = 'leaving';
     hosted.open = null;
     hosted.log = hosted.isRemoved ? null : logOf(group.replica);

@@ -65,7 +65,7 @@ export function isBehind({ open, isUsed }: HostedGroup): boolean {
 
 /** Returns the index just before the first log entry. The group must be open. */
 export function logStartOf({ open }: HostedGroup): Index {
-  return must(open, () => 'The group is not awake').group.replica.core.first - 1;
+  return must(open, () => 'The Raft group is not open').group.replica.core.first - 1;
 }
 
 /**

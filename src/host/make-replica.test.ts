@@ -131,7 +131,7 @@ test('makeReplica() durably records a gap between the database and the start of 
     installed: { index: 10, term: 1, config },
   });
   assert.equal(start(disk, 5).raft.status().recovering, true);
-  assert.match(reasonOn(disk) ?? '', /begins after entry 10, but the database ends at entry 5/);
+  assert.match(reasonOn(disk) ?? '', /begins after entry 10, but the database .* only up to 5/);
 });
 
 test('makeReplica() does not apply overwritten entries that reappear after journal damage', () => {

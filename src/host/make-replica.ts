@@ -96,7 +96,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
         host.schedule(group);
       },
       onProtocolError: (from, reason) => {
-        logger.error?.('Another node broke the protocol', { node: from, reason });
+        logger.error?.('Another node violated the replication protocol', { node: from, reason });
         transport.disconnect(from, reason);
       },
       ...events,
@@ -167,7 +167,9 @@ export function reconcile(
       replacesLog: true,
     },
     unfinished: null,
-    lost: `the log begins after entry ${mark.index}, but the database ends at entry ${applied}`,
+    lost:
+      `entries are missing: the log begins after entry ${mark.index}, ` +
+      `but the database has applied entries only up to ${applied}`,
   };
 }
 

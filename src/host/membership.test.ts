@@ -135,7 +135,7 @@ test('Membership.remove() waits until no database needs the member, or reports a
   remove();
   agree();
   clock.advance(5100);
-  assert.match(told.join(), /^timeout: c is still needed/);
+  assert.match(told.join(), /^timeout: Node c is not removed yet/);
   assert.equal(membership.config.members.length, 3);
   membership.onHello(memberOf('c', 'c'));
   assert.equal(
@@ -202,7 +202,7 @@ test('a node can rejoin with a new data directory only after its removal has com
   };
   agree();
   join();
-  assert.match(told.join(), /member named c exists with another data directory/);
+  assert.match(told.join(), /id c belongs to a member that joined with another data directory/);
   clock.advance(1100);
   agree();
   join();

@@ -272,7 +272,7 @@ export class Membership {
     if (steps.length === 0) return;
     for (const id of config.learners) this.#rounds.delete(id);
     this.#perform(steps, (outcome) => {
-      if (outcome === null) this.#logger.info?.('Changed the members or voters', { steps });
+      if (outcome === null) this.#logger.info?.('Changed the Raft membership', { steps });
     });
   }
 
@@ -353,7 +353,9 @@ export class Membership {
       this.#later(done, () => {
         this.#whenGone(member, deadline, done);
       });
-    } else done(`timeout: ${member.id} is still needed. It will leave once no database uses it`);
+    } else {
+      done(`timeout: Node ${member.id} is not removed yet. It will leave once no database uses it`);
+    }
   }
 
   #later(done: (outcome: MembershipOutcome) => void, again: () => void): void {
@@ -395,13 +397,25 @@ function canVote({ role }: Member): boolean {
   return role === 'voter' || role === 'standby';
 }
 
+const REFUSALS: Readonly<Partial<Record<string, string>>> = {
+  pending: 'another membership change is in progress',
+  'not-ready': 'the new leader has not committed a log entry yet',
+  transferring: 'leadership is being transferred',
+  overloaded: 'the leader is overloaded',
+  removed: 'this node has been removed or is being removed',
+};
+
+function describe(reason: string, detail: string): string {
+  return detail === '' ? (REFUSALS[reason] ?? reason) : detail;
+}
+
 function explain(outcome: ProposalOutcome, detail: string): MembershipOutcome {
   switch (outcome.kind) {
     case 'applied':
       return null;
     case 'refused':
       if (outcome.reason === 'not-leader') return 'not-leader: This node is not the leader';
-      return `membership: Cannot change the membership: ${detail === '' ? outcome.reason : detail}`;
+      return `membership: Cannot change the membership: ${describe(outcome.reason, detail)}`;
     case 'superseded':
       return 'superseded: Another leader took over before the change was stored';
     case 'unknown':

@@ -62,6 +62,6 @@ function incomplete(reason: string): QuorliteError {
   return new QuorliteError(
     'corrupt',
     'Cannot recover this node: its list of databases is incomplete ' +
-      `(${reason}). Recover another node`,
+      `(${reason}). Run the recovery on another node instead`,
   );
 }

@@ -10,6 +10,13 @@ import { type Fields, parseFields } from './join.ts';
 /** Polling interval while waiting for a leadership transfer. */
 const CHECK_INTERVAL_MS = 5;
 
+/** Error text for each reason why a leadership transfer can be refused. */
+const REFUSALS = {
+  'not-leader': 'this node is not the leader',
+  transferring: 'another leadership transfer is in progress',
+  'no-target': 'the requested node cannot become leader, or no suitable follower exists',
+} as const;
+
 /** Handles a group's leadership transfer requests. Any member accepts them. */
 export class Transfers {
   readonly #replica: Replica;
@@ -42,19 +49,20 @@ export class Transfers {
     const replica = this.#replica;
     if (replica.isChain) {
       const text = 'Cannot transfer leadership of a database that uses chain replication';
-      answer(`membership: ${text}. Set the chain's "order" to choose its first node`, NO_BYTES);
+      const hint = 'The first node of the chain is the leader, so reorder the chain instead';
+      answer(`membership: ${text}. ${hint}`, NO_BYTES);
       return;
     }
     atLeader(replica, request, this.#ports, () => {
       const started = replica.transferLeadership(typeof to === 'string' ? to : null);
       if (!started.ok) {
-        answer(`membership: Cannot hand leadership over: ${started.reason}`, NO_BYTES);
+        answer(`membership: Cannot hand leadership over: ${REFUSALS[started.reason]}`, NO_BYTES);
         return;
       }
       const look = (): void => {
         if (!replica.isLeader) answer(null, NO_BYTES);
         else if (clock.now() < request.deadline) clock.after(CHECK_INTERVAL_MS, look);
-        else answer('timeout: The other node did not take leadership over in time', NO_BYTES);
+        else answer('timeout: The leadership transfer did not finish in time', NO_BYTES);
       };
       look();
     });

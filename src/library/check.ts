@@ -82,8 +82,8 @@ function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: Option
 function needVerifyClient(tls: ServerTlsSettings | null, name: string): void {
   if (tls === null || tls.verifyCommonName === null || tls.verifyClient) return;
   throw configurationError(
-    `Cannot verify the common name ${tls.verifyCommonName}: client certificates are off; ` +
-      `also set ${name}`,
+    `Cannot require client certificates to have the common name ${tls.verifyCommonName}: ` +
+      `client verification is off; also set ${name}`,
   );
 }
 

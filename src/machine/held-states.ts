@@ -50,7 +50,7 @@ export class HeldStates {
     if (state === undefined) {
       const error = new QuorliteError(
         'not-ready',
-        `This node has not kept the database state at log index ${index} for comparison`,
+        `Cannot hash the database as of log index ${index}: this node has no such snapshot`,
       );
       done({ error, result: null });
       return;

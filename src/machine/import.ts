@@ -82,7 +82,10 @@ class PlainPages implements BaseFile {
     }
     const pageBytes = header.readUInt16BE(PAGE_SIZE_AT);
     if (header[RESERVED_AT] !== 0) {
-      throw refused('its pages reserve space for a SQLite extension. Load a SQL dump instead');
+      throw refused(
+        'its pages have bytes reserved for a SQLite extension, which is not supported. ' +
+          'Load a SQL dump of the database instead',
+      );
     }
     if (pageBytes !== PAGE_BYTES) {
       throw refused(

@@ -252,7 +252,7 @@ export class LongRunner {
    */
   #takeRows(): readonly PackedBody[] {
     if (this.#recorder.isFull) {
-      const text = 'the request changes too many rows at once for the change stream';
+      const text = 'the request changes more rows than change data capture can record at once';
       throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
     }
     return this.#recorder.take().map(packBody);

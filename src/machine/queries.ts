@@ -89,7 +89,8 @@ export class Queries {
 function notKept(): QuorliteError {
   return new QuorliteError(
     'transaction-ended',
-    'Cannot continue the transaction: its snapshot was discarded because memory ran low',
+    'Cannot continue the transaction: memory ran low, so the node discarded ' +
+      'the database snapshot that the transaction was reading',
   );
 }
 

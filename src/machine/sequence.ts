@@ -166,8 +166,9 @@ export class Sequence {
     return new QuorliteError(
       'diverged',
       `Cannot apply entry ${index}: it expects the state digest ${base}, but this node has ` +
-        `${digest} at index ${own}. This is a bug. Please report it. Compare the ` +
-        'other nodes with `quorlite verify`, then start this node with an empty data directory',
+        `${digest} at index ${own}. This is a bug. Please report it. ` +
+        'Run `quorlite verify` to check that the other nodes have identical data. ' +
+        'Then start this node with an empty data directory',
     );
   }
 }

@@ -178,7 +178,7 @@ export class PageIndex {
       return;
     }
     for (let next = this.older(newer); next !== slot; next = this.older(newer)) {
-      assert(next !== 0, () => `Slot ${slot} is not a version of page ${page}`);
+      assert(next !== 0, () => `Slot ${slot} is missing from the version list of page ${page}`);
       newer = next;
     }
     Atomics.store(this.#integers, newer * INTEGERS + OLDER, to);

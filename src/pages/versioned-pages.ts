@@ -57,7 +57,7 @@ export class PinnedPages implements BaseFile {
     if (this.#cancellation.cancelled) {
       throw new QuorliteError(
         'not-ready',
-        'Cannot save the database: it was replaced by a snapshot in the meantime',
+        'Cannot save the database: a snapshot replaced its contents while it was being saved',
       );
     }
   }

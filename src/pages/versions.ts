@@ -189,7 +189,7 @@ export class PageVersions {
   apply(version: number, body: Uint8Array): void {
     assert(
       this.#draft.isEmpty,
-      () => `Entry ${version} arrived while local changes were not yet in the log`,
+      () => `Cannot apply log entry ${version}: this node has changes that are not yet in the log`,
     );
     const malformed = `Cannot apply entry ${version}: its body is malformed`;
     if (!isBody(body, this.pageCount)) throw new QuorliteError('corrupt', malformed);
@@ -263,7 +263,7 @@ export class PageVersions {
    */
   keep(share: number = 1): KeptState {
     if (this.#keptCount >= share * KEPT_MAX) {
-      const message = `Cannot open another snapshot: ${this.#keptCount} read transactions are open`;
+      const message = `Cannot start a read transaction: too many are open (${this.#keptCount})`;
       throw new QuorliteError('overloaded', message);
     }
     this.#keptCount++;

@@ -93,7 +93,7 @@ describe('Calls', () => {
     pair.b.calls.handle(0, 0xffff, (_from, _body, answer) => answer('the last topic', EMPTY));
     const asked = [...groups, 4].map((group) => pair.a.ask('b', { group }));
     const answers = (await Promise.all(asked)).map((result) => !result.ok && result.message);
-    const unknown = 'not-ready: Group 4 has no handler for request type 1 on this node';
+    const unknown = 'not-ready: No handler for request type 1 in replication group 4';
     assert.deepEqual(answers, ['0', '3', '4294967295', unknown]);
   });
 

@@ -252,7 +252,7 @@ export class Calls {
     if (this.#closed) answer('stopping: This node is shutting down', NO_BYTES);
     else if (handler === undefined) {
       answer(
-        `not-ready: Group ${group} has no handler for request type ${topic} on this node`,
+        `not-ready: No handler for request type ${topic} in replication group ${group}`,
         NO_BYTES,
       );
     } else {

@@ -216,7 +216,8 @@ export class TcpTransport implements Transport {
     link.stop();
     const peer = id === null ? undefined : this.#peers.get(id);
     const { outgoing } = peer ?? {};
-    if (outgoing === link || outgoing === null) peer?.end('the node is no longer a peer', 'slow');
+    if (outgoing === link || outgoing === null)
+      peer?.end('this node no longer needs a connection to the peer', 'slow');
   }
 
   #peer(id: NodeId): Peer {
@@ -253,7 +254,7 @@ export class TcpTransport implements Transport {
       for (const peer of this.#peers.values()) peer.onLinkLost(link, reason);
     },
     onRefused: ({ target: { address, temporary } }, reason) => {
-      this.#context.logger.debug?.('refused by a peer', { address, reason, temporary });
+      this.#context.logger.debug?.('connection refused by a peer', { address, reason, temporary });
       // This node may shut down when it learns that a peer refused it. So ignore refusals on
       // temporary links, which this node opens in response to a connection from an unknown node.
       // Otherwise such a node could shut this one down.

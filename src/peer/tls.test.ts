@@ -105,7 +105,7 @@ test('a node with an untrusted certificate is told why it is rejected', async ()
   await failsToConnect(
     { a: settings({}, { by }), b: good },
     /^warn Rejected .*untrusted authority: CN=stranger/,
-    /^debug refused by a peer .*TLS: the remote certificate was issued by an untrusted/,
+    /^debug connection refused by a peer .*TLS: the remote certificate was issued by an untrusted/,
   );
   await failsToConnect({ a: good, b: settings({}, { by }) }, /^warn Cannot verify .*CN=stranger/);
 });

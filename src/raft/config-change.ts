@@ -96,7 +96,8 @@ class Draft {
     const members = [...this.#members.values()];
     const witnesses = members.filter(({ role }) => role === 'witness').map(({ id }) => id);
     if (witnesses.length > 1) {
-      return `a cluster can have at most one witness. Remove the witness ${witnesses[0]} first`;
+      const rule = 'a cluster can have at most one witness (a voter that stores no data)';
+      return `${rule}. Remove the witness ${witnesses[0]} first`;
     }
     const hasDataVoter = [...this.voters].some((id) => !witnesses.includes(id));
     return hasDataVoter ? null : 'the cluster would have no voter that stores data';
@@ -123,7 +124,7 @@ class Draft {
     if (present !== undefined) {
       return present.incarnation === member.incarnation
         ? `${member.id} is already a member`
-        : `a member named ${member.id} exists with another data directory. Remove that member`;
+        : idInUse(member.id);
     }
     this.#learners.add(member.id);
     this.#members.set(member.id, member);
@@ -149,7 +150,7 @@ class Draft {
     const present = this.#members.get(member.id);
     if (present === undefined) return `${member.id} is not a member`;
     if (present.incarnation !== member.incarnation) {
-      return `a member named ${member.id} exists with another data directory. Remove that member`;
+      return idInUse(member.id);
     }
     const isKept = (present.role === 'witness') === (member.role === 'witness');
     if (!isKept && member.role !== 'leaving') {
@@ -167,4 +168,11 @@ function stepId(step: ConfigStep): NodeId {
 
 function refuse(text: string): ChangeOutcome {
   return { ok: false, text };
+}
+
+function idInUse(id: NodeId): string {
+  return (
+    `the node id ${id} belongs to a member that joined with another data directory. ` +
+    'To reuse the id, first remove that member from the cluster'
+  );
 }

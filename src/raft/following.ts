@@ -121,7 +121,7 @@ function store(state: State, entries: readonly Entry[]): void {
 function refuse(state: State, message: Append): void {
   const { previous } = message;
   if (previous.index === state.commit) {
-    const reason = `Entry ${previous.index} is committed but differs on node ${message.from}`;
+    const reason = `The log of ${message.from} conflicts with committed entry ${previous.index}`;
     state.outbox.protocolError(message.from, reason);
     return;
   }
@@ -136,7 +136,7 @@ function contradicts(state: State, { previous, entries, from }: Append): string 
   const theirs = entries[end - previous.index - 1];
   const ours = state.log.term(end);
   if (theirs === undefined || ours === null || theirs.term === ours) return null;
-  return `Entry ${end} is committed but differs on node ${from}`;
+  return `The log of ${from} conflicts with committed entry ${end}`;
 }
 
 /**

@@ -14,7 +14,9 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
   // tells the sender the current term. This node already has that term, so ignore the reply.
   if (hint !== null && index === 0) return;
   if (hint === null && index > state.log.last) {
-    const reason = `${message.from} acknowledged entry ${index}; the log ends at ${state.log.last}`;
+    const reason =
+      `${message.from} acknowledged entry ${index}, ` +
+      `but the leader's log ends at entry ${state.log.last}`;
     state.outbox.protocolError(message.from, reason);
     return;
   }

@@ -95,7 +95,7 @@ export class Applier {
     const through = range.at(-1)?.index;
     assert(
       through !== undefined,
-      () => `The log has no entries in (${this.#applied}, ${this.#target}]`,
+      () => `Cannot apply entries ${this.#applied + 1} to ${this.#target}: they are not in the log`,
     );
     const normal = range.filter(({ kind }) => kind === 'normal');
     if (!this.#machine.apply(normal, through)) {

@@ -283,7 +283,7 @@ export class Execution {
    */
   #end({ result, transaction: state }: Finished): void {
     const long = this.#long;
-    assert(long !== null, () => 'A worker thread finished, but no long command is pending');
+    assert(long !== null, () => 'A worker thread returned a result that no command is waiting for');
     const { transaction, done } = long;
     if (transaction !== undefined) transaction.state = state;
     if (result === null) {

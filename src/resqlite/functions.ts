@@ -49,7 +49,7 @@ export class MachineWithFunctions extends StatementMachine {
   override apply(command: Uint8Array, context: CommandContext): Uint8Array {
     if (!equalBytes(command.subarray(0, FINGERPRINT_BYTES), this.#fingerprint)) {
       const reason =
-        'the leader that wrote it had different SQL functions. Start all ' +
+        'the leader that wrote the entry had different SQL functions from this node. Start all ' +
         'nodes with the same -functions file';
       throw new QuorliteError('configuration', `Cannot apply entry ${context.index}: ${reason}`);
     }

@@ -85,7 +85,8 @@ export class StatementMachine implements StateMachine {
       connection.exec(`${LIMITS}; PRAGMA foreign_keys = ${this.#foreignKeys}`);
       restrict(connection);
       const rows = execute(connection, sql);
-      if (connection.inTransaction) return { error: 'rolled back: the command has no COMMIT' };
+      if (connection.inTransaction)
+        return { error: 'rolled back: the command starts a transaction but has no COMMIT' };
       if (context === null) return { rows };
       connection.setAuthorizer(null);
       this.#lastRowid = connection.lastInsertRowid;

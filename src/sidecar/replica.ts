@@ -199,7 +199,7 @@ export class FileReplica {
       const merge = new Merge(file, this.#revisions);
       work(merge);
       merge.finish();
-      assert(!this.log.observe(), () => 'A received row was recorded as a local write');
+      assert(!this.log.observe(), () => 'A row from another node was recorded as a local write');
       file.set('clock', String(merge.clock));
       const { outgoing: rows } = merge;
       if (rows.length > 0)

@@ -305,7 +305,7 @@ export class Replicator {
       if (!isKnown())
         throw new QuorliteError(
           'corrupt',
-          'Cannot apply a received row: it refers to a schema revision that the cluster lacks',
+          'Cannot apply a replicated row: the cluster has no record of the schema it uses',
         );
     }
     while (this.isReady) {

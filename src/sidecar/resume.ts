@@ -45,7 +45,7 @@ export function requestResume(file: AppFile, name: string, keep: Keep): Promise<
     const found = stopped.find(({ object }) => foldName(object.name) === foldName(name));
     const others = stopped.map(({ object }) => object.name).join(', ') || 'none';
     if (found === undefined)
-      throw refusal(name, `its replication is not stopped (stopped objects: ${others})`);
+      throw refusal(name, `its replication is not stopped (replication is stopped for: ${others})`);
     file.set('resume', { ...file.get('resume'), [found.slot]: keep });
     return found.slot;
   });

@@ -85,7 +85,7 @@ export class Sidecar {
     gauge('lag_seconds', 'Age of the oldest unacknowledged change.', status.lag_ms / 1000);
     gauge(
       'delay_seconds',
-      'Time that the most recent change from another node took to be applied here.',
+      'Replication delay of the latest change received from another node.',
       status.delay_ms / 1000,
     );
     gauge(
@@ -98,7 +98,11 @@ export class Sidecar {
       'Tables and other objects whose replication is stopped.',
       Object.keys(status.stopped).length,
     );
-    gauge('conflicts', 'Rows saved for review in the conflicts table.', status.conflicts);
+    gauge(
+      'conflicts',
+      'Rows saved for manual review because of a write conflict or a replication failure.',
+      status.conflicts,
+    );
     out.counter('quorlite_sidecar_rows_total', 'Rows sent to or received from the cluster.', [
       [{ direction: 'sent' }, status.sent_rows],
       [{ direction: 'received' }, status.received_rows],
@@ -145,7 +149,9 @@ export class Sidecar {
         pauseMs = BALANCE_MS;
       } catch (error) {
         pauseMs = Math.min(1.5 * pauseMs, BALANCE_MS_MAX);
-        this.#logger.debug?.('Cannot balance the shard leaders yet', { reason: messageOf(error) });
+        this.#logger.debug?.('Cannot spread shard leadership evenly across the nodes; will retry', {
+          reason: messageOf(error),
+        });
       }
       await delay(pauseMs, null, { signal }).catch(() => {});
     }
@@ -178,7 +184,7 @@ function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
         `quorlite sidecar-resume ${name} --db ${path} with --keep cluster or --keep local`,
     );
   if (status.conflicts > 0)
-    notices.add(`Some rows lost a conflict or could not be replicated. See the table ${CONFLICTS}`);
+    notices.add(`Some rows had write conflicts or failed to replicate. See the table ${CONFLICTS}`);
   if (status.delay_ms < -SKEW_MS_MAX)
     notices.add('Rows arrive with timestamps in the future: check the clocks of all machines');
   return notices;

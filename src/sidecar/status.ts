@@ -75,7 +75,7 @@ function stateOf({ isReady, incomplete, replica }: Replicator): SidecarStatus['s
 function whyLocal({ object, columns, stopped }: Tracked): string | null {
   if (stopped !== null) return null;
   if (object.kind === 'virtual')
-    return 'virtual tables are not supported. Use triggers to fill the table on each node';
+    return 'virtual tables are not replicated. Use triggers to fill the table on each node';
   if (object.kind !== 'table' || keyColumns(columns).length > 0) return null;
   return 'the table has no primary key. Re-create it with a primary key';
 }

@@ -88,7 +88,7 @@ export class Sinks {
         await database.caughtUp(STEP_MS).catch((error: unknown) => {
           // Continue, so that a database without a leader does not block the sinks of the others.
           const fields = { database: info.name, reason: messageOf(error) };
-          this.#options.logger.debug?.('Cannot wake a database that has sinks', fields);
+          this.#options.logger.debug?.('Cannot reopen a database to deliver its changes', fields);
         });
       }
       if (leader?.id !== node.id) continue;

@@ -48,7 +48,7 @@ export function conclude(recovered: Recovered, meta: Meta): Conclusion {
   }
   for (const [group, hardState] of metaStates) {
     if (groups.has(group) || replay.forgotten.has(group)) continue;
-    const reason = `the group is in the meta file but missing from the journal`;
+    const reason = `this node saved a term for the Raft group, but the group's log is missing`;
     groups.set(group, { hardState, mark: null, entries: [], commit: 0, recovering: reason });
     repairs.push({ kind: 'hard-state', group, hardState }, { kind: 'recovering', group, reason });
   }

@@ -274,7 +274,7 @@ class Recovery {
       const contents = this.#replay.lose(frame, place.segment);
       this.#report('corrupt', where, `frame ${frame.seq} is damaged; it contained ${contents}`);
       if (this.#oldest && frame.kind === 'checkpoint')
-        this.#lose('the oldest checkpoint is damaged');
+        this.#lose('the oldest checkpoint in the journal is damaged');
       return;
     }
     const payload = readPayload(place.bytes, frame);
@@ -331,7 +331,7 @@ class Recovery {
       this.#report('torn', where, `a crash left incomplete, unacknowledged writes ${after}`);
       return;
     }
-    const message = `the data ${after} has damage that a crash cannot cause`;
+    const message = `the journal is damaged ${after}, in a way that a crash does not explain`;
     this.#report('ambiguous', where, `${message}; acknowledged writes may be missing on this node`);
     this.#lose(message);
   }

@@ -74,7 +74,7 @@ for (const sql of ["UPDATE databases SET maker = ''", 'DELETE FROM databases']) 
 
 test('a minimum chain length above the number of nodes is rejected', async () => {
   const create = (chain: object) => databases.create('few', MS, { protocol: 'chain', chain });
-  await assert.rejects(create({ minimum: 4 }), /needs 4 members, but can have only 3/);
+  await assert.rejects(create({ minimum: 4 }), /needs at least 4 members, but .* allow only 3/);
   await create({ minimum: 3 });
   await assert.rejects(databases.configure('few', { chain: { length: 2 } }, MS), /only 2/);
 });

@@ -115,9 +115,9 @@ describe('a database on a chain', () => {
     await assert.rejects(set({ order: ['n9'] }), /no node "n9".*"n1"/);
     await assert.rejects(set({ order: ['n1', 'n1'] }), /unique names/);
     await assert.rejects(set({ zones: ['mars:2'] }), /no zone "mars"/);
-    await assert.rejects(set({ restartEpoch: 99 }), /current epoch, which is \d+/);
+    await assert.rejects(set({ restartEpoch: 99 }), /current epoch .*, which is \d+/);
     await assert.rejects(servedBy(database, { minIndex: 999, timeoutMs: 50 }), /not yet 999/);
-    await assert.rejects(database.transferLeadership('n2', MS), /Set its "order"/);
+    await assert.rejects(database.transferLeadership('n2', MS), /Set the chain.s "order"/);
   });
 
   test('a chain below its minimum length rejects writes until the node returns', async () => {

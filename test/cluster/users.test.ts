@@ -136,7 +136,7 @@ test("a restricted user's transactions are limited, and end when rights are revo
     const count = 'SELECT count(*) FROM city';
     while (said.at(-1)?.baton !== null && said.length < 65)
       said.push(await runAs(ask, 'ann:a', null, 'BEGIN READONLY', count));
-    assert.match(said.at(-1)?.text ?? '', /Cannot open another snapshot/);
+    assert.match(said.at(-1)?.text ?? '', /Cannot start a read transaction/);
     assert.equal((await ask('root:r', 'GET /db/backup')).status, 200);
     const { baton } = await runAs(ask, 'root:r', null, 'BEGIN READONLY', count);
     await ask('root:r', 'POST /users/ann', reader('draft'));
@@ -368,7 +368,7 @@ test('quorlite user: invalid changes are rejected and have no effect', async () 
   const root = '--user root:r:t';
   assert.match(await user(`add root ${root}`, 'other'), /^1 .*the user root already exists/);
   assert.match(await user(`set root --allow none ${root}`), /^1 .*no administrator would remain/);
-  assert.match(await user(`remove app ${root}`), /^1 .*there is no user app/);
+  assert.match(await user(`remove app ${root}`), /^1 .*stores no user named app/);
 });
 
 const missing = await missingTmux();

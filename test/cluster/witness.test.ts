@@ -103,7 +103,7 @@ test('a witness cannot change its role or bootstrap a cluster', async () => {
   });
   assert.match(
     (await another.stopped)?.message ?? '',
-    /at most one witness\. Remove the witness n3/,
+    /at most one witness .*\. Remove the witness n3/,
   );
 });
 

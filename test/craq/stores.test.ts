@@ -122,7 +122,7 @@ test('data survives a restart, and a data directory of another chain is rejected
     /data directory of a node/,
   );
   await start(7, 7);
-  await assert.rejects(start(1, 7), /belongs to another chain/);
+  await assert.rejects(start(1, 7), /belongs to another replication chain/);
   for (const at of [0, FIRST, 1, 2]) await start(at);
   for (const at of [0, 1, 2]) assert.deepEqual(await kv(at).readAll(), all);
 });
@@ -135,7 +135,7 @@ test('without a majority of coordinators, only reads that allow stale data succe
   }
   await until(
     'both new coordinators to become voters',
-    () => logged.filter((line) => line.endsWith('members or voters'))[1] ?? null,
+    () => logged.filter((line) => line.endsWith('the Raft membership'))[1] ?? null,
   );
   await running.get(FIRST)?.close();
   await running.get(0)?.close();

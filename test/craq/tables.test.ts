@@ -34,7 +34,7 @@ test('chainOf() is stable, because stored data depends on it', () => {
 });
 
 test('a transaction across two chains fails, as does opening an unknown service', async () => {
-  await assert.rejects(kv(0).transact({ read: KEYS }), /different chains.*\{tag\}/);
+  await assert.rejects(kv(0).transact({ read: KEYS }), /different replication chains.*\{tag\}/);
   await assert.rejects(openKeyValue(remote, 'other'), { code: 'unknown-database' });
 });
 
@@ -73,7 +73,7 @@ test('if adding a chain is interrupted, its keys are unavailable until a retry',
       .then((service) => service.write(key, 'x'))
       .then(
         () => assert.fail('the write succeeded although its key is moving'),
-        (error: unknown) => /moving.*call it again/.exec(String(error)),
+        (error: unknown) => /being moved.*repeat that call/.exec(String(error)),
       ),
   );
   await openKeyValue(remote, 'kv', { chains: 1 });

@@ -112,7 +112,7 @@ test('doctor cluster reports a missing chain member until that node restarts', a
   );
   assert.match(problems, /^warning quorum: 2 of 3/m);
   assert.match(problems, /^error address: The cluster cannot reach/m);
-  assert.match(problems, /^warning chain: The chain of database prices is missing 1 /m);
+  assert.match(problems, /^warning chain: The replication chain of database prices is missing 1 /m);
   cluster.nodes[2] = await cluster.open(2);
   await until('a healthy cluster again', healthy);
 });

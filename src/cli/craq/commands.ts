@@ -9,7 +9,7 @@ const COMMON = `
 const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
   {
     name: 'coordinator',
-    summary: 'Manage the members of a chain, and forward writes to its head.',
+    summary: 'Manage a replication chain, and forward writes to its first node.',
     usage: '[flags]',
     notes: `Flags:
   -a ADDRESS     listen address (default: :1234)
@@ -21,7 +21,7 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
   },
   {
     name: 'node',
-    summary: 'Store objects as a member of a chain.',
+    summary: 'Store key-value pairs as a member of a replication chain.',
     usage: '[flags]',
     notes: `Flags:
   -a ADDRESS      listen address (default: :1235)
@@ -35,7 +35,7 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
   },
   {
     name: 'client',
-    summary: 'Read and write objects.',
+    summary: 'Read and write key-value pairs.',
     usage: '[flags] <command>',
     notes: `Commands:
   read KEY [VERSION]   readall   version KEY

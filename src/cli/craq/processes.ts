@@ -53,7 +53,7 @@ function optionsOf(
 ): CoordinatorOptions {
   if (rest.length > 0) refuse(`"${rest[0]}"`, 'this command takes only flags');
   if (existsSync(directory) && !statSync(directory).isDirectory()) {
-    refuse(`-f ${directory}`, '-f must name a directory, not a database file as in go-craq');
+    refuse(`-f ${directory}`, '-f must name a directory, but this path is a file');
   }
   const address = addressOf(flags.get('p') ?? local);
   if (isWildcard(address)) refuse(address, 'set -p to an address that other processes can reach');
@@ -85,8 +85,12 @@ function run(local: string, start: () => Promise<CraqProcess>): Promise<number> 
     const failure = await running.stopped;
     if (failure instanceof QuorliteError && failure.code === 'wrong-incarnation') {
       const remedy =
-        'Set -f to the original data directory, or first run "quorlite craq client remove ADDRESS"';
-      refuse(local, `this address joined the chain with another data directory. ${remedy}`);
+        'Set -f to the original data directory. To use the new directory instead, first remove ' +
+        'the old member with "quorlite craq client remove ADDRESS"';
+      const problem =
+        'a member with this address already joined the replication chain, ' +
+        'using a different data directory';
+      refuse(local, `${problem}. ${remedy}`);
     }
     if (failure !== null) throw failure;
     return 0;

@@ -21,24 +21,26 @@ export const protocolOptions: OptionTable<ProtocolOptions> = {
     about: 'replication protocol; with "chain", every member can serve strong reads',
   }),
   chainOrder: optional(textList('node'), {
-    about: 'chain members from head to tail; if empty, the cluster chooses them',
+    about: 'nodes of the replication chain, in order; if empty, the cluster chooses them',
   }),
   chainLength: optional(number, {
-    about: 'number of nodes in the chain (per zone, if zones are used); 0 means all',
+    about: 'number of nodes in the replication chain (per zone, if zones are used); 0 means all',
   }),
   chainZones: optional(textList('zone'), {
-    about: 'zones of the chain from head to tail; eu:2 means two nodes in zone eu',
+    about: 'zones of the replication chain, in order; eu:2 means two nodes in zone eu',
   }),
   chainZoneCount: optional(number, {
-    about: 'number of zones in the chain, if --chain-zones is not set',
+    about: 'number of zones that the replication chain spans, if --chain-zones is not set',
   }),
   chainMinimum: optional(number, {
-    about: 'fewest chain members needed to accept writes; 0 means 2 (1 for a one-node chain)',
+    about:
+      'minimum number of nodes that the replication chain needs to accept writes. ' +
+      '0 selects the default, which is 2 unless the chain is meant to have only one node',
   }),
   chainRestartEpoch: optional(count({ min: 0, max: 2 ** 31 }), {
     about:
-      'restart a chain that lost all its members, which may lose writes; ' +
-      "the value must be the chain's current epoch (configuration number)",
+      'restart a replication chain that lost all its members. Restarting may lose writes. ' +
+      "The value must be the chain's current epoch (configuration number)",
   }),
 };
 

@@ -30,8 +30,10 @@ export async function checkAtRest(
   const results = await readRows(target, 'linearizable', [TOTAL, MONEY]);
   const [total = NaN, money = NaN] = results.map((result) => result[0]?.[0]);
   const violations: string[] = [];
-  if (total !== rows) violations.push(`the write counter is ${total}, but ${rows} writes exist`);
-  if (money !== MONEY_TOTAL) violations.push(`the balances sum to ${money}, not ${MONEY_TOTAL}`);
+  if (total !== rows)
+    violations.push(`the database counted ${total} writes, but has rows for ${rows} writes`);
+  if (money !== MONEY_TOTAL)
+    violations.push(`the account balances add up to ${money}, but should add up to ${MONEY_TOTAL}`);
   return { audit: ledger.audit(found), violations };
 }
 

@@ -77,7 +77,7 @@ export async function wholeChain(
   signal: AbortSignal,
 ): Promise<ChainView | null> {
   let views: readonly (ChainView | null)[] = [];
-  await until('all nodes are in the chain', signal, async () => {
+  await until('all nodes are in the replication chain', signal, async () => {
     views = await Promise.all(nodes.map(({ url }) => chainOf({ url, timeoutMs: REQUEST_MS })));
     return views.every(
       (view) =>
@@ -137,7 +137,8 @@ async function inChain(
   if (chain === null) return null;
   const id = drawMember(chain, due, random);
   const node = nodes.find(({ spec }) => spec.id === id);
-  if (node === undefined) throw new Error(`The chain has the unknown member "${id}"`);
+  if (node === undefined)
+    throw new Error(`The replication chain includes node "${id}", which this demo did not start`);
   return { node, roles: positionsOf(id, chain) };
 }
 

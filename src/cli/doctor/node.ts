@@ -26,8 +26,8 @@ const TIMEDATECTL_MS = 5000;
 /** `quorlite doctor node`: checks this machine and the options without starting a node. */
 export async function checkNode(options: ServeOptions): Promise<readonly Finding[]> {
   const steps = [
-    ['configuration', checkOptions, 'Correct this option or file, and run the check again.'],
-    ['data', checkData, 'Check that this user and this quorlite version can read --data.'],
+    ['configuration', checkOptions, 'Correct the reported option or file, and check again.'],
+    ['data', checkData, 'Check the --data directory: its permissions, and which version wrote it.'],
     ['disk', checkDisk, 'Set --data to a directory that has free space and is writable.'],
   ] as const;
   const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
@@ -74,7 +74,7 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
   const file = path.join(data, 'quorlite.json');
   const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
   if (stored === null || stored.hasLeft)
-    return [judge('data', `${data} belongs to no cluster member, so the node will start as new`)];
+    return [judge('data', `${data} has no data of a cluster member: a new node will be created`)];
   const { nodeId } = stored;
   return [
     judge('data', `${data} belongs to node ${nodeId}`, [
@@ -101,7 +101,7 @@ function checkClock(): Finding {
     timeout: TIMEDATECTL_MS,
   });
   if (status !== 0) {
-    const advice = 'Once the node runs, compare the clocks with `quorlite doctor cluster`.';
+    const advice = 'Start the node, then check the clocks of all nodes: `quorlite doctor cluster`.';
     return {
       level: 'unknown',
       check: 'clock',

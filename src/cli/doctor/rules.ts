@@ -81,7 +81,7 @@ export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): read
       ]),
     ),
     ...samplesOf(metrics, 'chain_members_missing').map(({ database, value }) =>
-      judge('chain', `The chain of database ${database} is missing ${value} of its members`, [
+      judge('chain', `The replication chain of database ${database} is missing ${value} node(s)`, [
         value > 0,
         'warning',
         `Start the missing nodes, or reconfigure the chain. ${runbook('ChainMemberMissing')}`,

@@ -49,7 +49,7 @@ export async function marmot(given: readonly string[]): Promise<number> {
   for (const line of exposuresOf(settings)) console.error(line);
   const sidecar = sidecarOf(options, logger);
   const key = process.env['AUTH_KEY'] ?? '';
-  if (key === '') logger.info?.('The HTTP control pane refuses all requests: AUTH_KEY is not set');
+  if (key === '') logger.info?.('The HTTP admin API refuses all requests: AUTH_KEY is not set');
   const pane = new ControlPane({ key, path: pathOf(options) });
   await pane.listen(options.pane);
   try {
@@ -114,6 +114,6 @@ function ownAddress(bind: string, join: readonly string[]): string {
   throw new QuorliteError(
     'configuration',
     `Cannot tell other nodes to connect to ${bind}: it is a wildcard address. Set -bind to an ` +
-      'address that they can reach, or add this node to its own -bootstrap list',
+      'address that they can reach, or list this node with such an address in -bootstrap',
   );
 }

@@ -113,7 +113,7 @@ export class ControlPane {
  */
 async function start({ databases, cluster }: Call): Promise<true> {
   if (cluster < 1 || cluster > SHARDS_MAX)
-    throw new Error(`Clusters are numbered from 1 to ${SHARDS_MAX}`);
+    throw new Error(`The cluster (shard) number in the URL must be from 1 to ${SHARDS_MAX}`);
   await createShards(databases, cluster);
   return true;
 }

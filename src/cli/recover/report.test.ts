@@ -23,7 +23,7 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^\(list of databases\) +2 +7$/m);
   assert.match(text, /^main +12 +1234$/m);
   assert.match(text, /^new +0 +0 {2}this node has no copy: the database will be empty$/m);
-  assert.match(text, /^shop +3 +9 {2}entries may be missing: a hole$/m);
+  assert.match(text, /^shop +3 +9 {2}log entries may be missing: a hole$/m);
   assert.match(text, /^\(number 4\) +3 +5 {2}CANNOT BE USED: no copy$/m);
   assert.match(text, /^It rejects the other nodes \(n2, n3\)/m);
 });

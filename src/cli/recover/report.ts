@@ -51,6 +51,6 @@ function nameOf({ group, name }: KeptDatabase): string {
 
 function remarkOn({ last, damage, isUnusable }: KeptDatabase): string {
   if (isUnusable) return `CANNOT BE USED: ${damage}`;
-  if (damage !== null) return `entries may be missing: ${damage}`;
+  if (damage !== null) return `log entries may be missing: ${damage}`;
   return last.index === 0 ? 'this node has no copy: the database will be empty' : '';
 }

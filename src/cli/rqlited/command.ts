@@ -12,8 +12,9 @@ export function addRqlitedCommand(program: Command, onExit: (code: number) => vo
       usage: '[flags] <data directory>',
       about: 'flags such as -http-addr localhost:4001, then the directory',
       notes:
-        'Flags that quorlite does not need are ignored. Unsupported flags are rejected with a\n' +
-        'suggested alternative. To use an option of "quorlite serve", set its environment\n' +
+        'Some rqlited flags are unnecessary in quorlite: they are accepted but have no effect.\n' +
+        'A flag for a feature that quorlite lacks causes an error that suggests an\n' +
+        'alternative. To use an option of "quorlite serve", set its environment\n' +
         'variable, for example QUORLITE_CLUSTER_SECRET. See docs/rqlite.md.\n',
       run: async (all) => (await import('./rqlited.ts')).rqlited(all),
     },

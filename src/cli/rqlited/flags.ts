@@ -45,7 +45,9 @@ const PROFILE = 'Request a profile from a running node: GET /debug/pprof';
 /** The flags of rqlited 10, and how each is handled. */
 const FLAGS: Readonly<Record<string, Flag>> = {
   version: OWN,
-  'extensions-path': missing('Load JavaScript SQL functions with quorlite serve --functions'),
+  'extensions-path': missing(
+    'Write your SQL functions in JavaScript, and load them with quorlite serve --functions',
+  ),
   'cdc-config': option('cdcConfig'),
   'otlp-endpoint': missing(EXPORT),
   'otlp-interval': missing(EXPORT),

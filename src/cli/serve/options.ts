@@ -121,8 +121,9 @@ export const serveOptions: OptionTable<ServeOptions> = {
   httpAllowHost: option(nameList(), {
     group: ADDRESSES,
     about:
-      'domain names to accept in the Host header of requests, or * for any. IP addresses, local ' +
-      'names and the hosts in --http and --http-advertise are always accepted',
+      'domain names to accept in the Host header of requests, or * for any. Always accepted: ' +
+      'IP addresses, private names such as localhost or db.internal, and the hosts in --http ' +
+      'and --http-advertise',
     default: '',
   }),
   httpAllowOrigin: optional(text('origin'), {
@@ -155,7 +156,9 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   bootstrapExpect: option(count({ min: 0, max: NODES_MAX }), {
     group: CLUSTER,
-    about: 'number of nodes that form a new cluster; 0: join an existing cluster, or run alone',
+    about:
+      'number of nodes that form a new cluster. With 0, this node joins an existing cluster, ' +
+      'or runs alone if neither --join nor --discovery is set',
     default: '0',
   }),
   peerTransport: option(oneOf(TRANSPORT_NAMES), {
@@ -279,8 +282,8 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   cdcConfig: optional(text('url|stdout|file'), {
     about:
-      'where to send the changed rows of database "main"; use the same value on all nodes. For ' +
-      'more control, use the database setting "sinks" instead',
+      'destination for change data capture, which reports the row changes in database "main"; ' +
+      'use the same value on all nodes',
   }),
   electionTimeout: option(duration({ min: '20ms', max: '10m' }), {
     group: TUNING,

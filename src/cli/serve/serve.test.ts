@@ -57,7 +57,7 @@ test('serve rejects incomplete TLS options', () => {
   refuses({ httpCert: 'a.crt' }, /its key are required \(--http-cert and --http-key\)$/);
   refuses({ peerVerifyName: 'a' }, /its key are required \(--peer-cert and --peer-key\)$/);
   const http = { httpCert: 'a.crt', httpKey: 'a.key', httpVerifyCommonName: 'app' };
-  refuses(http, /common name app: client certificates are off; also set --http-verify-client$/);
+  refuses(http, /common name app: client verification is off; also set --http-verify-client$/);
   check({ ...http, httpVerifyClient: 'true' });
 });
 

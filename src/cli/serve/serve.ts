@@ -132,17 +132,18 @@ function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {
 
 /** Rejects invalid combinations of `--join`, `--discovery` and `--bootstrap-expect`. */
 function checkJoinOptions({ bootstrapExpect, join, discovery }: ServeOptions): void {
-  const refuse = (reason: string): never => {
-    throw new QuorliteError('configuration', `Cannot use ${reason}`);
+  const refuse = (message: string): never => {
+    throw new QuorliteError('configuration', message);
   };
   if (discovery === null) {
     if (bootstrapExpect > 1 && join.length === 0)
-      refuse('--bootstrap-expect: it needs --join with the peer addresses of the nodes');
+      refuse('Cannot use --bootstrap-expect: it needs --join with the peer addresses of the nodes');
   } else if (join.length > 0) {
-    refuse('--join and --discovery together: choose one way to find the other nodes');
+    refuse('Cannot use --join and --discovery together: choose one way to find the other nodes');
   } else if (bootstrapExpect > 0 && discovery.endsWith('-kv')) {
     refuse(
-      `--bootstrap-expect with ${discovery}: in this mode, one node creates the cluster alone`,
+      `Cannot use --bootstrap-expect with ${discovery} discovery: ` +
+        'the first node creates the cluster without waiting for other nodes',
     );
   }
 }

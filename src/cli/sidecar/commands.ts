@@ -25,7 +25,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'sidecar-resume',
-      summary: 'Resume a table that a sidecar has stopped replicating.',
+      summary: 'Resume replication of a table after a sidecar stopped it.',
       notes:
         "--keep cluster backs up the local table, then replaces it with the cluster's table.\n" +
         "--keep local applies the table's local definition to all nodes.\n" +
@@ -41,14 +41,14 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'marmot',
-      summary: 'Run a sidecar with the flags of Marmot.',
+      summary: 'Run a sidecar using the flags of Marmot, a SQLite replicator.',
       usage: '[flags]',
       about:
         '-db-path -node-id -bind -bootstrap -raft-path -shards ' +
         '-bind-pane -replicate -verbose -cleanup',
       notes:
         'Admin API requests (-bind-pane) must send $AUTH_KEY as their Authorization header.\n' +
-        'To set options of `quorlite sidecar`, use environment variables.\n' +
+        'This command also reads the options of `quorlite sidecar` from environment variables.\n' +
         'For example, QUORLITE_CLUSTER_SECRET sets --cluster-secret.\n' +
         'See docs/sidecar.md.\n',
       run: async (all) => (await import('../marmot/marmot.ts')).marmot(all),

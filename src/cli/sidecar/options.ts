@@ -43,7 +43,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   sink: optional(text('url'), {
     group,
-    about: 'also send all changes to nats://…, http://…, file:NAME or stdout:',
+    about: 'publish row changes to this URL: "nats://…", "http://…", "file:NAME" or "stdout:"',
   }),
   transactionRows: option(count({ min: 5000, max: 10_000_000 }), {
     group,
@@ -67,6 +67,6 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
 export const resumeOptions: OptionTable<ResumeOptions> = {
   db: { ...sidecarOptions.db, group: 'Options:' },
   keep: optional(oneOf(['cluster', 'local']), {
-    about: "whether to keep the cluster's or the local file's definition of the table; required",
+    about: "which table definition to keep: the cluster's or the local file's (required)",
   }),
 };

@@ -25,7 +25,9 @@ export async function sidecar(options: SidecarOptions): Promise<number> {
 export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
   const { include, exclude, shards, sink, transactionRows } = options;
   if (options.role === 'witness') {
-    const text = 'Cannot run a sidecar on a witness, which has no data: use quorlite serve';
+    const text =
+      'Cannot run a sidecar with --role witness: a witness node votes but stores no data. ' +
+      'Use `quorlite serve` to run a witness';
     throw new QuorliteError('configuration', text);
   }
   return new Sidecar(

@@ -153,7 +153,7 @@ class Connection {
       session.destroy();
       const isUnknown = !stream.pending && ['transact', 'remove'].includes(request.kind);
       const reason = signal.aborted ? 'timed out' : messageOf((cause as Error).cause ?? cause);
-      const remedy = 'Check that the node is running and was not removed';
+      const remedy = 'Check that the node is running and was not removed from the cluster';
       const text = `Cannot reach ${this.#address}: ${reason}. ${remedy}`;
       throw new QuorliteError(isUnknown ? 'unknown-outcome' : 'unavailable', text, { cause });
     }

@@ -78,7 +78,8 @@ export class Service {
         if (error?.startsWith('no-leader:') !== true) answer(error, body);
         else
           answer(
-            `unavailable: Cannot write: the chain has no running head. ${this.#members()}`,
+            'unavailable: Cannot write: the first node of the replication chain, which accepts ' +
+              `all writes, is not available. ${this.#members()}`,
             body,
           );
       });
@@ -107,11 +108,13 @@ export class Service {
     const { kind } = await new Promise<ReadOutcome>(
       (done) => void replica.read(now + ATTEMPT_MS, done),
     );
-    if (kind === 'outside') throw refusal('unavailable', 'the node is not in the chain');
+    if (kind === 'outside')
+      throw refusal('unavailable', 'the node is not in the replication chain');
     if (kind !== 'ready')
       throw refusal(
         'unavailable',
-        'the node is catching up, or cannot reach the coordinator or the tail of the chain',
+        'the node is catching up, or cannot reach the coordinator or the last node of the ' +
+          'replication chain',
       );
     this.#freshMs = Math.max(this.#freshMs, now);
   }

@@ -97,7 +97,8 @@ async function start(options: Settings): Promise<CraqProcess> {
     if (service !== null) return service.answer(request);
     throw new QuorliteError(
       'not-ready',
-      `Cannot use ${address}: it is not in a chain. Check that its coordinator is running`,
+      `Cannot use ${address}: the node has not joined a replication chain. ` +
+        'Check that the coordinator of the chain is running',
     );
   });
   const node: OpenedNode = await openNode({
@@ -205,7 +206,7 @@ async function checkChain(
   client.close();
   if (cluster === host.cluster) return;
   const reason =
-    `the data directory ${directory} belongs to another chain. ` +
+    `the data directory ${directory} belongs to another replication chain. ` +
     'Specify the coordinator of that chain, or use an empty data directory';
   throw new QuorliteError('wrong-cluster', `Cannot join ${coordinator}: ${reason}`);
 }

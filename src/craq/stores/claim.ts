@@ -30,7 +30,8 @@ export function claim(store: Store, incarnation: string, { disk, directory }: St
     replaceFile(disk, path, owner);
   } else if (!equalBytes(disk.readAll(path), owner) || (store.isDurable && found === null)) {
     refuse(
-      'the node used another store before. Start it with its previous store, or add a new node',
+      'this data directory was used with another store before. ' +
+        'Use that store, or start a new node with an empty directory and an empty store',
     );
   }
 }

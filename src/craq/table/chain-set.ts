@@ -90,7 +90,7 @@ class ChainSet implements Objects {
       const other = others.find((key) => chainOf(key, count) !== chain);
       if (other === undefined) return this.#table(chain).transact(sets, count);
       const reason =
-        'the keys are stored in different chains. To store keys together, ' +
+        'the keys are stored in different replication chains. To store keys in one chain, ' +
         'put the same {tag} in their names, as in {ann}cart and {ann}total';
       throw new QuorliteError(
         'invalid-request',

@@ -53,7 +53,7 @@ export interface ClientCommandResponse {
 export function resqliteServices(port: ResqlitePort, logger: Logger): GrpcService[] {
   const run = async (request: ResqliteRequest): Promise<string> => {
     if (request.sql.trim() === '')
-      throw new QuorliteError('invalid-request', 'the request has neither a command nor a query');
+      throw new QuorliteError('invalid-request', 'the request contains no SQL');
     return (await port(request)).map((row) => `${row.map(textOf).join(' | ')}\n`).join('');
   };
   // ReSqlite's client expects errors in the response message, and gives up if the gRPC call itself

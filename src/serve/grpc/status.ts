@@ -60,7 +60,7 @@ export class NotLeaderError extends QuorliteError {
   readonly leader: Address;
 
   constructor(leader: Address) {
-    const advice = leader === '' ? 'no leader with a gRPC address is known' : `use ${leader}`;
+    const advice = leader === '' ? 'the gRPC address of the leader is unknown' : `use ${leader}`;
     super('not-leader', `this node is not the leader: ${advice}`);
     this.leader = leader;
   }

@@ -45,6 +45,6 @@ function parse(baton: string): JsonObject {
   try {
     return objectOf(JSON.parse(Buffer.from(baton, 'base64url').toString()), 'baton');
   } catch {
-    throw malformed('the baton is invalid');
+    throw malformed('the session token in the baton field is invalid');
   }
 }

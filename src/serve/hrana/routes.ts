@@ -51,7 +51,10 @@ const YIELD_MS = 10;
 
 const RESULTS_TOO_LARGE = failed(
   'RESPONSE_TOO_LARGE',
-  new Error('The request was not executed: the earlier results of the pipeline are too large'),
+  new Error(
+    'This operation was not executed: the results of earlier operations in the same HTTP request ' +
+      'already exceed the response size limit',
+  ),
 );
 
 /** Handles one HTTP request on a stream and returns the response body. */

@@ -19,7 +19,7 @@ const ANSWERS: Readonly<Record<string, Problem>> = {
     status: 431,
     text: 'request line and headers are too large; send long statements with POST',
   },
-  HPE_CHUNK_EXTENSIONS_OVERFLOW: { status: 413, text: 'chunk extensions are too large' },
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: { status: 413, text: 'HTTP chunk extensions are too large' },
   ERR_HTTP_REQUEST_TIMEOUT: { status: 408, text: 'the request took too long to arrive' },
 };
 

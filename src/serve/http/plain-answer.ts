@@ -72,7 +72,7 @@ export class PlainAnswer implements StreamPort, Reader {
   }
 
   stream(): never {
-    throw new Error('Cannot stream this response: the HTTP fast path does not support streaming');
+    throw new Error('This HTTP response cannot be streamed: its body must be sent all at once');
   }
 
   get closed(): boolean {

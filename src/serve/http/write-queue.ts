@@ -177,7 +177,7 @@ export class WriteQueue {
     if (this.#timer !== null) clearTimeout(this.#timer);
     if (this.#queue.length === 0) return;
     const requests = this.#queue.length;
-    this.#logger.error?.('Queued writes are lost: they could not be written in time', { requests });
+    this.#logger.error?.('Discarded the writes that were still queued at shutdown', { requests });
   }
 
   #push(statements: readonly Statement[], bytes: number): Accepted {

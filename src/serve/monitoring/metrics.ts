@@ -138,12 +138,13 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   );
   out.counter(
     'quorlite_chain_reads_total',
-    'Strong reads in a replication chain: clean (served at once) or dirty (asked the last node).',
+    'Strongly consistent reads in a replication chain. A clean read is answered at once. ' +
+      'A dirty read first asks the last node which version is committed.',
     Object.entries(measures.chainReads).map(([version, count]) => [{ version }, count] as const),
   );
   out.counter(
     'quorlite_chain_version_queries_total',
-    'Requests that asked the last node of a chain which version is committed.',
+    'Requests that asked the last node of a replication chain which data version is committed.',
     measures.versionQueries,
   );
   out.gauge(

@@ -30,10 +30,10 @@ export const COMMANDS: readonly DotCommand[] = [
 
 /** Unsupported commands of the SQLite and rqlite shells, each with advice for the user. */
 export const ABSENT: Shell['absent'] = {
-  '.forcewrites': 'statements are routed to the right node automatically',
+  '.forcewrites': 'it is not needed, because writes are detected automatically',
   '.open': '.use switches to another database, and .databases lists them',
   '.save': 'use .backup FILE',
-  '.connect': 'start another shell for another cluster; .use switches databases',
+  '.connect': 'to connect to another cluster, start a new shell; to switch databases, run .use',
   '.load': 'clients cannot load extensions',
   '.shell': 'run programs in another terminal',
   '.system': 'run programs in another terminal',

@@ -86,7 +86,7 @@ export const CLUSTER_COMMANDS: readonly DotCommand[] = [
   {
     name: '.stepdown',
     usage: '[NODE]',
-    about: 'Transfer leadership to NODE, or to the best candidate',
+    about: 'Transfer leadership to NODE (default: chosen automatically)',
     run: async ({ client }, [id]) => {
       await client.port.administration.transferLeadership(id ?? null);
     },

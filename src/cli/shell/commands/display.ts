@@ -67,7 +67,7 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
   {
     name: '.mode',
     usage: '[MODE]',
-    about: `Show or set how rows are printed: ${ROW_MODES.join(', ')} (takes a table name)`,
+    about: `Show or set the row format: ${ROW_MODES.join(', ')}; insert mode takes a table name`,
     words: ROW_MODES,
     run: ({ session }, [word, table]) => {
       if (word === undefined) session.write(`${session.format.mode}\n`);

@@ -39,7 +39,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
   {
     name: '.dump',
     usage: '[TABLE…]',
-    about: 'Print the database, or some tables, as SQL; run .once FILE first to save it',
+    about: 'Print the database or tables as SQL. To write to a file, run .once FILE first',
     run: async (shell, tables) => {
       const { session } = shell;
       const target = new Writable({
