@@ -141,7 +141,7 @@ test("a restricted user's transactions are limited, and end when rights are revo
     const { baton } = await runAs(ask, 'root:r', null, 'BEGIN READONLY', count);
     await ask('root:r', 'POST /users/ann', reader('draft'));
     const old = await runAs(ask, 'ann:a', said[0]?.baton ?? null, 'SELECT * FROM draft');
-    assert.match(old.text, /Cannot continue the transaction: .* rights/);
+    assert.match(old.text, /Cannot continue the transaction: .* permissions/);
     assert.doesNotMatch((await runAs(ask, 'root:r', baton, count, 'COMMIT')).text, /"error"/);
   });
 });
