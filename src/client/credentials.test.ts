@@ -113,7 +113,7 @@ test('connect() rejects conflicting credentials and invalid certificates', () =>
   refuses({ ...ANN, token: 'abc' }, /a user or a token, not both/);
   refuses({ password: 'x' }, /without a user/);
   refuses({ user: 'a:b' }, /must not contain a colon/);
-  refuses({ token: 'a\nb' }, /cannot send/);
+  refuses({ token: 'a\nb' }, /invalid in an HTTP header/);
   for (const part of ['ca', 'cert', 'key']) {
     refuses({ tls: { [part]: 'nonsense' } }, /Cannot use the certificates: /);
   }

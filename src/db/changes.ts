@@ -99,9 +99,7 @@ export class Changes {
       });
     });
     if (kind === 'ready' && index > replica.applied)
-      throw notKept(
-        `the log ends before entry ${index}. The database may have been deleted and created again`,
-      );
+      throw notKept(`the log ends before entry ${index}. The database may have been replaced`);
   }
 
   #checkKept(): void {

@@ -106,7 +106,9 @@ describe('Calls', () => {
       message: 'no-leader: Cannot say',
     });
     const unknown = await pair.a.ask('b', { topic: 2 });
-    assert.ok(!unknown.ok && /^not-ready: .* type 2 on this node$/.test(unknown.message));
+    assert.ok(
+      !unknown.ok && /^not-ready: .* type 2 in replication group \d+$/.test(unknown.message),
+    );
   });
 
   test('responses are matched to their calls in any order', async () => {

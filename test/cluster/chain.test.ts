@@ -76,7 +76,10 @@ describe('a database on a chain', () => {
     const database = await create('moving', 'n2 n3');
     for (const [round, order] of ['n1 n2 n3', 'n2 n1 n3', 'n2 n3 n1'].entries()) {
       assert.notEqual(await servedBy(database, { level: 'none' }), 0);
-      await assert.rejects(servedBy(database, { forward: false }), /not a member.*n2, n3/);
+      await assert.rejects(
+        servedBy(database, { forward: false }),
+        /not in the replication chain.*n2, n3/,
+      );
       await execute(database, ['INSERT INTO t VALUES(random())']);
       await assertEqual(database, 2);
       // Compact the log, so that the joining node needs a snapshot.
@@ -117,7 +120,7 @@ describe('a database on a chain', () => {
     await assert.rejects(set({ zones: ['mars:2'] }), /no zone "mars"/);
     await assert.rejects(set({ restartEpoch: 99 }), /current epoch .*, which is \d+/);
     await assert.rejects(servedBy(database, { minIndex: 999, timeoutMs: 50 }), /not yet 999/);
-    await assert.rejects(database.transferLeadership('n2', MS), /Set the chain.s "order"/);
+    await assert.rejects(database.transferLeadership('n2', MS), /reorder the chain/);
   });
 
   test('a chain below its minimum length rejects writes until the node returns', async () => {

@@ -85,5 +85,5 @@ test('a node wiped and re-created under its old id is refused with a clear messa
   await rm(cluster.directory(1), { recursive: true });
   const wiped = await cluster.open(1, { join: [cluster.peerAddress(0), cluster.peerAddress(2)] });
   const reason = await wiped.stopped;
-  assert.match(reason?.message ?? '', /n2.*directory is new.*Remove the member/);
+  assert.match(reason?.message ?? '', /n2.*another data directory.*Remove the member/);
 });
