@@ -24,11 +24,11 @@ export interface Timing {
   /** Unmeasured warm-up time before each measurement. */
   readonly warmUpMs: number;
   readonly measureMs: number;
-  /** How long each operation is measured on plain SQLite, which needs less time than a cluster. */
+  /** How long each operation is measured on plain, unreplicated SQLite. */
   readonly plainMs: number;
   /** The number of times the failover benchmark kills the leader. */
   readonly kills: number;
-  /** Time allowed for measuring one table of the report. After that, no new round starts. */
+  /** Time allowed for one set of measurements. No new round starts once this time is used up. */
   readonly budgetMs: number;
 }
 

@@ -48,7 +48,7 @@ export class PlainBaseline implements AsyncDisposable {
     }
   }
 
-  /** Compares the row counts with the rows written. Returns a message for each mismatch. */
+  /** Checks that each table has as many rows as were written. Returns a message per mismatch. */
   async compareRows(): Promise<readonly string[]> {
     const problems: string[] = [];
     for (const durability of DURABILITIES) {

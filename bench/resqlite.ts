@@ -18,7 +18,7 @@ import { startQuorlite } from './systems/quorlite.ts';
 export interface FileSamples {
   readonly name: string;
   readonly statements: number;
-  /** The number of statements that fail on both systems. */
+  /** The number of statements that fail on both quorlite and plain SQLite. */
   readonly errors: number;
   /** The target: quorlite's time divided by SQLite's must be below this. Null for no target. */
   readonly ratioMax: number | null;
@@ -58,7 +58,10 @@ export function readBenchmarkFiles(directory: string): BenchmarkFile[] {
   ];
 }
 
-/** Runs the files on both systems in turn. @throws {Error} if a statement's results differ */
+/**
+ * Times each benchmark file on quorlite and on plain SQLite.
+ * @throws {Error} if a statement returns different results on the two systems
+ */
 export async function measureFiles(
   files: readonly BenchmarkFile[],
   run: Run,

@@ -148,8 +148,8 @@ async function firstStage(
 /** Runs the write workloads with delayed disk syncs. Returns null if this was not requested. */
 async function delayedStage(run: Run, rival: Contender | null): Promise<Stage | null> {
   const { systems, selection, syncDelayMs, quick } = run.options;
-  // Keep only writes, as a slow disk does not affect reads. `--quick` sends them only to the
-  // leader.
+  // Keep only write workloads, because a slow disk does not affect reads. With `--quick`, also skip
+  // the workloads that send their writes to a follower.
   const workloads = selection.workloads.filter(
     ({ operation, role }) => isWrite(operation) && (role === 'leader' || !quick),
   );

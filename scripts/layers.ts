@@ -176,8 +176,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   client: { imports: ['base', 'trace', 'command', 'changes', 'api'] },
-  // An example application of the `consensus` layer. Imports `execute` for its PRAGMA rules and
-  // `serve` for its gRPC server.
+  // An example application of the `consensus` layer. Imports `execute` to decide which PRAGMAs are
+  // allowed, and `serve` to run a gRPC server.
   resqlite: {
     imports: [
       'base',

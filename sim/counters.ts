@@ -51,8 +51,8 @@ export const COUNTERS = [
 ] as const;
 
 /**
- * Events that occur only in simulations that run real SQLite. The other simulations use a
- * simplified state machine, which does not detect repeated writes.
+ * Events that are counted only in simulations that run real SQLite. The other simulations use a
+ * simplified state machine, which cannot recognize a write that a client sends twice.
  */
 export const SQLITE_ONLY: ReadonlySet<Counter> = new Set<Counter>(['repeatedWrites']);
 

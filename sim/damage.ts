@@ -29,9 +29,9 @@ export function verify(cluster: Cluster, node: SimulatedNode | null, timeoutMs: 
   const client = node?.client ?? null;
   if (node === null || client === null) return;
   const full = cluster.coverage.verifications % 2 === 0;
-  // A node that is unavailable during the whole verification must not report a result. But a node
-  // can recover, by restarting or installing a snapshot, and then fail again. To recognize such a
-  // node, remember each node's current process and its number of installed snapshots.
+  // The check below requires that nodes that were unavailable throughout report no result. A node
+  // that is unavailable at the start and at the end may still have recovered in between, by
+  // restarting or by installing a snapshot. Either event changes the value of `stateOf`.
   const stateOf = ({ watched }: SimulatedNode): string => `${watched.lifetime}/${watched.replaced}`;
   const before = new Map(cluster.nodes.map((one) => [one.id, stateOf(one)]));
   const down = cluster.nodes.filter(isSilent);

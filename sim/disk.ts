@@ -25,7 +25,10 @@ export interface DiskCondition {
   full: boolean;
   /** The next operation of this kind fails, once. */
   failNext: 'none' | 'sync' | 'write' | 'read' | 'directory';
-  /** If true, file syncs report success but do nothing. Only a deliberate bug sets this. */
+  /**
+   * If true, file syncs report success but do nothing. This is set only to inject a bug on purpose,
+   * to test that the simulator detects the bug.
+   */
   ignoresSyncs: boolean;
 }
 
@@ -187,8 +190,9 @@ export class MachineDisk {
   }
 
   /**
-   * Undoes the directory changes dated after the crash time `at`. Such changes exist because
-   * blocking calls advance a process's time beyond global simulation time.
+   * Undoes the directory changes dated after the crash time `at`. A simulated blocking call moves
+   * the process's own clock ahead of the simulation's clock. So the process may already have made
+   * changes that lie in the future when it crashes.
    */
   #undoNames(at: number): void {
     this.#settleNames(at);
@@ -263,8 +267,8 @@ export class MachineDisk {
         .get(path)
         ?.durableContents()
         .findLastIndex((byte) => byte !== 0) ?? -1) + 1;
-    // Prefer the last non-empty file in name order, which is normally the newest log file. Its
-    // entries are the least likely to be stored in the database file as well.
+    // Prefer the newest log file, which is normally the last non-empty file in name order. Damage
+    // there is the hardest test, because its entries may not have reached the database file yet.
     const full = candidates.filter((path) => usedOf(path) > FULL_BYTES);
     const newest = this.#faultRandom.percent(60) ? full.at(-1) : undefined;
     const path = newest ?? this.#faultRandom.pick(candidates);

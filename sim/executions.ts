@@ -16,7 +16,7 @@ export interface EntryPosition {
 
 /** The leader's response to a write. */
 export interface Executed {
-  /** Each execution of an operation gets a serial number. This one produced `result`. */
+  /** The serial number of the execution that produced `result`. */
   readonly serial: number;
   /** The operation's result, or null if it failed and had no effect. */
   readonly result: OpResult;
@@ -79,11 +79,11 @@ export class Executions {
   }
 
   /**
-   * Called when a long-running command finishes. Returns `outcome` with its result encoded, and
-   * with its log entries wrapped so that this class notices the final one.
+   * Called when a long-running command finishes. Returns a copy of `outcome` in which the result is
+   * encoded for the client.
    *
-   * A command that produced no entries is attributed to the newest entry already in the log. `last`
-   * returns the position of that entry.
+   * This class records the command under the final log entry that the command produced. If it
+   * produced none, the newest entry in the log is used. `last` returns that entry's position.
    */
   finished(outcome: Finished, last: () => EntryPosition): Finished {
     const { entries, result } = outcome;
@@ -119,9 +119,8 @@ export class Executions {
   }
 
   /**
-   * Yields `entries`, and sets `#isLast` when they run out. The consumer always asks for the next
-   * entry before it appends the current one to the log. So `#isLast` is already true when the last
-   * entry is appended.
+   * Yields `entries`, then sets `#isLast`. The code that appends these entries to the log reads one
+   * entry ahead, so the flag is set just before the last entry is appended.
    */
   *#watched(entries: Iterable<Uint8Array>, last: () => EntryPosition): Iterable<Uint8Array> {
     let isEmpty = true;

@@ -68,7 +68,7 @@ export class GlobalLog {
     }
   }
 
-  /** Records a committed entry and checks I5: the entry committed at an index never changes. */
+  /** Records a committed entry. Checks invariant I5: a committed entry never changes. */
   recordCommit(index: Index, entry: CommittedEntry, where: string): void {
     const known = this.committed[index - 1];
     if (known === undefined) {
@@ -95,8 +95,9 @@ export class GlobalLog {
   }
 
   /**
-   * Records an operation that changed nothing, and so has no log entry of its own. The operation is
-   * listed under the entry at (index, term), after which it ran.
+   * Records an operation that changed nothing, and so has no log entry of its own. `index` and
+   * `term` identify the last entry before the operation ran. The operation is added to that entry's
+   * list of operations.
    */
   addExecution(index: Index, term: Term, execution: Execution): void {
     this.recordExecutions(index, term, [
@@ -111,7 +112,7 @@ export class GlobalLog {
     return term === undefined ? [] : (this.#executions.get(keyOf(index, term)) ?? []);
   }
 
-  /** Checks I5: all nodes have the same state digest at a given index. */
+  /** Checks invariant I5: all nodes have the same state digest at a given log index. */
   requireDigest(index: Index, digest: string, where: string): void {
     // Find the latest digest at or before `index`. Some entries, such as configuration changes, do
     // not change the database and have no digest of their own.

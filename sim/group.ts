@@ -15,7 +15,7 @@ import type { Trace } from './trace.ts';
 import type { WatchedNode } from './watch.ts';
 import { Watch } from './watching.ts';
 
-/** Invariants that apply only to Raft. A chain has no configuration entries and no quorum. */
+/** Ids of the invariants about configuration entries and quorums, which only Raft groups have. */
 const RAFT_RULES = new Set(['I9', 'I17']);
 
 /** One replication group of the cluster, with its invariant checkers. */
@@ -24,9 +24,9 @@ export class SimulatedGroup {
   readonly globalLog: GlobalLog = new GlobalLog();
   readonly comparisons: Comparisons = new Comparisons();
   readonly watch: Watch;
-  /** The catalog that stores the chain's layout. Null if the group uses Raft. */
+  /** Stores which nodes form the group's replication chain. Null if the group uses Raft. */
   readonly chain: SimulatedCatalog | null;
-  /** If true, processes that start from now on keep the group loaded even while it is idle. */
+  /** If true, simulated nodes that start from now on do not unload this group when it is idle. */
   staysAwake = false;
   /** Each node's state for this group, indexed by node number. */
   participants: readonly Participant[] = [];

@@ -3,8 +3,9 @@
  * operations in which every response is correct and each operation takes effect between its call
  * and its return.
  *
- * Like Porcupine, it uses Wing and Gong's search with Lowe's cache. Keys are checked separately,
- * because a history is linearizable if the history of each key is.
+ * The search backtracks (Wing and Gong) and skips states that it has already visited (Lowe), as the
+ * Porcupine checker does. Keys are checked separately, because a history is linearizable if the
+ * history of each key is.
  */
 import type { Record } from './history.ts';
 import type { OpResult } from './model.ts';
@@ -29,7 +30,7 @@ interface Node {
   previous: Node | null;
 }
 
-/** Checks the operations on registers and lists, one key at a time. */
+/** Checks whether the recorded operations are linearizable. Returns one verdict per key. */
 export function checkLinearizability(records: readonly Record[]): Verdict[] {
   const byKey = new Map<string, Record[]>();
   for (const record of records) {
@@ -42,7 +43,10 @@ export function checkLinearizability(records: readonly Record[]): Verdict[] {
   return [...byKey].map(([key, list]) => checkKey(key, list));
 }
 
-/** Whether to check an operation. Excludes failures, weak or stale reads, and unanswered reads. */
+/**
+ * Whether to check an operation. Failed operations and unanswered reads are skipped. So are reads
+ * at the consistency levels `none` and `weak`, which may return stale data.
+ */
 function matters(record: Record): boolean {
   if (record.outcome === 'failed') return false;
   if (record.level === 'none' || record.level === 'weak') return false;

@@ -48,7 +48,8 @@ export function requireMatchesLog(history: History, log: ExecutedLog): Model {
 }
 
 function requireResult(record: Record, index: Index, expected: OpResult): void {
-  // The response to a retried write carries the index of the last attempt.
+  // A retried write runs only once, but its response reports the log index at the time of the
+  // retry. That index can be higher than the index at which the write ran.
   const isRepeated = record.level === 'write' && record.index > index;
   if ((record.index === index || isRepeated) && sameResult(expected, record.result)) return;
   throw new Violation(

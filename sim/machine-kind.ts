@@ -88,8 +88,9 @@ export interface MachineKind {
   /** Decodes a result of `run` or `finish`. */
   resultOf(bytes: Uint8Array): OpResult;
   /**
-   * Returns the serial number of the execution that produced the result `bytes`. A retried request
-   * gets the number of its first execution. Null if the result contains no serial number.
+   * The simulator numbers every execution of a request. Returns the number that is recorded in the
+   * result `bytes`, or null if there is none. If a retry was answered with a stored result, this is
+   * the number of the original execution.
    */
   serialOf(bytes: Uint8Array): number | null;
   /** Splits `op` into a multi-request transaction; null if it runs as a single request. */

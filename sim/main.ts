@@ -88,7 +88,7 @@ function runTwice(plan: Plan, options: SimOptions): void {
   else fail(report, options);
 }
 
-/** Saves and prints a failing plan, after shrinking it if requested. */
+/** Saves and prints the plan of a failed run. With `options.shrink`, minimizes the plan first. */
 function fail(report: Report, options: SimOptions): void {
   process.exitCode = 1;
   const shown = options.shrink ? shrink(report.plan, runOptionsOf(options)).report : report;

@@ -75,8 +75,9 @@ function contentOf(line: string, place: number): unknown {
 }
 
 /**
- * Returns the checksum of a line and its page number, `place`. The file has one line per page, so
- * corruption that adds a line break shifts all later pages. Including the page number detects this.
+ * Computes a checksum over both a line's text and its page number, `place`. The file has one line
+ * per page, so a stray line break moves later lines to the wrong page number. Their checksums then
+ * no longer match.
  */
 function checksumOf(text: string, place: number): string {
   return fold(hashText(text), place).toString(16).padStart(CHECKSUM_DIGITS, '0');

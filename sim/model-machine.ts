@@ -135,8 +135,8 @@ class ModelMachine implements SimulatedMachine {
   }
 
   added(): void {
-    // Nothing to record. This node applies its own entries in the order in which it created them,
-    // so it does not need their log indexes.
+    // This method is called when entries created by this state machine are added to the log. It
+    // does nothing, because the model does not need to know their log indexes.
   }
 
   finish(done: (outcome: Finished) => void): void {
@@ -236,7 +236,8 @@ class ModelMachine implements SimulatedMachine {
   ask(op: Op, settle: Settle<ReadResult>): void {
     const version = this.#applied;
     const view = this.#cells.view();
-    // The read must see the pages that are corrupted now, even if they are repaired before it ends.
+    // Remember which pages are corrupted at the start of the read. The read uses a snapshot, so a
+    // later repair must not affect its result.
     const damaged = this.#damaged;
     const isSafe =
       this.#keeps('readers see one version') && this.#keeps('readers see committed values');
@@ -319,7 +320,10 @@ class ModelMachine implements SimulatedMachine {
     if (this.#held.size > REMEMBERED_MAX && oldest !== undefined) this.#held.delete(oldest);
   }
 
-  /** Creates an entry on top of the newest state, and advances that state's digest. */
+  /**
+   * Encodes a log entry that must be applied to the newest state, whose digest is `#newest`. Then
+   * sets `#newest` to the digest of the state after this entry.
+   */
   #entry(entry: Omit<ModelEntry, 'on'>): Uint8Array {
     const on = this.#keeps('entries build on the newest state') ? this.#newest : this.digest;
     const data = encodeModelEntry({ on, ...entry });
@@ -398,8 +402,8 @@ class ModelMachine implements SimulatedMachine {
 }
 
 /**
- * Yields the requests of a multi-request transaction. They are only BEGIN and COMMIT, because the
- * model state machine does all of the transaction's work in the last request.
+ * Yields placeholder SQL for a transaction that spans two client requests. No other statements are
+ * needed, because the model state machine runs the whole transaction in the last request.
  */
 function* emptySteps(): Steps {
   yield ['BEGIN'];

@@ -32,7 +32,7 @@ export const ACCOUNTS = 5;
 /** The initial balance of each account. */
 export const BALANCE_AT_START = 100;
 
-/** Padding sizes for inserts. They range from nothing to more than a small journal segment. */
+/** Sizes of the filler data stored with inserts. The largest exceeds a small journal file. */
 const PADDING_BYTES = [0, 0, 0, 0, 700, 2500, 5000, 12_000];
 
 /**

@@ -36,7 +36,7 @@ export interface Mutation {
   readonly name: string;
   /** A description of the faulty behaviour. */
   readonly what: string;
-  /** The bug must be detected within this many seeds. */
+  /** The simulator must detect the bug within this many runs, each with a different seed. */
   readonly seeds: number;
   /** Setup overrides that are needed to trigger the bug. */
   readonly setup?: Partial<Setup>;
@@ -60,7 +60,7 @@ export interface Mutation {
   machine?(machine: Machine, mutated: MutatedNode): Machine;
   core?(raft: Raft, mutated: MutatedNode): void;
   replica?(replica: Replica, mutated: MutatedNode): void;
-  /** Patches the replica of the second replication group. */
+  /** Like `replica`, but patches a database's group instead of the cluster membership group. */
   second?(replica: Replica, mutated: MutatedNode): void;
   host?(host: NodeHost, mutated: MutatedNode): void;
 }

@@ -21,7 +21,7 @@ const BACKOFF_MS_MIN = 20;
 const BACKOFF_MS_MAX = 1000;
 const REFUSED_BACKOFF_MS = 1000;
 
-/** Unflushed packets are sent after this delay, at the end of the event loop turn. */
+/** Buffered packets are sent after this delay, which simulates the end of an event loop turn. */
 const FLUSH_MS = 0.02;
 
 /** The delay before a lost packet is retransmitted. */

@@ -87,8 +87,8 @@ export class SimulatedNode {
     this.id = `n${number + 1}`;
     this.address = addressOf(number);
     const hasWitness = setup.witness === true && setup.groups === 2 && setup.nodes >= 3;
-    // A witness votes but has no copy of the database. Give that role to the last of the initial
-    // nodes, the only one whose disk the simulator corrupts. All database copies then stay intact.
+    // A witness votes but has no copy of the database. The simulator corrupts only the disk of the
+    // last initial node. Making that node the witness keeps all copies of the database intact.
     this.role = hasWitness && number === setup.nodes - 1 ? 'witness' : 'voter';
     this.join = options.join;
     this.expect = options.expect;

@@ -133,7 +133,8 @@ const KINDS: readonly Kind[] = [
       at,
       node: draw.below(setup.nodes),
       forMs: draw.between(1000, 8000),
-      // Leases tolerate at most 5% clock drift, so larger drift is tested only without leases.
+      // `percent` is the speed of the node's clock. Leases, which chain replication also uses,
+      // tolerate at most 5% clock drift. Larger drift is therefore tested only without leases.
       percent:
         setup.leases || setup.chain !== undefined
           ? draw.between(98, 103)

@@ -111,7 +111,10 @@ export interface Setup {
   readonly nodes: number;
   /** The number of nodes that may be added later. They are numbered after the initial nodes. */
   readonly spares: number;
-  /** The number of replication groups. The second group may be unloaded while idle. */
+  /**
+   * The number of independently replicated logs, called groups. If there are two, nodes may unload
+   * the second group from memory while it is idle.
+   */
   readonly groups: 1 | 2;
   /** If set, the second group uses chain replication with this policy instead of Raft. */
   readonly chain?: Partial<ChainPolicy>;
@@ -158,8 +161,8 @@ export interface Setup {
    */
   readonly sleepAfterMs?: number;
   /**
-   * Clients pause from this time until all faults have ended. This exposes nodes that catch up only
-   * when a new write arrives. Null means no pause.
+   * Clients pause from this time until all faults have ended. The pause detects bugs in which a
+   * lagging node catches up only when a new write arrives. Null means no pause.
    */
   readonly restFromMs?: number | null;
 }

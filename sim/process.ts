@@ -243,8 +243,8 @@ export class NodeProcess {
   }
 
   /**
-   * Joins the replication group of `participant`, which the simulation runs in addition to the
-   * cluster's own group. If the group uses Raft, its initial members are those of the cluster.
+   * Adds this node to the replication group `participant.group`. `cluster` is this node's replica
+   * of a different group: the one that records which nodes belong to the cluster.
    */
   #enter(participant: Participant, cluster: Replica): void {
     const { groups, chains, founders } = must(this.#host, () => 'The node has not started');

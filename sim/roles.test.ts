@@ -1,4 +1,4 @@
-/** Handwritten plans for clusters with a witness, a node that votes but stores no data. */
+/** Simulator scenarios for clusters with a witness, a node that votes but stores no data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

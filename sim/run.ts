@@ -192,7 +192,7 @@ class Run {
    */
   #requireCorruptionIsInjected(): void {
     if (this.#cluster.coverage.damagesFound === 0 || this.#cluster.hasCorruptDisk) return;
-    // A failed sync can also lose data.
+    // An injected disk error, such as a failed sync, can lose data and so explains the corruption.
     if (this.#plan.faults.some(({ kind }) => kind === 'disk-error')) return;
     throw new Violation('I15', 'A node found corruption, although no fault corrupted a disk');
   }

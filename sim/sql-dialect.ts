@@ -67,8 +67,9 @@ export function sqlOf(
 }
 
 /**
- * Returns the serial number that `sqlOf` made the first statement echo. Returns null for a
- * transaction that spans several requests, because it has no such statement.
+ * Extracts a write's serial number from its response. The number is the result of the first
+ * statement, a SELECT added by `sqlOf`. Returns null for a transaction that spans several requests,
+ * because no such SELECT is added to it.
  */
 export function serialOfSql(body: Uint8Array): number | null {
   return resultsOf(body)[0]?.values?.[0]?.[0] ?? null;

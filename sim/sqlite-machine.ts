@@ -50,7 +50,7 @@ const MEMORY_BYTES = [262_144, 262_144, 4_194_304] as const;
  */
 const ENTRY_BYTES = 10;
 
-/** Caches each log entry's digest. Simulated nodes share an entry's bytes, so it is hashed once. */
+/** Caches the hash of each log entry, so that the simulated nodes do not each recompute it. */
 const digests = new WeakMap<Uint8Array, string>();
 
 /**
@@ -222,7 +222,8 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
 
   #failureOf(error: unknown): QuorliteError {
     const failure = failureOf(error);
-    // A `timeout` error is expected if a snapshot replaced the database during the read.
+    // A read fails with the code `timeout` if installing a snapshot interrupts it. That is not a
+    // bug, so the error is returned rather than thrown.
     if (failure.code === 'corrupt') this.onDamaged();
     else if (failure.code !== 'timeout') throw failure;
     return failure;

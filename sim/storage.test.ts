@@ -1,4 +1,4 @@
-/** Handwritten plans for known bugs in storage (docs/known-bugs.md). */
+/** Simulator scenarios that check for the storage bugs described in docs/known-bugs.md. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

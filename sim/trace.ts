@@ -26,9 +26,8 @@ export class Trace {
   }
 
   /**
-   * Records an event and adds it to the trace's hash. If `event.detail` is a function, the detail
-   * is left out of the hash. The caller can then summarize the detail in `key`, which is always
-   * hashed.
+   * Records an event and adds it to the trace's hash. `event.detail` is hashed only if it is a
+   * string. `key` is an extra number to include in the hash.
    */
   add(event: TraceEvent, key = 0): void {
     this.#hash = fold(this.#hash, Math.floor(event.at * 1000));

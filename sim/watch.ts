@@ -24,7 +24,7 @@ export class Violation extends Error {
   }
 }
 
-/** The status reported by a consensus core. */
+/** A node's consensus status, as reported by its Raft or chain replication code. */
 export interface CoreView {
   readonly term: Term;
   readonly role: Role;
@@ -54,7 +54,7 @@ export interface WatchedNode {
   /** The node's consensus status after the last event; null if the node is not running. */
   core: CoreView | null;
   applied: Index;
-  /** The serial number of the current process. */
+  /** A serial number that identifies the node's current process. It changes at each restart. */
   lifetime: number;
   /** True if the disk was corrupted or wiped, so acknowledged writes may be lost. */
   tainted: boolean;
@@ -134,13 +134,13 @@ export interface ServedRead {
   readonly term: Term;
 }
 
-/** A write being passed to the journal, with the current status of the core. */
+/** A write that a node is passing to its journal, and the node's consensus status at that time. */
 export interface JournalWrite {
   readonly write: Write;
   readonly core: CoreSummary | null;
 }
 
-/** The status of a core before and after a step. */
+/** A node's consensus status (role, term and so on) before and after a simulation step. */
 export interface CoreChange {
   readonly before: CoreView | null;
   readonly after: CoreView;

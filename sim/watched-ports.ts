@@ -39,7 +39,10 @@ export function watchJournal(
   };
 }
 
-/** Wraps a state machine to report applied entries and their operations to the checkers. */
+/**
+ * Wraps a state machine so that the invariant checks see each log entry that it applies, and the
+ * client operations in that entry.
+ */
 export function watchMachine(
   participant: Participant,
   machine: Machine,

@@ -96,9 +96,9 @@ export class Watch {
   }
 
   /**
-   * Runs the invariant checks on a node's status. Called when the node has passed all new log
-   * entries to its journal. The checks learn of entries from the journal, so at any other time the
-   * status could refer to entries that they do not know.
+   * Checks the invariants on a node's status. Call it only when the node has passed all new log
+   * entries to its journal (its on-disk log). The checks know only the entries that were passed to
+   * the journal, and the status must not refer to any others.
    */
   onDrained(node: Participant): void {
     const { replica, watched } = node;
@@ -128,8 +128,8 @@ export class Watch {
     this.#drainCounts[number] = ((this.#drainCounts[number] ?? 0) + 1) % FULL_STATUS_EVERY;
     return (
       core === null ||
-      // With chain replication, always report a possible change. If the node now becomes idle, this
-      // method is not called again, so a change missed here would never be noticed.
+      // With chain replication, always return true. An idle chain node stops triggering this
+      // method, so no later call would catch a change that this call missed.
       raft.protocol === 'chain' ||
       this.#drainCounts[number] === 0 ||
       raft.commit !== core.commit ||

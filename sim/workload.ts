@@ -76,7 +76,7 @@ export class Workload {
     const { participants } = this.group;
     const op = this.#drawOperation(draw, client * 1_000_000 + round);
     const drawn = levelOf(op, draw);
-    // A chain has no weak reads: it answers them as linearizable ones.
+    // With chain replication, a `weak` read is served as a `linearizable` read.
     const level = drawn === 'weak' && this.group.chain !== null ? 'linearizable' : drawn;
     const participant = participants[draw.below(participants.length)];
     const timeoutMs = draw.pick([500, 2000, 4000]);

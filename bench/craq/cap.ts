@@ -1,8 +1,8 @@
 import type { Clock } from '../../src/base/clock.ts';
 
 /**
- * A node that runs below its rate limit, for example while it waits for a CPU, saves up the unused
- * allowance for a later burst. This is the most that it can save, in messages.
+ * The largest burst allowed above the rate limit, in messages. A node earns credit for such a burst
+ * while it runs below the limit, for example while it waits for a CPU.
  */
 const CREDIT = 100;
 /** Peer messages are delayed only once the node is this many messages over its rate limit. */
@@ -12,17 +12,19 @@ const PEER_EXCESS_MAX = 150;
  * Limits the number of messages that a node handles per second. Messages from clients and from
  * peers share the limit, but those from peers have priority.
  *
- * When the limit allows it, all waiting requests are handled as one batch, as in a busy event loop.
- * The queues need no size limit, because each client has only one request outstanding.
+ * Messages over the limit wait in a queue. The whole queue is later handled as one batch, as it
+ * would be in a busy event loop. It needs no size limit, because each client sends only one request
+ * at a time.
  *
- * The batching and the priority both favor protocols that contact peers once per batch of reads.
+ * Note that this design affects benchmark results. Some protocols need only one exchange with their
+ * peers to confirm a whole batch of reads. They gain from large batches and fast peer messages.
  */
 export class Cap {
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   readonly #waiting: Record<'client' | 'peer', (() => void)[]> = { client: [], peer: [] };
   readonly #isDue = { client: false, peer: false };
   #costMs = 0;
-  /** The time until which the messages handled so far keep the node busy. */
+  /** Each message costs a fixed amount of simulated work. This is when the work so far ends. */
   #busyUntilMs = 0;
   #unusedMs = 0;
 

@@ -19,8 +19,8 @@ const NAMES = [...Object.keys(PARTS), 'recovery'];
 const DOCS = path.join(import.meta.dirname, '../../docs');
 const CAP = 200;
 /**
- * The lowest allowed `--cap`, in messages per second. At a lower rate, too few batches of responses
- * arrive during a measurement to compute the throughput.
+ * The lowest allowed `--cap` (each node's rate limit), in messages per second. A rate-limited node
+ * responds in batches. At a lower rate, the batches are too rare to measure the throughput.
  */
 const CAP_MIN = 100;
 /**

@@ -121,9 +121,9 @@ export class Tally {
 }
 
 function reachedCap({ writePercent }: Run, nodes: Sample['nodes']): boolean {
-  // A node can use up its rate limit on control messages from other nodes, such as version queries.
-  // Those nodes then wait for its answers and stay below their own limits. The protocol causes this
-  // bottleneck, so the measurement is valid.
+  // The measurement also counts as saturated if one node reaches its rate limit mainly by handling
+  // control messages from other nodes. The other nodes have to wait for that node, so they cannot
+  // reach their own limits.
   const isHub = ({ busy, messages }: Usage): boolean =>
     busy >= BUSY_MIN && messages.control > HUB_FACTOR * messages.read;
   if (nodes.some(isHub)) return true;

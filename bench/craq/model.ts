@@ -44,7 +44,10 @@ export const uncapped: Part = {
   },
 };
 
-/** Returns the read rate that saturates one CPU on the busiest node, with reads spread evenly. */
+/**
+ * Predicts the cluster's maximum reads per second if each node has one CPU and reads are spread
+ * evenly. The maximum is reached when the busiest node's CPU is fully used.
+ */
 export function predictReads(
   nodes: readonly Pick<Sample['nodes'][number], 'messages' | 'isReader'>[],
   costs: Messages,
@@ -58,8 +61,9 @@ export function predictReads(
 }
 
 /**
- * Estimates the CPU microseconds per message of each kind. Each estimate uses nodes that handle
- * mainly that kind, and subtracts the cost of the kinds already estimated.
+ * Estimates the CPU time per message, in microseconds, for one message kind after another. For each
+ * kind, it takes the CPU time of nodes that handle mainly that kind. It subtracts the time spent on
+ * the kinds already estimated, and divides the rest by the number of messages.
  */
 function calibrate(results: Results): Messages {
   const costs = { read: 0, write: 0, log: 0, control: 0 };

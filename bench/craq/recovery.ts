@@ -21,8 +21,8 @@ const BEFORE_MS = 1000;
 const AFTER_MS = 2000;
 const STEP_MS = 100;
 /**
- * The number of reading clients per node. Responses arrive in batches, and with many clients each
- * batch would take so long that the plot would be uneven.
+ * The number of reading clients per node. It is kept low because many clients would get their
+ * responses in large bursts, which would make the plotted response rate uneven.
  */
 const READERS = 4;
 const PAUSE_MS = 10;

@@ -39,7 +39,10 @@ export interface Sample {
   readonly nodes: readonly (Usage & { readonly isReader: boolean })[];
   readonly dirtyShare: number;
   readonly queriesPerRead: number;
-  /** True if the machine was too slow for the nodes to reach their rate limit. */
+  /**
+   * True if the run capped each node's throughput, but the machine was too slow to reach the cap.
+   * The measurement is then unreliable.
+   */
   readonly isDisturbed: boolean;
 }
 

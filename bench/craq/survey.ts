@@ -14,8 +14,8 @@ const REPEATS_MAX = 2;
 export async function survey(wanted: readonly Partial<Run>[], context: Context): Promise<Results> {
   const runs = [...new Map(wanted.map((run) => [keyOf(run), complete(run)])).values()];
   const samples = new Map<string, Sample>();
-  // Measurements with slow disks share one cluster, whatever the length of the replication chain. A
-  // short chain leaves some nodes idle. That does no harm, because only latency is measured.
+  // All measurements with the same added disk delay share one cluster. Those that use a short
+  // replication chain leave some nodes idle, which does not affect the latency that they measure.
   const clusters = Map.groupBy(runs, ({ length, syncDelayMs }) =>
     syncDelayMs > 0 ? `disks that are ${syncDelayMs} ms slower` : `${length} nodes`,
   );
@@ -35,9 +35,9 @@ async function* onCluster(runs: readonly Run[], context: Context): AsyncGenerato
   const { syncDelayMs } = itemAt(runs, 0);
   await using testbed = await Testbed.make({ size, syncDelayMs }, context);
   await testbed.start();
-  // The coordinator, the node that manages the chain's members, handles extra messages that count
-  // against its rate limit. Put it first in the chain, because some measurements send all reads to
-  // the last node, which then needs its whole rate limit for them.
+  // Each node may handle only a limited number of messages per second. The coordinator node spends
+  // some of them on managing the chain. Put it first in the chain, so that this overhead does not
+  // slow the last node, which serves all reads in some measurements.
   let nodes = await testbed.coordinatorFirst();
   await testbed.useChain(nodes);
   const arrange = async (run: Run): Promise<readonly NodeSpec[]> => {

@@ -71,7 +71,7 @@ export class Testbed implements AsyncDisposable {
     await this.#db.databases.configure('main', { protocol: 'chain' });
   }
 
-  /** Returns all nodes, the chain's coordinator first. The database must use chain replication. */
+  /** Returns all nodes, starting with the one that chooses the replication chain's members. */
   async coordinatorFirst(): Promise<readonly NodeSpec[]> {
     let id: string | null = null;
     await this.#until('there is a coordinator', async (node) => {

@@ -10,7 +10,7 @@ import {
 } from './schema.ts';
 import { type Operation, SCAN_ROWS } from './workload.ts';
 
-/** The encoded requests for an operation, in rqlite's HTTP API, which both servers support. */
+/** The encoded HTTP requests for an operation. They work with both quorlite and rqlite. */
 export interface Requests {
   /** Clients cycle through these requests in order. */
   readonly all: readonly Buffer[];

@@ -19,7 +19,7 @@ const FOLDERS: readonly string[] = ['src', 'sim', 'scripts', 'test/cluster', 'te
 /** This flag selects the tests under `test/` that are not in `FOLDERS`. */
 const LONG = '--long';
 
-/** Matches the test files that need much CPU time, but pass however slowly they run. */
+/** Matches the test files that use simulated time. They are CPU-heavy, but pass at any speed. */
 const SIMULATED = /^(sim\/|src\/storage\/journal-)/;
 
 /**

@@ -7,18 +7,18 @@ import type { EventData } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
 
-/** A process that is still alive this long after its last test has leaked a handle. */
+/** If the process is still running this long after its tests end, we assume a leaked handle. */
 const LEAK_AFTER_MS = 120_000;
 
 /** How much of a file's output is kept, to be printed if the file fails. */
 const OUTPUT_CHARACTERS_MAX = 20_000;
 
-/** Yields what to print for a run's events; loaded by `--test-reporter`. */
+/** The reporter for `node --test-reporter`. It turns test events into the text to print. */
 // oxlint-disable-next-line import/no-default-export -- node:test asks for one
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   const outputs = new Map<string, string>();
   const running = new Set<string>();
-  // Before the first test, the process may still be loading test files.
+  // Report no leaked handle before the first test starts, because files may still be loading.
   let hasStarted = false;
   const leak = setTimeout(() => {
     if (hasStarted && running.size === 0) failOnLeak();

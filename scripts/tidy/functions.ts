@@ -3,7 +3,10 @@ import { type Finding, type Repository, type SourceFile, lineAt } from './reposi
 /** The maximum number of lines in a function, including its braces. */
 export const FUNCTION_LINES_MAX = 70;
 
-/** A function may exceed the length limit if all but this many lines are in one `switch`. */
+/**
+ * A function may exceed the length limit if it consists of one `switch` and at most this many other
+ * lines.
+ */
 const AROUND_SWITCH_LINES_MAX = 15;
 
 /** Matches keywords such as `if`, so that `if (…) {` is not mistaken for a function. */

@@ -14,14 +14,17 @@ const READ_MS = 0.5;
 const SAVE_MS = 2000;
 
 /**
- * Simulates the catalog, which stores the chain's layout. Each layout change appends an entry to
- * the real log of the main group, and a node sees the change once it has applied that entry. No SQL
- * is executed.
+ * Simulates the catalog, which stores the replication chain's layout (its members and their order).
+ * Each layout change appends an entry to the main database's Raft log. A node sees the change once
+ * it has applied that entry. Unlike the real catalog, this one executes no SQL.
  */
 export class SimulatedCatalog {
   policy: ChainPolicy;
   readonly #globalLog: GlobalLog;
-  /** The layouts that leaders have appended, committed or not, in index order. */
+  /**
+   * Each configuration of the replication chain that a leader has appended to the log, whether
+   * committed or not. Sorted by log index.
+   */
   readonly #saves: (Position & { readonly layout: Layout })[] = [];
 
   constructor(globalLog: GlobalLog, policy: Partial<ChainPolicy>) {

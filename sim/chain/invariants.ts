@@ -81,9 +81,9 @@ function fenced(group: { readonly participants: readonly Participant[] }): Invar
             `${participant.id} would answer a read without entry ${commit}`,
           );
         }
-        // A simulated blocking disk call moves a node's clock ahead of the simulation's clock. A
-        // node whose commit index is above the global one is ahead in this way. Its state lies in
-        // the future, so do not count it as a current tail.
+        // Do not count a node as the tail if its commit index is above the global commit index.
+        // Such a node has run ahead of the other nodes in simulated time, which happens during a
+        // blocking disk call. Its state therefore cannot be compared with theirs yet.
         const isTail = core.config.voters.at(-1) === participant.id && core.commit <= commit;
         if (isTail && core.report().hasBegun) tails.push(participant.id);
       }

@@ -17,9 +17,9 @@ import { stateMachineSafety } from './state-machine-safety.ts';
 /**
  * Creates the invariants that are checked after every simulation step.
  *
- * I10 to I12 are not included, because they are checked at the end (`linearizable.ts`,
- * `exactly-once.ts`, `convergence.ts`). The caller adds I14 (`lease-exclusion.ts`), which needs
- * direct access to the Raft instances.
+ * Linearizability, exactly-once execution and convergence (invariants I10 to I12) are not included,
+ * because they are checked at the end of the run. The caller adds the check of leader leases (I14,
+ * `lease-exclusion.ts`), because that check needs direct access to the Raft instances.
  */
 export function stepInvariants(kind: MachineKind): Invariant[] {
   return [

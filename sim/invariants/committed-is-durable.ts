@@ -10,8 +10,8 @@ import { type Invariant, Violation, type WatchedNode, type World } from '../watc
  */
 export function committedIsDurable(): Invariant {
   /**
-   * The highest index whose durability has been checked. `world.globalLog` may hold committed
-   * entries beyond this index, because another invariant (I5) also records entries there.
+   * The highest log index whose durability has been checked. The commit index of `world.globalLog`
+   * cannot serve this purpose, because another invariant may advance it before this check runs.
    */
   let durable: Index = 0;
   return {

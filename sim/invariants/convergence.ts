@@ -7,7 +7,10 @@ import type { Participant } from '../participant.ts';
 import { Violation } from '../watch.ts';
 import type { Workload } from '../workload.ts';
 
-/** A few writes may fail by chance, so progress is required only after this many attempts. */
+/**
+ * The check that some write succeeded is skipped if fewer writes than this were attempted, because
+ * a few writes could all fail by chance.
+ */
 const WRITES_MIN = 10;
 
 /** The leader of a group, with its term and configuration. */
@@ -20,10 +23,11 @@ export interface Leadership {
 /**
  * Checks that the group has recovered after all faults have ended (invariant I12 in
  * docs/TESTING.md). It must have a leader and no pending requests. All members must have applied
- * the whole log and have the same content. Returns null on success, or else the unmet condition.
+ * the whole log and have the same content. Returns null on success.
  *
- * If `isFinal` is true, the function throws instead of returning the condition. However, it returns
- * `unavailable` if the group has too few intact disks to recover.
+ * On failure, the result depends on `isFinal`:
+ * - If false, returns a description of the unmet condition.
+ * - If true, throws, or returns 'unavailable' if the group has too few intact disks to recover.
  */
 export function requireConvergence(clients: Workload, isFinal: boolean): string | null {
   const { group } = clients;

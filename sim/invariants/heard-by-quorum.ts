@@ -5,13 +5,15 @@ import { type CoreSummary, type Invariant, Violation } from '../watch.ts';
 /**
  * How many election timeouts a node may stay leader without hearing from a quorum. A leader checks
  * for a quorum once per timeout, so it can take two timeouts to notice the loss. Its simulated
- * clock may run at half speed, which makes four. The fifth is a margin for a check that runs late.
+ * clock may run at half speed, which doubles that to four timeouts. One more timeout is allowed in
+ * case a check runs late.
  */
 const TIMEOUTS_MAX = 5;
 
 /**
- * A leader cannot step down while its process is paused. When measuring how long a leader has gone
- * without a quorum, each pause therefore counts as at most this fraction of an election timeout.
+ * This check limits how long a node stays leader without a quorum. A paused process cannot step
+ * down, so long pauses must not count in full. Each pause adds at most this fraction of an election
+ * timeout to the measured time.
  */
 const STALL_SHARE = 0.2;
 
@@ -23,7 +25,7 @@ interface Leadership {
   /** Milliseconds spent as leader, excluding most of the time that the process was stalled. */
   awakeMs: number;
   turnAt: number;
-  /** When each follower last responded, as a value of `awakeMs`. */
+  /** For each follower, the value that `awakeMs` had when the follower last responded. */
   readonly heard: Map<NodeId, number>;
 }
 

@@ -2,7 +2,10 @@ import type { NodeId } from '../../src/base/ids.ts';
 import type { Participant } from '../participant.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
-/** I14: two nodes never consider their leases valid at the same global time. */
+/**
+ * Checks invariant I14: at no instant do two nodes both believe that they hold the leader lease
+ * (the right to serve reads without contacting other nodes).
+ */
 export function leaseExclusion(group: {
   readonly participants: readonly Participant[];
 }): Invariant {

@@ -4,7 +4,10 @@ import { type ExecutedLog, requireMatchesLog } from '../log-replay.ts';
 import type { Model } from '../model.ts';
 import { Violation } from '../watch.ts';
 
-/** The result of checking client operations against the committed log and for linearizability. */
+/**
+ * The result of two checks on client operations: that they match the committed log, and that they
+ * are linearizable.
+ */
 export interface HistoryCheck {
   readonly model: Model;
   /** The number of keys for which the linearizability search gave up at its step limit. */

@@ -23,8 +23,8 @@ export function noUndurablePromises(): Invariant {
       // A corrupted disk may have lost any data, so it is not checked here.
       if (start.found === null || node.tainted) return;
       if (start.found.recovering !== null) {
-        // A crash alone must not put a node into recovery mode. Such a node cannot vote, so a
-        // cluster could never elect a leader after all its nodes lost power.
+        // Recovery mode is for nodes that have lost data, and a node in that mode cannot vote. If a
+        // mere crash triggered the mode, no leader could be elected after all nodes lost power.
         throw new Violation(
           'I8',
           `${node.id} starts in recovery mode despite an intact disk: ${start.found.recovering}`,

@@ -3,11 +3,12 @@ import { type Invariant, Violation } from '../watch.ts';
 
 /**
  * Invariant I18: a leader must apply the first entry of its term before it executes commands or
- * answers reads at level `weak`. Until then, it may not have applied all committed entries. A
- * command would run on outdated state, and a read could miss acknowledged writes.
+ * answers reads from its local state (consistency level `weak`). Until then, it may not have
+ * applied all committed entries. A command would run on outdated state, and a read could miss
+ * acknowledged writes.
  */
 export function readyLeader(): Invariant {
-  /** The global commit index at the time each term's leader was elected. */
+  /** For each term, the highest index committed in the cluster when its leader was elected. */
   const floors = new Map<Term, Index>();
   return {
     id: 'I18',

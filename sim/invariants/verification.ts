@@ -3,7 +3,10 @@ import type { Verified } from '../../src/db/verify.ts';
 import type { Index } from '../../src/raft/entry.ts';
 import { Violation } from '../watch.ts';
 
-/** I16: cluster verification reports the same hash for all nodes at a given index. */
+/**
+ * Checks that all nodes report the same database hash for the same log index. This is invariant I16
+ * in docs/TESTING.md.
+ */
 export class Comparisons {
   readonly #digests = new Map<Index, string>();
   readonly #contents = new Map<Index, string>();

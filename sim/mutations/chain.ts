@@ -234,7 +234,8 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
       ]),
       { sync: 'background', clients: 8, longPercent: 0 },
     ),
-    // Keep the coordinator from starting a new epoch when the head restarts.
+    // A restart of the chain's first node normally creates a new version (epoch) of the chain's
+    // layout. Prevent this by not saving any layout after epoch 2.
     ...onCatalog((catalog) => ({
       ...catalog,
       save: (layouts, done) => {

@@ -51,7 +51,8 @@ function beginAtOnce(replica: Replica): void {
   const execution = executionOf(replica);
   const drain = replica.drain.bind(replica);
   replica.drain = () => {
-    // Call `begin` only once. Each call schedules another drain, which would loop forever.
+    // `begin` sets `isReady` and schedules another call of `drain`. Without the check of `isReady`,
+    // `begin` and `drain` would trigger each other forever.
     if (replica.isLeader && !replica.isReady) execution.begin();
     drain();
   };

@@ -19,8 +19,8 @@ export const pageMutations: readonly Mutation[] = [
     name: 'overwrite-read-pages',
     what: 'a checkpoint overwrites pages that older readers still need',
     seeds: 40,
-    // The bug affects only pages that are read from disk, but a node keeps the pages that it has
-    // written in memory. The simulation therefore restarts nodes to make them read from disk.
+    // This bug shows only when a page is read from disk. That is rare, because a node keeps the
+    // pages that it has written in memory. Restart the nodes to clear their memory.
     setup: { ...BUSY, clients: 8, machineMs: 300, longPercent: 0 },
     faults: restarts(),
     pages: (versions) => {

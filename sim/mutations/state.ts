@@ -5,7 +5,7 @@ import { deposedLeaders, QUICK, wipedFollower } from './triggers.ts';
 /** Settings that compact the log every few entries. */
 const EAGER_COMPACTION = { compactBytes: 400, trailingBytes: 0 } as const;
 
-/** Bugs in how the state machine handles calls from its replica. */
+/** Deliberate bugs in the state machine, injected to test that the simulator detects them. */
 export const stateMutations: readonly Mutation[] = [
   {
     name: 'skip-entry',

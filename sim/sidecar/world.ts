@@ -30,7 +30,10 @@ export class Site {
   skewMs = 0;
   /** Options for the next start of the sidecar. */
   options: Partial<ReplicatorOptions> = {};
-  /** The shards as this sidecar sees them. Tests replace methods to inject failures. */
+  /**
+   * This sidecar's access to the shards, the replicated databases through which sidecars exchange
+   * rows. Tests replace its methods to inject failures.
+   */
   readonly shards: Shards;
   #replicator: Replicator | null = null;
 

@@ -183,7 +183,8 @@ export class Users {
     this.#checking.clear();
     const isChanged = (username: string): boolean =>
       !isDeepStrictEqual(before.get(username), this.#byName.get(username));
-    // Every cached login includes the permissions of the user `*`, so a change affects them all.
+    // The permissions of the user `*` apply to everybody. If that user changed, all cached logins
+    // are out of date.
     if (isChanged(EVERYBODY)) this.#known.clear();
     const changed = new Set([...before.keys()].filter(isChanged));
     for (const [authorization, { username }] of this.#known)

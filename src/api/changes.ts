@@ -73,8 +73,9 @@ const TRANSIENT: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Yields the transactions that change a database, in order, until `signal` is aborted. The caller
- * aborts `closed` when the database client is closed. Failed requests are then no longer retried.
+ * Yields the transactions that change a database, in order, until `signal` is aborted. A second
+ * signal, `closed`, reports that the database client was closed. After that, a failed request for
+ * changes throws instead of being retried.
  */
 export async function* follow(
   port: Pick<Port, 'changes'>,

@@ -26,7 +26,7 @@ export interface SqlRequest {
   readonly acknowledge?: 'head' | 'tail' | undefined;
   /** Cancels a read, or stops waiting for a write. */
   readonly signal: AbortSignal | null;
-  /** To continue an open transaction, the token from the previous response. Otherwise null. */
+  /** Set this to the previous response's token to continue an open transaction, or else null. */
   readonly transaction: string | null;
   /** Whether a transaction may remain open after this request. */
   readonly mayStayOpen: boolean;

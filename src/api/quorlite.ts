@@ -36,7 +36,7 @@ export interface Parts {
   readonly defaults: Defaults;
 }
 
-/** Returns the internals of `db`, for adapters that offer a different interface to it. */
+/** Returns the internals of `db`. They are used by adapters that wrap `db` in another API. */
 export let partsOf: (db: Quorlite) => Parts;
 
 /** A replicated SQLite database. */
@@ -101,7 +101,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Runs several statements atomically, at the cost of a single write.
+   * Runs several statements atomically. They are sent and replicated together as one write.
    *
    * @throws {StatementError} for the first statement that failed
    *

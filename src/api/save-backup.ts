@@ -16,9 +16,9 @@ export interface SavedBackup {
 
 /**
  * Writes a backup to `target`. If `target` is a path, the file is created or replaced atomically
- * and synced to disk. If it is a stream, it is left open.
+ * and synced to disk, so a failure leaves no partial file. A stream is left open.
  *
- * @throws {QuorliteError} `disk` if writing fails, and others; no partial file remains
+ * @throws {QuorliteError} `disk` if writing fails, or the error of a failed backup request
  */
 export async function saveBackup(
   port: Pick<Port, 'backup'>,

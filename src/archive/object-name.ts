@@ -9,7 +9,7 @@ export function timed(name: string, time: Date): string {
   return prefixed(name, time.toISOString().replaceAll(/\D/g, '').slice(0, 14));
 }
 
-/** Returns the name of the JSON object that records which backup called `name` is the newest. */
+/** Returns the name of the JSON file that identifies the newest backup stored under `name`. */
 export function recordName(name: string): string {
   return `${name}.newest.json`;
 }

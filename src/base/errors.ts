@@ -30,7 +30,10 @@ export type ErrorCode =
   | 'transaction-ended'
   /** The request was already executed, but its response is no longer stored. */
   | 'already-done'
-  /** The request is too old to check whether it already ran. It was not executed this time. */
+  /**
+   * The request may be a retry, but it is so old that any record of an earlier attempt has been
+   * discarded. The request was not executed this time.
+   */
   | 'forgotten'
   /** The client asked for row changes that were not recorded or have since been deleted. */
   | 'not-kept'
@@ -51,8 +54,8 @@ export type ErrorCode =
   /** The remote node or the data directory belongs to a different cluster. */
   | 'wrong-cluster'
   /**
-   * A peer or a file shows that this node's id belongs to another data directory, for example
-   * because the node's disk was replaced.
+   * This node's id was first used with a different data directory. This happens, for example, if
+   * the node's disk is replaced and the node restarts with its old id.
    */
   | 'wrong-incarnation'
   /** A file or peer has a format or version this build does not read. */

@@ -7,7 +7,10 @@ export type Incarnation = string;
 /** A cluster's id: 32 hexadecimal digits, generated when the cluster is bootstrapped. */
 export type ClusterId = string;
 
-/** The id of a replication group, which has its own log. Group 0 is the catalog. */
+/**
+ * The id of a replication group: a set of replicas that share one log. Group 0 holds the catalog,
+ * which lists the cluster's databases.
+ */
 export type GroupId = number;
 
 /** A network address in the form `host:port`. */

@@ -36,8 +36,9 @@ export async function readChains(
 }
 
 /**
- * Stores chain layouts in the catalog. To prevent outdated updates, a layout replaces the stored
- * one only if its revision number is exactly one higher.
+ * Stores the layouts (ordered member lists) of replication chains in the catalog. To reject
+ * outdated updates, a layout is stored over an existing one only if its revision number is exactly
+ * one higher.
  */
 export async function saveLayouts(
   table: CatalogTable,
@@ -55,7 +56,12 @@ export function viewOf(
   return { epoch, order: idsOf(order), joining: idsOf(joining), minimum, coordinator };
 }
 
-/** @throws {QuorliteError} `invalid-request` if the policy names an unknown node, zone or epoch */
+/**
+ * Checks the nodes, zones and epoch (membership version) in a replication chain's settings.
+ *
+ * @throws {QuorliteError} `invalid-request` if a node or zone is unknown, or the epoch is not
+ *   current
+ */
 export function checkNames(
   { order = [], zones = [], restartEpoch = 0 }: Partial<ChainPolicy>,
   cluster: readonly Member[],
@@ -72,12 +78,18 @@ export function checkNames(
     );
 }
 
-/** @throws {QuorliteError} `invalid-request` if the chain could not reach its minimum length */
+/**
+ * Checks that the cluster has enough eligible nodes for the minimum replication chain length that
+ * `given` requires.
+ *
+ * @throws {QuorliteError} `invalid-request` if it has too few
+ */
 export function checkMinimum(given: Partial<ChainPolicy>, cluster: readonly Member[]): void {
   const policy = { ...DEFAULT_POLICY, ...given };
   const nodes = cluster.filter(holdsData);
-  // If the policy gives only a number of zones, it is not yet known which zones will be used. Count
-  // the nodes of all zones, which gives an upper bound for the chain length.
+  // The policy may say how many zones the replication chain spans, without naming them. Any zone
+  // could then be chosen. So count the nodes of all zones, which gives an upper bound for the
+  // chain's length.
   const isChosen = policy.zones.length === 0 && policy.zoneCount > 0;
   const widest = isChosen ? { ...policy, zoneCount: nodes.length } : policy;
   const { length } = place(widest, { key: '', nodes, healthy: nodes, members: [] });

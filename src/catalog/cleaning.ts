@@ -23,7 +23,10 @@ export class Cleaning {
     this.#logger = logger;
   }
 
-  /** Schedules a check for abandoned creations, if any database is only partly created. */
+  /**
+   * If any database is only partly created, schedules a check of whether the node that was creating
+   * it has abandoned the work.
+   */
   look(): void {
     if (this.#isStopped || this.#parts.followed.unfinished.length === 0) return;
     this.#timer ??= setTimeout(() => {

@@ -33,13 +33,13 @@ const FIND_MS = 5000;
 /** Delay before retrying a failed initial read or checkpoint of the catalog. */
 const RETRY_MS = 500;
 
-/** The delay between failed checkpoints doubles up to this limit. */
+/** Maximum delay between attempts to save the catalog to disk. Each failure doubles the delay. */
 const RETRY_MS_MAX = 30_000;
 
 /**
  * When an upload replaces a database, the new log starts this far above the old log's last index. A
- * client can ask that its read wait for a log index that it saw in the old database. The gap
- * ensures that the new log is already past that index, so that the read does not hang.
+ * client can ask a read to wait until the log reaches a given index, and that index may come from
+ * the old log. The new log must already be past that index, or the read would hang.
  */
 const INDEX_GAP = 1_000_000_000;
 
@@ -103,7 +103,8 @@ export class NodeDatabases implements Databases {
     };
     this.#parts = parts;
     this.#hadCatalog = catalog.status().appliedIndex > 0 || node.hadEmptyCatalog;
-    // A witness stores no data, so it takes no part in cleaning up unfinished databases.
+    // `Cleaning` aborts the creation of a database if the creating node has failed. It does not run
+    // on a witness, a node that votes but stores no data.
     this.#cleaning = node.isWitness ? null : new Cleaning(parts, this.#logger);
     this.#upkeep = new Upkeep(parts, this.#clock, this.#logger);
     const departures = new Departures(parts, this.#logger);
@@ -180,7 +181,7 @@ export class NodeDatabases implements Databases {
     const sql = `INSERT INTO databases(name, founders, settings)
                  SELECT ?2, ${STAYING_FOUNDERS}, json_patch(${FORKED_SETTINGS}, ?4)
                  RETURNING id, settings`;
-    // A chain starts with an empty member list. The chain coordinator chooses its members later.
+    // A chain-replicated database is created with no member nodes. They are assigned later.
     const founders = JSON.stringify(settings.protocol === 'chain' ? [] : node.founders);
     const values = [like === null ? null : BigInt(like), name, founders, JSON.stringify(settings)];
     const changed = await table.change([[sql, ...values]], timeoutMs);
@@ -198,7 +199,8 @@ export class NodeDatabases implements Databases {
     );
     if (others.chain !== undefined)
       checkMinimum({ ...before.chain, ...others.chain }, this.#entered.node.members);
-    // A group cannot change its protocol, so move the data to a new group.
+    // A replication group cannot switch between Raft and chain replication, so copy the database to
+    // a new group.
     if (protocol !== undefined && protocol !== before.protocol)
       return this.#move(name, name, JSON.stringify(change));
     const settings = JSON.stringify(others);

@@ -13,7 +13,7 @@ import type { Logger } from '../base/logger.ts';
 import type { Change } from './ask.ts';
 import type { MakingParts } from './making.ts';
 
-/** Timeout for changing the catalog or catching up with it. */
+/** Timeout for writing to the catalog, or for bringing this node's copy of it up to date. */
 const STEP_MS = 10_000;
 
 /**
@@ -72,9 +72,9 @@ export class Departures {
     const { table, catchUp } = this.#parts;
     const note: Change = ['INSERT INTO departures(incarnation) VALUES (?)', incarnation];
     await table.change([note, [PRUNE]], STEP_MS).catch((error: unknown) => {
-      // Ignore a full disk, or a node with a full disk could never leave. This is safe: the row
-      // only keeps new databases off the leaving node, and a full disk also prevents their
-      // creation.
+      // Ignore a disk-full error, because otherwise a node with a full disk could never leave. The
+      // row's only purpose is to prevent new databases from being created on the leaving node. No
+      // database can be created while the disk is full, so it is safe to go on without the row.
       if (!(error instanceof QuorliteError && error.code === 'disk-full')) throw error;
     });
     await catchUp(STEP_MS);

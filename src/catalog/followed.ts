@@ -21,7 +21,7 @@ interface Named {
   readonly gate: DatabaseGate;
 }
 
-/** Keeps this node's groups and database names in sync with the catalog. */
+/** Keeps this node's databases in sync with the catalog, the cluster-wide list of databases. */
 export class FollowedDatabases {
   readonly main: DatabaseGate;
   readonly #clock: Clock;
@@ -66,9 +66,9 @@ export class FollowedDatabases {
       if (!isCurrent && !this.#byId.has(record.id) && !node.had(record.id)) continue;
       const group = this.#byId.get(record.id)?.group ?? this.#add(node, record);
       this.#byId.set(record.id, { record, group });
-      // Keep a chain-replicated database open, unless this node may still be writing the database's
-      // initial copy. `maker` identifies the node that writes the copy. Aborting the creation sets
-      // `maker` to '', so the writer is then unknown and could be this node.
+      // Keep a chain-replicated database open, but not while this node may still be creating it.
+      // `maker` identifies the creating node. It is reset to '' when the creation is aborted, and
+      // in that case any node, including this one, could be the creator.
       const mayBeMine = record.maker === node.incarnation || record.maker === '';
       if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
       // A database has no name while it is being created. Creation includes an integrity check,

@@ -34,9 +34,11 @@ const CHECK_INTERVAL_MS = 20;
 const OTHERS_MS = 5000;
 
 /**
- * SQL that inserts the catalog row of a new database. ?3 is the database to replace, if any.
- * Nothing is inserted if another operation is already replacing ?3. Otherwise, aborting one of the
- * two operations would reopen ?3 while the other still needs it closed.
+ * SQL that adds a new database to the list of databases. ?3 is the old database to replace, if any.
+ *
+ * Nothing is inserted if another operation is already replacing the old database. A replacement
+ * closes the old database, and reopens it on failure. With two replacements at once, one could
+ * reopen the database while the other still needs it closed.
  */
 const BEGIN = `INSERT INTO databases(maker, replaces, settings)
   SELECT ?2, ?3, json_patch(iif(?3 IS NULL, ${FORKED_SETTINGS}, ${SETTINGS}), ?4)
@@ -111,8 +113,8 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
     if (!isForeign) await group.reopen(null, STEP_MS);
     throwIfCancelled();
     const wasOpen = await closeOld(parts, id, replaces);
-    // With `isMove`, the old database was closed before it was copied. If it has been reopened
-    // since, it may have accepted writes that the copy lacks.
+    // If `isMove` is set, the old database was closed and then copied. Abort if it was reopened in
+    // the meantime, because it may have accepted writes that the copy lacks.
     if (isMove && wasOpen) throw givenUp();
     const sql = 'UPDATE databases SET name = ?, maker = NULL, replaces = NULL WHERE id = ?';
     return [sql, name, BigInt(id)];
@@ -177,8 +179,8 @@ async function prepare(
     });
     return id;
   } catch (error) {
-    // Only log a failed cleanup, so that the client receives the original error. A background task
-    // will retry the cleanup.
+    // If the cleanup fails too, log that failure instead of throwing it, so that the client
+    // receives the original error. A background task will retry the cleanup.
     await giveUp(parts, { id, replaces }).catch((failure: unknown) => {
       logger.warn?.('Cannot clean up a partly created database', { reason: messageOf(failure) });
     });

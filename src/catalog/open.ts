@@ -56,8 +56,8 @@ export async function openNode(
 }
 
 /**
- * Creates a node's `NodeDatabases` before the node is opened. The returned object updates `users`
- * whenever the cluster's user accounts change.
+ * Creates the object that manages a node's databases. Call this before opening the node. The object
+ * updates `users` whenever the cluster's user accounts change.
  */
 export function makeDatabases({
   logger,

@@ -18,7 +18,7 @@ export interface DatabaseRecord {
   readonly id: number;
   /** The database name, or null while the database is being created. */
   readonly name: string | null;
-  /** The group's initial members; empty if a single node creates the group. */
+  /** The initial members of the replication group. Empty if one node creates the group alone. */
   readonly founders: readonly Member[];
   /**
    * Identifies the node that is creating the database, by the id of that node's data directory. The
@@ -34,7 +34,7 @@ export interface DatabaseRecord {
   readonly vacuumedMs: number | null;
 }
 
-/** The list of databases at one index of the catalog's log. */
+/** The list of databases in the catalog at one point in time. */
 export interface Records {
   readonly databases: readonly DatabaseRecord[];
   /** The highest database id assigned so far. */
@@ -115,7 +115,10 @@ export const FORKED_SETTINGS: string = `json_remove(${SETTINGS}, '$.sinks')`;
 /** The query that lists all databases in the catalog. Parse its result with `recordsIn`. */
 export const READ_RECORDS: Work = workOf([[READ]], true);
 
-/** Reads and changes the table of databases in the catalog, which is a database like any other. */
+/**
+ * Reads and changes the list of the cluster's databases. The list is a table in the catalog, which
+ * is itself a replicated database.
+ */
 export class CatalogTable {
   readonly #catalog: ReplicatedDatabase;
   readonly #random: Random;

@@ -13,7 +13,7 @@ import type { MakingParts } from './making.ts';
  */
 const CHECK_INTERVAL_MS = 3000;
 
-/** Delay from startup to the first maintenance of a database that has no recorded maintenance. */
+/** If a database was never optimized or vacuumed, that task first runs this long after startup. */
 const FIRST_MS = 3_600_000;
 
 const STEP_MS = 10_000;
@@ -21,7 +21,10 @@ const STEP_MS = 10_000;
 /** Timeout of one maintenance statement, which blocks other writes. */
 const WORK_MS = 60_000;
 
-/** Updates the statistics of all heavily changed tables, not only those this connection used. */
+/**
+ * Updates the query planner's statistics for tables that have changed a lot. The argument makes
+ * SQLite check all tables, including those that this connection has never queried.
+ */
 const OPTIMIZE = 'PRAGMA optimize(0x10002)';
 
 /**
@@ -114,7 +117,8 @@ export class Upkeep {
     const { followed, catchUp } = this.#parts;
     const by = group.closedBy;
     await catchUp(STEP_MS);
-    // Do nothing if the replacement has completed or is still in progress.
+    // The database was closed so that group `by` could replace it. Leave it closed if it is no
+    // longer listed (the replacement is done), or if `by` is listed (the replacement is under way).
     if (followed.get(record.id) === undefined || followed.get(by) !== undefined) return;
     await group.reopen(by, STEP_MS);
   }

@@ -124,9 +124,11 @@ export class CatalogUsers implements UserDirectory {
   }
 
   /**
-   * Checks that an administrator remains after `username` is changed to `user`. Returns the catalog
-   * row of another administrator, so that the update can verify that the row is unchanged. Returns
-   * null if `user` is an administrator, or if one is configured outside the catalog.
+   * Checks that an administrator would remain if the account `username` were replaced by `user`, or
+   * deleted if `user` is null.
+   *
+   * If the check relies on another administrator in the `users` table, returns that row, so that
+   * the caller can detect a concurrent change to it. Otherwise returns null.
    *
    * @throws {QuorliteError} `invalid-request` if no administrator would remain
    */
@@ -146,7 +148,7 @@ export class CatalogUsers implements UserDirectory {
       return existing(this.#documents.get(username) ?? null, username);
     } catch (cause) {
       if (!(cause instanceof QuorliteError)) throw cause;
-      // A newer version stored rights that this one does not know. Deny the user all access.
+      // A newer quorlite release stored rights that this release does not know. Deny all access.
       return { username, password: null, tokens: [], ...NO_GRANTS };
     }
   }

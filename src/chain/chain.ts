@@ -98,8 +98,8 @@ export class Chain {
     if (current?.predecessor !== null || layout === null) return 'not-leader';
     if (isShort(layout)) return 'short-chain';
     // Refuse writes if this node's data is wrong or missing (`unfit`), or if the next node in the
-    // chain does not respond. Report a leadership transfer, because in both cases the chain is
-    // about to be rearranged or has already dropped this node.
+    // chain does not respond. In both cases the chain's members are about to change, or already
+    // have. So return `transferring`, the code that Raft uses while its leader is changing.
     if (fitness === 'unfit' || isBlocked(this.#state)) return 'transferring';
     return log.bytes(commit, log.last) > settings.uncommittedBytesMax ? 'overloaded' : null;
   }
@@ -116,9 +116,9 @@ export class Chain {
   }
 
   /**
-   * Requests the log index that must be applied before the reads with id `context` may run. Call
-   * `tick` between the arrival of the reads and this call, because the time of the last tick
-   * decides whether this node's read lease has expired.
+   * Requests the log index that this node must apply before it runs a batch of reads. `context`
+   * identifies the batch. After the reads arrive, call `tick` before this method. That updates the
+   * time that is used to check whether this node's read lease has expired.
    */
   readIndex(context: number): void {
     registerRead(this.#state, context);
@@ -178,8 +178,8 @@ export class Chain {
   }
 
   /**
-   * Returns the milliseconds since this node last confirmed that its layout of the chain is up to
-   * date. Raft returns the time since the leader was last heard, but a chain has no heartbeats.
+   * Returns the milliseconds since this node last confirmed that its list of the chain's members is
+   * up to date. The method is named after its counterpart in `Raft`.
    */
   leaderContactAge(now: number): number {
     return now - this.#state.confirmedMs;

@@ -13,7 +13,7 @@ const NOTHING = noEffects<ChainMessage>();
 /**
  * Returns the work that has accumulated since the last call, such as messages to send and log
  * entries to write. Returns null if there is none. The caller may send the messages before the
- * write finishes, because they report only already synced entries as durable.
+ * write finishes, because no message claims that those new entries are on disk.
  */
 export function takeEffects(state: ChainState): Effects<ChainMessage> | null {
   if (state.place !== null) drive(state, state.place);
@@ -42,15 +42,15 @@ function drive(state: ChainState, place: Place): void {
     const durable = Math.min(place.durableBefore, stored);
     if (state.isTail) commit(state, place, durable);
     for (const link of place.links.values()) link.drive(state, durable);
-    // A node that lost log entries has recovered once it has stored an entry of the current epoch.
-    // But the epoch that it read from disk at startup may be outdated. So also wait until the
-    // cluster has confirmed the epoch, which sets `confirmedMs`.
+    // The epoch is the version number of the chain's member list. A node that lost log entries has
+    // recovered once it has stored an entry of the current epoch. After a restart, the node's own
+    // epoch may be outdated, so the cluster must also have confirmed it (`confirmedMs` is finite).
     if (state.isOfEpoch(stored) && Number.isFinite(state.confirmedMs)) state.recovering = false;
   }
   acknowledge(state, place);
 }
 
-/** On the tail, commits the entries that all members have stored on disk. */
+/** Commits the entries that all members have stored on disk. Runs on the chain's last node. */
 function commit(state: ChainState, place: Place, durable: Index): void {
   if (state.now >= place.fencedAtMs) place.unfenced.clear();
   if (place.unfenced.size > 0 || state.layout === null || isShort(state.layout)) return;

@@ -11,8 +11,8 @@ import { Link } from './link.ts';
 import type { ChainState, Place } from './state.ts';
 
 /**
- * How long the tail waits for a removed node's read lease to expire, as a multiple of the lease
- * duration. The extra 10% allows for clock drift.
+ * A node that was removed from the chain may serve reads until its lease expires. The tail (the
+ * last node) waits up to this many lease durations for that. The extra 10% allows for clock drift.
  */
 const FENCE_LEASES = 1.1;
 

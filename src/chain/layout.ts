@@ -37,8 +37,8 @@ export interface Layout {
   /** With fewer members than this, the chain commits nothing. */
   readonly minimum: number;
   /**
-   * The duration of a read lease: how long a node may keep serving reads after the catalog last
-   * confirmed its layout. It is fixed when the chain is created.
+   * The duration of a read lease: how long a node may serve reads after it last verified that its
+   * list of chain members is current. The duration is fixed when the chain is created.
    */
   readonly leaseMs: number;
 }
@@ -53,7 +53,7 @@ export function idsOf(nodes: readonly ChainNode[]): NodeId[] {
   return nodes.map(({ id }) => id);
 }
 
-/** Whether the chain has too few members to commit. */
+/** Whether the replication chain has too few members to commit writes. */
 export function isShort({ order, minimum }: Pick<Layout, 'order' | 'minimum'>): boolean {
   return order.length < minimum;
 }

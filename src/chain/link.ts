@@ -30,8 +30,9 @@ export class Link {
   /** Index of the last entry sent, or null while the other node's log position is unknown. */
   sent: Index | null = null;
   /**
-   * The log index last announced to the other node. A chain member is told up to which index the
-   * nodes before it have stored the log. A node that is still joining is told the commit index.
+   * The last progress report sent to the other node, as a log index. If that node is a chain
+   * member, this is the highest index that all earlier members have on disk. If that node is still
+   * joining the chain, this is the commit index.
    */
   #told: Index = 0;
   #bytesSinceRequest = 0;
@@ -62,8 +63,8 @@ export class Link {
     this.unanswered = 0;
     if (this.stage === 'snapshot') return;
     if (hasGap) {
-      // The other node missed a message, and reports this in every later reply. Go back to its last
-      // received entry, unless an earlier reply has already made us do so.
+      // The other node missed a message. Prepare to resend the entries after index `received`.
+      // Several replies may report the same gap, so do this only for the first of them.
       if (this.stage !== 'probe' || this.sent !== received) this.#probe(received);
       this.received = received;
       return;

@@ -26,7 +26,8 @@ export interface Forward extends Envelope {
   readonly durable: Index;
   readonly commit: Index;
   /**
-   * Requests a reply. If false, the receiver replies only to report a gap or a new commit index.
+   * Whether the receiver must reply. If false, it replies only to report missing log entries or a
+   * new commit index.
    */
   readonly wantsReply: boolean;
 }
@@ -64,8 +65,8 @@ export interface VersionReply extends Envelope {
 }
 
 /**
- * Tells the tail that a removed node has stopped serving reads, so commits need not wait for its
- * lease to expire.
+ * Tells the chain's last node (the tail) that a removed node has stopped serving reads. The tail
+ * can then commit without waiting for the removed node's read lease to expire.
  */
 export interface Fenced extends Envelope {
   readonly kind: 'fenced';

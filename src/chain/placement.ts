@@ -5,7 +5,7 @@ import { type ChainNode, includes } from './layout.ts';
 
 /** The inputs for choosing a chain's nodes. */
 export interface Candidates {
-  /** A text that is hashed to choose nodes, so that different chains tend to get different ones. */
+  /** Hashed to choose the nodes, so that chains with different keys are spread over the cluster. */
   readonly key: string;
   /** All cluster nodes that can store data, including those that are down. */
   readonly nodes: readonly Member[];

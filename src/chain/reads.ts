@@ -29,8 +29,9 @@ export function registerRead(state: ChainState, context: number): void {
 }
 
 /**
- * Lets pending reads proceed if this node is known to be up to date for them. If other reads
- * remain, asks the tail of the chain for its commit index, with one message for all of them.
+ * Lets each pending read proceed if this node's data is known to be recent enough for it. For the
+ * remaining reads, sends one message that asks the last node of the replication chain (the tail)
+ * for its commit index.
  */
 export function driveReads(state: ChainState): void {
   const place = state.current;
@@ -38,8 +39,9 @@ export function driveReads(state: ChainState): void {
   const isClean = (state.isTail && state.hasBegun) || !hasDirtyVersion(state);
   const query = { id: state.lastQueryId + 1, last: state.log.last };
   confirm(state, (read) => {
-    // This read is waiting for the tail to report its commit index. It can stop waiting once the
-    // log is committed through `query.last`, which was this node's last entry when it asked.
+    // If `read.query` is set, this node has already asked the last node of the chain (the tail) for
+    // its commit index. The read can proceed without the reply once all entries that this node had
+    // at that time are committed.
     if (read.query !== null) return read.query.last <= state.commit;
     if (!isReadable(state, read.sinceMs)) return false;
     if (!isClean && !state.isTail) read.query = query;

@@ -13,15 +13,16 @@ import { holdsData, place } from './placement.ts';
 import type { ChainReport } from './report.ts';
 
 /**
- * The epoch of a new chain. A chain uses its epoch as the term of its log entries. Term 1 is
- * reserved for the initial content of a database that is created from existing data.
+ * The first epoch (version number of the member list) of a new replication chain. The epoch is also
+ * used as the term of log entries. It starts at 2, because term 1 is reserved for data that is
+ * imported when the database is created.
  */
 const FIRST_EPOCH = 2;
 
 /** The default minimum chain length, which puts every acknowledged write on two disks. */
 const MINIMUM = 2;
 
-/** The inputs from which the coordinator computes a chain's next layout. */
+/** The inputs for deciding which nodes form a replication chain, and in what order. */
 export interface Situation {
   /** Identifies the chain. It is hashed to choose nodes, so that chains are spread evenly. */
   readonly key: string;
@@ -40,7 +41,10 @@ export interface Situation {
   readonly leaseMs: number;
 }
 
-/** Returns the layout that should replace `stored`, or null if no change is needed or possible. */
+/**
+ * Returns the chain's next layout (its members and their order), given the current one in `stored`.
+ * Returns null if no change is needed or possible.
+ */
 export function nextLayout(stored: Layout | null, situation: Situation): Layout | null {
   const before = stored === null ? emptyLayout(situation) : withProgress(stored, situation);
   const { policy, key, reports, suspects } = situation;

@@ -2,9 +2,14 @@ import type { Index, Term } from '../raft/entry.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { ChainState } from './state.ts';
 
-/** What a node tells the coordinator about one chain. */
+/**
+ * The status that a node reports to the coordinator, which manages a replication chain's members.
+ */
 export interface ChainReport {
-  /** The node's current epoch. The other fields describe the node's state in this epoch. */
+  /**
+   * The node's current epoch (version of the replication chain's membership). The other fields
+   * describe the node's state in this epoch.
+   */
   readonly epoch: Term;
   /** Index of the last entry in the node's log. */
   readonly lastIndex: Index;
@@ -21,7 +26,10 @@ export interface ChainReport {
    * cannot act as a chain member until the coordinator starts a new epoch.
    */
   readonly needsEpoch: boolean;
-  /** Whether the node knows that an entry of its current epoch has been committed. */
+  /**
+   * Whether the node knows of a committed log entry that was created in its current epoch (version
+   * of the chain's membership).
+   */
   readonly hasBegun: boolean;
   /** Whether the node has all entries that its predecessor reported as committed. */
   readonly isCaughtUp: boolean;
@@ -45,13 +53,13 @@ export function reportOf(state: ChainState): ChainReport {
   };
 }
 
-/** Whether this node is a member whose successor does not answer. */
+/** Whether this node is in the replication chain and the next node in it does not answer. */
 export function isBlocked({ place, isTail, settings }: ChainState): boolean {
   const [link] = place === null || isTail ? [] : place.links.values();
   return link !== undefined && link.unanswered * settings.retryMs >= settings.patienceMs;
 }
 
-/** Returns the chain's status in the format shared with Raft. */
+/** Returns this node's status in the replication chain, in the same format as a Raft status. */
 export function statusOf(state: ChainState): RaftStatus {
   const { settings, log, commit, applied, config, recovering } = state;
   return {

@@ -5,8 +5,8 @@ import { enterEpoch } from './epoch.ts';
 import type { ChainState } from './state.ts';
 
 /**
- * Returns the metadata for a snapshot at `index`, or null if the index is outside the log. The
- * configuration is empty, because a chain's members are stored in the catalog.
+ * Returns the metadata for a snapshot at `index`, or null if the index is outside the log. `config`
+ * lists no members, because chain replication stores them in the cluster's catalog of databases.
  */
 export function markAt({ log }: ChainState, index: Index): SnapshotMark | null {
   const term = log.term(index);

@@ -15,7 +15,7 @@ import type { ChainMessage } from './message.ts';
 /** The settings for chain replication of one group on one node. */
 export interface ChainSettings extends ChainNode {
   readonly group: GroupId;
-  /** If the next node in the chain has not replied after this long, it is asked again. */
+  /** How long to wait for a reply from the next node in the chain before sending to it again. */
   readonly retryMs: number;
   /** A successor that does not respond for this long is reported to the coordinator. */
   readonly patienceMs: number;
@@ -27,7 +27,10 @@ export interface ChainSettings extends ChainNode {
   readonly uncommittedBytesMax: number;
 }
 
-/** A node's position and replication state in one epoch. It is discarded when the epoch ends. */
+/**
+ * A node's position in the replication chain and its replication state. This is discarded when the
+ * chain is reconfigured, which starts a new epoch.
+ */
 export interface Place {
   /** Whether the node is a full member of the chain. False while it is still joining. */
   readonly isMember: boolean;
@@ -41,9 +44,9 @@ export interface Place {
   readonly links: Map<NodeId, Link>;
   /** This node's log is known to match the log of the chain's first node up to this index. */
   verified: Index;
-  /** The last log index that is durable on all members before this node. */
+  /** All earlier nodes in the replication chain have the log on disk up to this index. */
   durableBefore: Index;
-  /** The last commit index received from the predecessor; infinite until the first message. */
+  /** The last commit index received from the previous node in the chain; Infinity if none yet. */
   commitBefore: Index;
   /** The commit index that this node last reported to its predecessor. */
   acknowledged: Index;
@@ -63,8 +66,8 @@ export interface PendingRead {
   /** The time when this batch was created. All of its reads had arrived by then. */
   readonly sinceMs: number;
   /**
-   * The query sent to the tail for these reads, or null if none was sent in this epoch. `last` is
-   * this node's last log index when it sent the query.
+   * The query that asks the chain's last node what is committed. Null if none was sent for these
+   * reads since the chain was reconfigured. `last` was this node's last log index at sending time.
    */
   query: { readonly id: number; readonly last: Index } | null;
 }
@@ -84,11 +87,12 @@ export class ChainState {
   epoch: Term;
   /** The latest known list of the chain's nodes, in order. Null until the first list arrives. */
   layout: Layout | null = null;
-  /** This node's position in the chain, or null if it has none in this epoch. */
+  /** This node's position in the chain, or null if it has none in the current configuration. */
   place: Place | null = null;
   config: Config = EMPTY_CONFIG;
   /**
-   * Buffered messages from later epochs. Other nodes may learn of a new epoch before this one does.
+   * Messages sent under a newer chain configuration (epoch) than this node knows. They are buffered
+   * until this node learns of that configuration.
    */
   early: ChainMessage[] = [];
 
@@ -100,8 +104,8 @@ export class ChainState {
 
   now: number;
   /**
-   * The latest time at which this node's list of chain members was known to be up to date. The
-   * node's read lease counts from this time.
+   * The latest time at which this node's list of chain members was known to be up to date. The node
+   * trusts that list when serving reads only for a fixed period (its lease) after this time.
    */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
   reads: PendingRead[] = [];
@@ -115,7 +119,10 @@ export class ChainState {
   /** Whether this node may have lost entries that it had reported as durable. */
   recovering: boolean;
 
-  /** The values that were last reported to the caller. Each is reported again when it changes. */
+  /**
+   * The `leadership` and `recovering` values that the chain last reported to its caller. They are
+   * kept so that only changes are reported.
+   */
   readonly told: { leadership: Leadership; recovering: boolean };
 
   constructor(settings: ChainSettings, restored: Restored, start: { random: Random; now: number }) {
@@ -139,9 +146,9 @@ export class ChainState {
   }
 
   /**
-   * This node's position in the chain. Null until the node's log contains the first entry of the
-   * current epoch. Entries arrive in order, so from then on the node also has all the entries that
-   * the chain kept from earlier epochs.
+   * This node's position in the chain, or null until its log contains the first entry created under
+   * the chain's current configuration (epoch). Entries arrive in order, so a node that has this
+   * entry also has all earlier ones.
    */
   get current(): Place | null {
     const { place } = this;
@@ -153,8 +160,8 @@ export class ChainState {
   }
 
   /**
-   * Whether a log entry that was created in the current epoch has been committed. From then on, all
-   * members of the chain have every committed entry, and removed nodes no longer serve reads.
+   * Whether an entry created under the chain's current configuration (epoch) has been committed.
+   * From then on, all members have every committed entry, and removed nodes no longer serve reads.
    */
   get hasBegun(): boolean {
     return this.place !== null && this.isOfEpoch(this.commit);

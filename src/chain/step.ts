@@ -4,7 +4,10 @@ import type { Acknowledge, ChainMessage, Forward } from './message.ts';
 import { onVersionReply } from './reads.ts';
 import type { ChainState, Place } from './state.ts';
 
-/** Maximum number of buffered messages from future epochs. Senders resend dropped ones. */
+/**
+ * Maximum number of messages buffered because their sender uses a newer chain configuration than
+ * this node. Beyond this limit the oldest message is dropped, and its sender must retry.
+ */
 const EARLY_MAX = 32;
 
 /** Handles a message from another node. Never throws, even for invalid content. */

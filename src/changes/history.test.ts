@@ -66,8 +66,8 @@ test('a history has every change exactly once after any crash', () => {
         log.push({ records: parts, through: last });
       } else if (what < 8) {
         assert.equal(save(history), null);
-        // The database writes its checkpoint after saving the history. Sometimes skip that step, as
-        // a power failure would.
+        // A database saves its change history first, and then writes its checkpoint. Sometimes skip
+        // the checkpoint, to simulate a power failure between the two steps.
         if (below(random, 3) > 0) checkpoint = last;
         log = log.filter(({ through }) => through > checkpoint);
       } else {
@@ -110,8 +110,9 @@ test('a history restarts after an unrecorded change', () => {
   history.add([recordOf(4)], 4);
   assert.deepEqual([indexesAfter(history, 2), indexesAfter(history, 3)], [null, [4]]);
   save(history);
-  // The saved history ends at index 4. It is kept if the database is also at index 4. If the
-  // database is at index 9, changes 5 to 9 are missing, so the history starts afresh after 9.
+  // `after` is the index after which the history is complete. The saved history holds only change
+  // 4, so `after` is 3 if the database is at index 4. If the database is at index 9, changes 5 to 9
+  // are missing. The saved history is then discarded, and `after` is 9.
   assert.deepEqual([open(disk, 4).after, open(disk, 9).after], [3, 9]);
 });
 

@@ -85,7 +85,10 @@ export interface LiveChange {
 export interface LiveQuery<Parameters> {
   readonly sql: string;
   readonly parameters: Parameters;
-  /** The columns that identify a row. If empty, `id` is used if present, else all columns. */
+  /**
+   * The columns that identify a row. If this list is empty, the `id` column identifies a row. If
+   * the result has no `id` column either, all columns together do.
+   */
   readonly key: readonly string[];
   readonly onChange: (change: LiveChange) => void;
   /** Called when the query fails. No callbacks follow. */

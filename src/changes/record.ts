@@ -12,7 +12,10 @@ export interface ChangeRecord {
   readonly bytes: Uint8Array;
 }
 
-/** Encodes each record as: varint index, u53 clock, u8 compression, length-prefixed bytes. */
+/**
+ * Encodes each record as `index` (varint), `clockMs` (unsigned 53-bit integer), `compression` (one
+ * byte), and `bytes` prefixed with their length.
+ */
 export function encodeRecords(records: readonly ChangeRecord[]): Uint8Array {
   const bytes = records.reduce((sum, { bytes }) => sum + bytes.length + 32, 0);
   const writer = new ByteWriter(bytes);

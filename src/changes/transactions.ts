@@ -6,9 +6,12 @@ import type { ChangeRecord } from './record.ts';
 /** Maximum number of changes per part. Larger transactions are split into several parts. */
 const PART_CHANGES_MAX = 1000;
 
-/** The changes of a transaction, or one part of them. */
+/** The changes made by a transaction. A large transaction is split over several such objects. */
 export interface ChangedTransaction {
-  /** The position for resuming after this transaction; null if another part follows. */
+  /**
+   * The position from which a consumer can resume after this transaction. If the transaction is
+   * split into parts, this is null in all parts but the last.
+   */
   readonly id: string | null;
   /** When the transaction was executed, in milliseconds since 1970. */
   readonly timeMs: number;
@@ -76,7 +79,7 @@ export class TransactionReader {
 export function parsePosition(id: string): Position | null {
   const [, index = '', count] = /^(\d{1,15})(?:\.(\d{1,9}))?$/.exec(id) ?? [];
   if (index === '') return null;
-  // The end of an entry is the same position as the start of the next entry.
+  // An id without a count means "after this whole log entry", so start at the next entry.
   if (count === undefined) return { index: Number(index) + 1, count: 0 };
   return { index: Number(index), count: Number(count) };
 }

@@ -10,7 +10,7 @@ const KEPT_BYTES_MAX = 1_048_576;
 export interface WrittenTable {
   /** The table's description, encoded by `encodeTable`. */
   readonly bytes: Uint8Array;
-  /** The table's index in the list of tables that heads the output; -1 if not yet in that list. */
+  /** The output starts with a list of tables. This is the table's index there, or -1 if absent. */
   place: number;
 }
 
@@ -88,7 +88,7 @@ export class ChangesWriter {
     this.#items.u8(KIND.end);
   }
 
-  /** Returns the pieces written since the last call, if any, and resets the writer. */
+  /** Returns the changes written since the last call, split into chunks. Resets the writer. */
   take(): readonly Uint8Array[] {
     const items = this.#items.view();
     if (items.length === 0) return [];

@@ -10,7 +10,10 @@ import { QuorliteError } from '../base/errors.ts';
  * connection can take a node's port while the node is down.
  */
 const FREE_PORTS = { low: 22_000, high: 32_000 };
-/** A lock cannot use the UDP port with the same number, because gossip discovery listens on it. */
+/**
+ * A TCP port is reserved by binding a UDP port as a lock. The lock's port number is lower by this
+ * offset, because gossip discovery already uses the UDP port with the same number as the TCP port.
+ */
 const LOCK_OFFSET = 10_000;
 const TRIES_MAX = 1000;
 const HOST = '127.0.0.1';
@@ -37,8 +40,8 @@ export async function findFreePorts(
     const first = randomInt(low, high - count + 1);
     const ports = Array.from({ length: count }, (_, at) => first + at);
     const locks = await Promise.all(ports.map(lockPort));
-    // Test the ports only if all locks were acquired. isPortFree() binds a port briefly. If another
-    // process had reserved that port, its server could fail to start at that moment.
+    // isPortFree() binds a port briefly, which could keep another process from starting its server
+    // on that port. So test the ports only if this process has locked all of them.
     if (!locks.includes(null) && (await Promise.all(ports.map(isPortFree))).every(Boolean))
       return ports;
     for (const lock of locks) lock?.close();

@@ -20,9 +20,9 @@ export function databasesOf(send: Send): Databases {
     { settings, copies = false }: { readonly settings?: object; readonly copies?: boolean } = {},
   ): Promise<void> => {
     const target = `/databases/${encodeURIComponent(name)}${action}`;
-    // The server ignores idempotency keys on this route. We still pass one, because `send` treats
-    // only requests with a key as writes. For a write, it reports `unknown-outcome` if a response
-    // is lost and the retry fails.
+    // The server ignores the idempotency key on this route. The key only tells `send` that the
+    // request is a write. If a response is lost and the retry fails, `send` then reports that the
+    // write may have taken effect (`unknown-outcome`).
     const key = randomUUID();
     const body = settings === undefined ? null : JSON.stringify(settings);
     const limits = copies ? COPY_LIMITS : { timeoutMs: CHANGE_MS, usesFullTimeout: false };

@@ -35,7 +35,7 @@ const VACUUM_MS = 3_600_000;
 /** Time limit for rolling back an abandoned transaction. */
 const ABANDON_MS = 5_000;
 
-/** Extra time that the client allows for a long poll for row changes, beyond the server's wait. */
+/** In a long poll for row changes, the client's timeout is the server's wait time plus this. */
 const CHANGES_MS = 10_000;
 
 /** Options for an `HttpPort`. */
@@ -83,7 +83,10 @@ export class HttpPort implements Port, AsyncDisposable {
     return this.#sender.discover();
   }
 
-  /** Sends one GET request, without retries, to the base URL `node` (null for the current node). */
+  /**
+   * Sends one GET request for the path `target`, without retries. `node` is the base URL of the
+   * node to ask, or null for the node that this client is currently using.
+   */
   ask(node: string | null, target: string, timeoutMs: number): Promise<ExchangeOutcome> {
     return this.#sender.ask(node, target, timeoutMs);
   }

@@ -72,8 +72,9 @@ test('idempotency keys report which responses the client has received', async ()
   await db.execute(WRITE);
   abort.abort();
   await assert.rejects(first, { name: 'AbortError' });
-  // The middle field of each idempotency key is the number of the oldest write that the client may
-  // still retry. Write 0 was aborted, so that field must eventually rise above 0.
+  // The server records each idempotency key as three numbers. The middle one identifies the
+  // oldest write that the client may still retry. The client will not retry write 0, which was
+  // aborted above. Keep writing until the keys show that.
   while (server.seen.at(-1)?.key.includes(':0:') === true) await db.execute(WRITE);
   assert.deepEqual(
     server.seen.slice(0, 3).map(({ key }) => key),

@@ -14,9 +14,9 @@ export function usersOf(send: Send): Users {
       body: body === null ? null : JSON.stringify(body),
       signal: null,
       timeoutMs: TIMEOUT_MS,
-      // `send` treats a request with an idempotency key as a write, and reports `unknown-outcome`
-      // if it cannot tell whether a write was executed. The key is added only for that purpose; the
-      // server ignores it for these requests.
+      // If a write may or may not have been executed, `send` should report `unknown-outcome`. It
+      // recognizes writes by their idempotency key, so add a key, even though the server ignores
+      // the key for these requests.
       ...(method === 'GET' ? {} : { key: randomUUID() }),
     });
     return text === '' ? null : JSON.parse(text);

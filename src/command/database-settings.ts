@@ -28,7 +28,10 @@ export interface DatabaseSettings {
   readonly changesMaxBytes: number;
   /** How long recorded changes are retained. */
   readonly changesMaxAgeMs: number;
-  /** In sidecar mode, the id of the node that should lead this shard. Empty means any node. */
+  /**
+   * The id of the preferred leader node, or empty for no preference. Used only in sidecar mode,
+   * where each database replicates one shard of the rows in an application's own SQLite file.
+   */
   readonly shardLeader: string;
   /**
    * External systems that receive this database's row changes, keyed by sink name. Omitted fields

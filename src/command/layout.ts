@@ -25,7 +25,10 @@ export const WORK_VERSION = 3;
 /** The oldest format version. It is used for requests that need no feature of a later version. */
 export const WORK_VERSION_LEAST = 1;
 
-/** The format version that added conditions, the `describes` flag and more result encodings. */
+/**
+ * The format version that added conditional statements, more result encodings, and the option to
+ * describe statements without running them.
+ */
 export const WORK_VERSION_CONDITIONS = 2;
 
 /** Size of the request header that this version of quorlite writes. */

@@ -23,8 +23,8 @@ export const STATEMENTS_MAX = 100_000;
 export const PARAMETERS_MAX = 32_766;
 
 /**
- * Maximum nesting depth of the condition that decides whether a statement runs. The limit keeps
- * recursion from overflowing the stack.
+ * A statement in a batch can have a condition that decides whether it runs. This limits how deeply
+ * such conditions may be nested, so that recursion cannot overflow the stack.
  */
 export const CONDITION_DEPTH_MAX = 50;
 

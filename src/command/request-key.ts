@@ -9,19 +9,22 @@ import type { ByteReader, ByteWriter } from '../base/bytes.ts';
 export interface RequestKey {
   readonly client: string;
   readonly number: number;
-  /** A request number. The client has received the responses to all earlier requests. */
+  /** The client has received the responses to all its requests numbered below this value. */
   readonly received: number;
   /**
-   * The index of a log entry that was committed before the client generated its id. If a node has
-   * no stored responses for a client, either the client is new or its responses were evicted. The
-   * client must be new if all evicted responses date from this index or earlier.
+   * The index of a log entry that was committed before the client generated its id. All of the
+   * client's requests therefore have higher indexes.
+   *
+   * Nodes store responses for retries, and evict old ones. If no response with a higher index has
+   * been evicted, a node can be sure that an unknown client is new, rather than forgotten.
    */
   readonly since: number;
   /**
    * A hash of the request. A retry gets the stored response only if it has the same hash.
    *
-   * Quorlite's client library never reuses a key for a different request, so its SQL is not hashed.
-   * Its hash covers only the user's table permissions, and is empty for an unrestricted user.
+   * Requests from quorlite's client library need no check of their SQL, because the library never
+   * reuses a key for different SQL. For these requests, only the user's table permissions are
+   * hashed. If the user may access all tables, the string is empty.
    */
   readonly digest: string;
 }

@@ -11,7 +11,7 @@ export interface SinkSettings {
   readonly match: string;
   /** Send only rowids, without column values. */
   readonly rowidsOnly: boolean;
-  /** A label sent with the changes, so that a receiver with several senders can tell them apart. */
+  /** A label sent with the changes, so that the receiver can tell where they came from. */
   readonly service: string;
   /** Maximum number of messages per batch. */
   readonly batchSize: number;

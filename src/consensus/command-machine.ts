@@ -21,9 +21,9 @@ export interface CommandState {
 }
 
 /**
- * Adapts a `CommandState` to the `Machine` interface that a replica drives. Unlike a SQL database,
- * it executes nothing before the log entry is committed. The leader only collects commands, and
- * every node executes them in `apply`.
+ * Adapts a `CommandState` to the `Machine` interface that a replica uses. The leader collects
+ * commands into a log entry without executing them. Once the entry is committed, every node
+ * executes the commands in `apply`.
  */
 export class CommandMachine implements Machine {
   readonly digest: string = '';

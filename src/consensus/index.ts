@@ -1,6 +1,6 @@
 /** `quorlite/raft` lets other programs use quorlite's Raft implementation. See docs/raft.md. */
 
-// A node that runs a state machine.
+// The high-level API: `RaftNode`, which replicates a state machine that the program supplies.
 export { type ErrorCode, QuorliteError } from '../base/errors.ts';
 export type { Logger } from '../base/logger.ts';
 export { newKey } from './kept-results.ts';

@@ -210,7 +210,10 @@ export class RaftNode implements AsyncDisposable {
     return must(this.#opened, () => 'Use RaftNode.open() instead of new RaftNode()');
   }
 
-  /** Retries while there is no leader. With an idempotency key, also retries unknown outcomes. */
+  /**
+   * Repeats `attempt` while there is no leader. If `options` has an idempotency key, also repeats
+   * an attempt that may or may not have been applied.
+   */
   async #retry(what: string, options: ProposeOptions, attempt: Attempt): Promise<Uint8Array> {
     const { clock } = this.#node;
     const { timeoutMs = TIMEOUT_MS, key = '' } = options;
@@ -224,8 +227,8 @@ export class RaftNode implements AsyncDisposable {
         const result = await this.#attempt(attempt, Math.max(1, Math.ceil(deadline - clock.now())));
         if (typeof result !== 'string') return result;
         const isUnknown = result.startsWith('unknown-outcome:');
-        // Remember an unknown outcome and report it instead of any later error, because this
-        // attempt may have been applied even if the retries are rejected.
+        // This attempt may have been applied. If the retries fail too, report `unknown-outcome`,
+        // because their errors would wrongly tell the caller that nothing was applied.
         if (isUnknown) unknown = result;
         const mayRepeat = isUnknown ? key !== '' : /^not?-leader:/.test(result);
         if (!mayRepeat || clock.now() + RETRY_MS >= deadline) {

@@ -17,9 +17,11 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const OVERHEAD_BYTES = 512;
 
 /**
- * How far an idempotency key's timestamp may be ahead of the leader's clock. Nodes remember only a
- * limited number of keys, and reject any new key that is dated before one they have forgotten.
- * Forgetting a key dated far in the future would therefore make them reject all new keys.
+ * How far an idempotency key's timestamp may be ahead of the leader's clock.
+ *
+ * Nodes eventually evict stored keys. To avoid running a command twice, they accept an unknown key
+ * only if its timestamp is later than those of all evicted keys. Without this limit, evicting one
+ * key dated far in the future would make the nodes reject every correctly dated key.
  */
 const KEY_AHEAD_MS_MAX = 60_000;
 

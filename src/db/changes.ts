@@ -16,7 +16,7 @@ import type { Respond, Rpc } from './rpc.ts';
 /** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
 const ASK_MS = 5000;
 
-/** A special index that asks a node where its retained change history starts. */
+/** Sent in place of a log index to ask another node where its change history starts. */
 const OLDEST: Index = -1;
 
 /**
@@ -110,7 +110,7 @@ export class Changes {
     throw notKept('this database does not record changes. Set "changes" to true in its settings');
   }
 
-  /** Finds how far back any node's change history goes. Returns the log index just before that. */
+  /** Returns the log index just before the start of the longest change history on any node. */
   async #oldest(): Promise<Index> {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
@@ -194,14 +194,17 @@ export class Changes {
       return;
     }
     const part = replica.damaged || kept === null ? null : kept.read(index);
-    // This node cannot answer for an index that it has not reached.
+    // Also refuse the request if this node's change history has not reached `index` yet.
     if (part === null || part.through < index)
       answer('not-kept: This node does not have the requested changes', NO_BYTES);
     else answer(null, encodePart(part));
   }
 }
 
-/** Whether a `not-kept` error may be temporary, because a node did not answer. */
+/**
+ * Given an error saying that row changes were not found (`not-kept`), returns whether some node did
+ * not answer. That node may still have the changes, so a retry may succeed.
+ */
 export function mayBeKeptElsewhere({ cause }: QuorliteError): boolean {
   return cause instanceof QuorliteError && cause.code === 'unavailable';
 }
@@ -220,7 +223,10 @@ function notKept(reason: string): QuorliteError {
   return new QuorliteError('not-kept', `Cannot read the changes: ${reason}. ${remedy}`);
 }
 
-/** Decompresses records of `part` up to the size limit, and always at least one. */
+/**
+ * Decompresses the records of `part` in order, and stops once their total size reaches
+ * `UNPACKED_BYTES_MAX`. The remaining records are left out of the result.
+ */
 function unpackSome(part: HistoryPart): HistoryPart {
   const records = [];
   let bytes = 0;

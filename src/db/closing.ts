@@ -27,17 +27,20 @@ export class Closing {
     options.rpc.handle(TOPIC.close, (_from, body, answer) => this.#execute(body, answer));
   }
 
-  /** The id of the replication group that closed this database to replace it; 0 if not closed. */
+  /**
+   * While this database is closed for replacement, the id of the replication group that holds the
+   * new database. 0 if this database is open.
+   */
   get closedBy(): GroupId {
     return this.#options.machine.closedBy;
   }
 
   /**
-   * Closes or reopens the database on behalf of `by`, the replication group that holds its
-   * replacement. A group can reopen the database only if that group closed it. Pass 0 as `by` to
-   * reopen it unconditionally.
+   * Closes the database so that it can be replaced, or reopens it. `by` is the id of the
+   * replication group that holds the new database. To reopen, pass the same `by` that was used to
+   * close, or 0 to reopen unconditionally.
    *
-   * Resolves with false if the call certainly changed nothing, and with true otherwise.
+   * Resolves with true if the call changed, or may have changed, the database's state.
    */
   async set(action: 'close' | 'open', by: GroupId, timeoutMs: number): Promise<boolean> {
     const { clock } = this.#options;
@@ -91,7 +94,8 @@ export class Closing {
       run: () => {
         const now = machine.closedBy;
         const opened = by === 0 || by === now ? 0 : now;
-        // If two groups compete to replace the database, the newer one (higher id) wins.
+        // `now` and `by` are ids of replication groups that hold a replacement for this database.
+        // If both groups close the database, record the newer one, which has the higher id.
         return Uint8Array.of(Number(machine.setClosedBy(closes ? Math.max(now, by) : opened)));
       },
       done: (outcome) => {

@@ -40,7 +40,10 @@ export interface Sleeper {
  * request reloads it and waits.
  */
 export class DatabaseGate implements GroupDatabase {
-  /** True while this database is being replaced. Requests that fail for that reason are retried. */
+  /**
+   * True while another database is replacing this one. If the replacement causes a request to fail,
+   * the request is retried.
+   */
   isMoving = false;
   readonly #clock: Clock;
   #onEnter: () => void = () => {};
@@ -56,8 +59,8 @@ export class DatabaseGate implements GroupDatabase {
   }
 
   /**
-   * Marks the node as started but not yet part of a cluster. From now on, status requests are
-   * answered by calling `outside` whenever the database is not in memory.
+   * Marks the node as started but not yet part of a cluster. The callback `outside` provides the
+   * status to report whenever the database is not loaded.
    */
   wait(outside: () => DatabaseStatus): void {
     this.#outside = outside;
@@ -83,7 +86,7 @@ export class DatabaseGate implements GroupDatabase {
     this.#onEnter();
   }
 
-  /** Calls `done` as soon as the gate accepts requests. */
+  /** Calls `done` as soon as the database is loaded or can be loaded on demand. */
   whenReady(done: () => void): void {
     if (this.#inside !== null || this.#sleeper !== null) done();
     else this.#onEnter = done;

@@ -2,7 +2,7 @@ import type { GroupId } from '../base/ids.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Database } from './database.ts';
 
-/** A `Database` with the extra operations that the catalog needs to copy and replace it. */
+/** A `Database` with extra operations for copying it and for replacing it with another one. */
 export interface GroupDatabase extends Database {
   /**
    * Writes the committed data to a new file, which can be used to initialize another database.

@@ -64,7 +64,7 @@ export interface NodeOptions extends Participation {
   readonly sleepAfterMs: number;
   /** The log size that triggers compaction. */
   readonly compactBytes: number;
-  /** When to sync the database to disk; null for the default. */
+  /** How often to save the database to disk as a checkpoint; null for the default. */
   readonly persist: PersistOptions | null;
   /** How much of the log is retained after compaction, so that slow followers can catch up. */
   readonly trailingBytes: number;

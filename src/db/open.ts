@@ -42,8 +42,8 @@ import { Writes } from './write.ts';
 const THREADS_MAX = 64;
 
 /**
- * A database is unloaded only after it has been idle for at least this many times the idle timeout
- * of transactions. Any open transaction has expired by then.
+ * The minimum idle time before a database is unloaded from memory, as a multiple of the transaction
+ * idle timeout. This ensures that open transactions expire before the database is unloaded.
  */
 const IDLE_LIMITS = 2;
 
@@ -197,9 +197,9 @@ export class DatabaseNode {
   }
 
   /**
-   * Sets a condition for removing a node from the cluster. A node must leave all its replication
-   * groups first, so this node needs to know which groups those are. The removal of node `id`
-   * therefore waits until `knowsGroupsOf(id)` returns true.
+   * Delays the removal of node `id` from the cluster until `knowsGroupsOf(id)` returns true. The
+   * callback tells whether all replication groups of that node are known. They must be known
+   * because a node has to leave its groups before it leaves the cluster.
    */
   keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
     this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
@@ -231,7 +231,10 @@ export class DatabaseNode {
     this.#node.host.setJoinPlan(plan);
   }
 
-  /** Registers a group and makes its database available through `gate`. */
+  /**
+   * Registers a replication group on this node. Requests reach the group's database through `gate`,
+   * which loads the database on demand.
+   */
   add({ group, staysAwake, founders }: GroupPlan, gate: DatabaseGate): void {
     this.#gates.set(group, gate);
     const { host } = this.#node;
@@ -281,7 +284,10 @@ export class DatabaseNode {
     return this.#node.host.found(group, write);
   }
 
-  /** Converts a SQLite file (`from`) into a snapshot file (`to`) with the given log index. */
+  /**
+   * Converts the SQLite file `from` into the snapshot file `to`. The snapshot is labelled as the
+   * database's state at log index `index`.
+   */
   import(from: string, to: string, index: Index): Promise<Index> {
     const { clock, disk } = this.#node;
     return new Promise((resolve, reject) => {

@@ -23,7 +23,7 @@ export function unknownOutcome(reason: string): QuorliteError {
   );
 }
 
-/** Converts a failed outcome to an error. */
+/** Returns the error to report for a write that failed or whose outcome is unknown. */
 export function errorOf(outcome: Exclude<ProposalOutcome, { kind: 'applied' }>): QuorliteError {
   switch (outcome.kind) {
     case 'unknown':

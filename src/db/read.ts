@@ -47,13 +47,16 @@ const MIN_INDEX_WAIT_MS = 30_000;
 
 /** The engine that answers reads from this node's data. */
 export interface ReadEngine {
-  /** If a new copy is replacing this database, the id of the copy's replication group; else 0. */
+  /**
+   * If another database is replacing this one, the id of the replication group that holds the new
+   * database. Otherwise 0.
+   */
   readonly closedBy: GroupId;
   /** Starts a read. Returns a function that cancels it. */
   query(request: EngineRead, settle: Settle<Uint8Array>): () => void;
   /**
-   * Pins a snapshot of the committed data for a read transaction. Only a limited number of
-   * snapshots can be pinned, and `share` is the fraction of that limit that the caller may use.
+   * Keeps a snapshot of the currently committed data for a read transaction. The number of such
+   * snapshots is limited. `share` is the fraction of that limit that the caller may use.
    * @throws {QuorliteError} `overloaded`
    */
   keep(share?: number): KeptState;
@@ -148,8 +151,9 @@ export class ReadService {
     const deadline = now + request.timeoutMs;
     const leaderDeadline = now + this.#options.leaderWaitMs;
     if (replica.isWitness || replica.isOutside) {
-      // This node has no data, so it forwards the read. A forwarded read cannot carry staleness
-      // limits, so upgrade level `none` to `linearizable`, which satisfies any limit.
+      // This node has no data, so it forwards the read. A read at consistency level `none` may
+      // limit how stale its data can be, but that limit is not forwarded. So ask for `linearizable`
+      // instead, which never returns stale data.
       const level = request.level === 'none' ? 'linearizable' : request.level;
       this.#onLeader({ ...request, level }, deadline, leaderDeadline, open);
       return;
@@ -222,8 +226,8 @@ export class ReadService {
       this.#linearizable({ ...request, level: 'linearizable' }, deadline, open);
       return;
     }
-    // Reject the read if the leader has been silent for longer than `bound`. Chain replication has
-    // no leader heartbeats, so for a chain `#fresh` checks the age of the data instead.
+    // Under Raft, reject the read if the leader has been silent for more than `bound` ms. Chain
+    // replication has no leader heartbeats, so there the age of the data is checked instead, below.
     if (bound > 0 && !replica.isChain && this.#options.leaderContactAgeMs() > bound) {
       open.reject(new QuorliteError('stale-read', 'stale read'));
       return;
@@ -292,8 +296,8 @@ export class ReadService {
   }
 
   /**
-   * Runs a read on a chain. A chain member reads its own data; any other node forwards the read to
-   * a random member.
+   * Runs a read under chain replication. If this node is in the replication chain, it reads its own
+   * data. Otherwise it forwards the read to a random node of the chain.
    */
   #onMember(request: ReadRequest, until: Deadlines, open: OpenRead): void {
     const { replica, random } = this.#options;

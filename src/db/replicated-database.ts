@@ -276,7 +276,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     return this.#parts.replica.core.config;
   }
 
-  /** Validates a client request, enforces the memory limit and runs it. */
+  /** Validates a client request and runs it, unless pending requests would use too much memory. */
   #answer(work: Work, run: (settle: Settle<WrittenReply>) => void): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const bytes = Math.max(0, checkWork(work) - UNCOUNTED_BYTES);

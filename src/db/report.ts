@@ -35,7 +35,10 @@ export interface NodeReport {
   readonly databasesAwake: number;
   /** Metrics of the databases in memory, at most `REPORTED_MAX`. */
   readonly awake: readonly DatabaseReport[];
-  /** How many members each chain is missing. Lists up to `REPORTED_MAX` chains, worst first. */
+  /**
+   * For each database that uses chain replication, the number of nodes that its chain lacks. Sorted
+   * by that number, highest first, and limited to `REPORTED_MAX` databases.
+   */
   readonly chains: readonly { readonly name: string; readonly missing: number }[];
 }
 
@@ -76,7 +79,10 @@ export interface ReportParts {
   readonly node: OpenedNode;
   readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
   readonly slots: ThreadSlots;
-  /** The group id and name of each database. If the report is full, the last ones are omitted. */
+  /**
+   * The replication group id and name of each database. A report lists a limited number of
+   * databases, so those at the end of this list may be left out.
+   */
   readonly names: readonly (readonly [GroupId, string])[];
 }
 

@@ -57,7 +57,7 @@ export interface ReadBounds {
   readonly minIndex: number;
 }
 
-/** The bounds of a read without any limits. */
+/** The `ReadBounds` value that sets no limits. */
 export const NO_BOUNDS: ReadBounds = {
   statementTimeoutMs: 0,
   freshnessMs: 0,
@@ -70,9 +70,9 @@ export interface ReadRequest extends ReadBounds {
   /** Signals that the client disconnected, which cancels the read. */
   readonly reader?: Reader;
   /**
-   * A shared buffer through which rows are streamed (see machine/piece-channel.ts). The reply's
-   * body then holds only the final chunk. Used only for local reads, at levels `none` and
-   * `linearizable`.
+   * A shared buffer for streaming the result in chunks (see machine/piece-channel.ts). All chunks
+   * except the last go through this buffer. The last is returned in the reply. The buffer is used
+   * only if the read runs on this node, at consistency level `none` or `linearizable`.
    */
   readonly channel?: SharedArrayBuffer;
   readonly work: Work;

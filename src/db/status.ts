@@ -15,8 +15,8 @@ export interface MachineView {
 }
 
 /**
- * The inputs of `databaseStatus`. `replica` and `machine` are null while the node has no database;
- * `machine` is also null on a witness.
+ * The inputs of `databaseStatus`. `replica` and `machine` are null while the node has no database.
+ * `machine` is also null on a witness, which is a node that votes but stores no user data.
  */
 export interface StatusParts {
   readonly options: NodeOptions;

@@ -23,8 +23,8 @@ interface Scenario {
 }
 
 /**
- * Makes node n1 compare its database with that of n2. Returns each node's hash or error, the
- * elapsed time, and the topics of the requests that n1 sent.
+ * Makes node n1 compare its database with that of n2. Returns each node's database hash or error,
+ * the elapsed time, and the type of each request that n1 sent (`topics`).
  */
 function verify({ answers, full = false, damaged = false }: Scenario): {
   readonly nodes: readonly (readonly [id: string, hash: string | null, error: string | null])[];

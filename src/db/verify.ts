@@ -29,7 +29,10 @@ export interface Verified {
 export interface VerifiableMachine {
   /** Returns the digest of the log up to `index`, or null if that digest has been discarded. */
   digestAt(index: number): string | null;
-  /** Makes every node keep a snapshot at the next log entry, for `contentHash` to read later. */
+  /**
+   * Marks the next log entry. Each node that applies this entry keeps a snapshot of its database as
+   * of that entry. `contentHash` reads the snapshot later.
+   */
   holdNext(): void;
   /** Reads from disk the snapshot that was kept at log index `index`, and hashes it. */
   contentHash(index: number, settle: Settle<string>): void;
@@ -101,8 +104,8 @@ export class Verification {
   }
 
   /**
-   * Asks the leader to append a log entry that makes every node keep a snapshot. Resolves with the
-   * index of that entry.
+   * Asks the leader to append a special log entry, and resolves with its index. Each node keeps a
+   * snapshot of its database as of that entry, so that the snapshots can be compared.
    */
   #hold(deadline: number, settle: Settle<number>): void {
     const { replica, machine, rpc, clock } = this.#options;
@@ -217,7 +220,10 @@ export class Verification {
     );
   }
 
-  /** Resolves with this node's hash at `index`, once that index is applied. */
+  /**
+   * Waits until this node has applied log entry `index`. Then resolves with a hash as of that
+   * entry: a hash of the database if `full` is true, otherwise a hash of the log.
+   */
   #own({ index, deadline, full }: HashRequest, settle: Settle<string>): void {
     const { replica, machine, clock } = this.#options;
     let open = true;

@@ -36,8 +36,9 @@ function setUpLeader(known: Uint8Array | QuorliteError = NO_BYTES): {
     clock: group.clock,
     execute: (work, _deadline, { key }) => {
       if (key !== null) return known;
-      // Simulate a long-running write. The tests send no statements, so any statement here is a
-      // ROLLBACK that `Writes` generated. 'ended' makes the fake machine end the transaction.
+      // Simulate a slow write. The tests' own writes contain no statements, so a statement can only
+      // be an automatic ROLLBACK. Pass it to the fake state machine as 'ended', which is that
+      // machine's command for ending a transaction.
       return leader.machine.countSlowly(...work.statements.map(() => 'ended'))();
     },
   });

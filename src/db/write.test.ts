@@ -26,7 +26,7 @@ const WRITE = {
   mayStayOpen: false,
 } as const;
 
-/** Forwards a write from a follower to n1. Returns the outcome and the number of attempts. */
+/** Makes a follower forward a write to the leader. Returns the outcome and the number of sends. */
 function forward(
   answers: readonly RpcOutcome[],
   {

@@ -166,8 +166,8 @@ export class Writes {
     }
     const held = this.#open.take(token);
     if (held instanceof QuorliteError) {
-      // Each reply carries a new token, so a client that missed a reply has an outdated one. Still
-      // let that client roll back.
+      // Each reply gives the client a new transaction token, so a client that missed a reply has an
+      // outdated token. Roll back on that client's request even though its token is outdated.
       if (isRollback(write.work)) this.#open.abandon(token);
       this.#lookUpOutcome(write, held, settle);
       return;
@@ -226,12 +226,11 @@ export class Writes {
   }
 
   /**
-   * Builds the command that the leader runs. Calling its `run` function sets two fields.
+   * Builds the command that the leader runs. The command's `run` function sets two fields:
    *
-   * `refusal` is the error if the idempotency key was rejected.
-   *
-   * `isDone` is false if the statements were passed to a worker thread. In an open transaction, it
-   * is true only if they were skipped because of the idempotency key.
+   * - `refusal` is set to the error if the request's idempotency key was rejected.
+   * - `isDone` is set to true if the request got its result or error immediately, and to false if
+   *   its statements were passed to a worker thread.
    */
   #commandOf(
     { work, key, mayStayOpen, reader }: OutgoingWrite,
@@ -251,7 +250,10 @@ export class Writes {
     return command;
   }
 
-  /** Returns the token for the client's next request, or null if the transaction ended normally. */
+  /**
+   * Returns the token that identifies the transaction in the client's next request. Returns null if
+   * the client has committed or rolled back the transaction.
+   */
   #keep(held: HeldTransaction<Transaction>): string | null {
     switch (held.state.state) {
       case 'none':
@@ -309,7 +311,7 @@ export class Writes {
   /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
   #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
     if (write.transaction !== null) this.#lookUpOutcome(write, error, settle);
-    // `unavailable` means that the chain has too few members. Retry, since a node may join soon.
+    // `unavailable`: the replication chain has too few nodes. Retry, since one may join soon.
     else if (error.code === 'unavailable' && write.forward) this.#wait(write, settle, error);
     else if (write.key === null || !write.forward) settle.reject(error);
     else if (error.code === 'superseded') this.#wait(write, settle);

@@ -43,7 +43,8 @@ export function testStore(open: (key: string) => Discovery): void {
       code: 'wrong-incarnation',
       message: /remove the key$/,
     });
-    // The claim also fails under a different node id, because the address is still the leader's.
+    // Changing the node's id does not help. The node still has the address that is registered for
+    // the leader, so `claim()` still throws.
     const renamed = { ...replaced, id: 'other' };
     await assert.rejects(discovery.claim(renamed, signal), { code: 'wrong-incarnation' });
     await discovery.report(nodeOf('b'), signal);

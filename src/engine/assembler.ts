@@ -24,8 +24,8 @@ const END = 0x0b;
 
 /**
  * Assembles a module that imports functions from the namespace `functions` and exports a wrapper
- * for each under the same name. If `doubles` is 'imports', the imported functions use doubles where
- * the wrappers use 64-bit integers. If it is 'exports', the reverse is true.
+ * for each under the same name. The wrappers convert between 64-bit integers and doubles. `doubles`
+ * says which side uses doubles: the imported functions or the exported wrappers.
  */
 export function assembleAdapter(
   signatures: Signatures,

@@ -20,7 +20,7 @@ export class GrowingHeap implements Heap {
   float64: Float64Array = new Float64Array();
   readonly #bytesMax: number;
 
-  /** `bytesMax` must be at least 8 MiB; more than 2 GiB counts as 2 GiB. */
+  /** `bytesMax` is the heap's size limit. It must be at least 8 MiB, and is capped at 2 GiB. */
   constructor(bytesMax: number) {
     const pagesMax = Math.floor(Math.min(bytesMax, LIMIT_BYTES) / WASM_PAGE_BYTES);
     this.#bytesMax = pagesMax * WASM_PAGE_BYTES;

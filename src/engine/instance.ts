@@ -4,7 +4,7 @@ import { type Functions, functionsOf } from './functions.ts';
 import { GrowingHeap } from './heap.ts';
 import { systemCalls } from './system.ts';
 
-/** A function called from C. Pointers and integers, even 64-bit ones, arrive as numbers. */
+/** A function called from C. Arguments are numbers, unless its signature asks for BigInts. */
 export type Callback = (...numbers: number[]) => number;
 
 /**
@@ -18,8 +18,8 @@ export class Instance {
   /** Whether row values can be read directly from the heap, as `value-layout.ts` describes. */
   valuesAreReadable = false;
   /**
-   * Whether a change listener got NULL in place of a value because a page could not be read. SQLite
-   * ignores that error, so the engine must fail the statement itself. Each `run()` resets this.
+   * Whether a page read failed while SQLite was reporting a changed row. SQLite ignores that error
+   * and reports the value as NULL, so our code must fail the statement. Each `run()` resets this.
    */
   hasUnreadableRow = false;
   /** Scratch space for two output pointers of a C function. */
@@ -48,7 +48,7 @@ export class Instance {
     return this.#stackStart - this.c.emscripten_stack_get_current();
   }
 
-  /** The first error that a callback threw, or the error of a crash. */
+  /** The first exception thrown by a callback from SQLite, or the error that crashed SQLite. */
   get failure(): Error | null {
     return this.#failure;
   }

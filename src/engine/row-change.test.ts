@@ -54,8 +54,8 @@ test('a listener receives each changed row with its old and new values', () => {
     [9, 't', 7n, 7n, [7, new Uint8Array(3), null, null, null], null],
     [18, 'ü', 0n, 0n, null, [7, new Uint8Array(3)]],
   ]);
-  // The UTF-8 bytes of "éx" equal the character codes of "Ã©x". The table name cache must still
-  // tell the two names apart.
+  // The UTF-8 bytes of "éx" equal the character codes of "Ã©x". A cache of decoded table names that
+  // compared bytes with character codes would confuse the two tables.
   changesOf('CREATE TABLE "éx"(a); CREATE TABLE "Ã©x"(a)');
   const names = changesOf('INSERT INTO "Ã©x" VALUES (1); INSERT INTO "éx" VALUES (1)');
   assert.deepEqual(

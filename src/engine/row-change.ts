@@ -139,8 +139,7 @@ class ChangedRow implements RowSource {
     if (column === this.#column) return this.#value;
     const { heap, results } = this.#instance;
     const code = this.#get(this.#connection, column, results);
-    // SQLite ignores an I/O error here, so set a flag that makes the statement fail. An
-    // out-of-memory error needs no flag, because SQLite then fails the statement itself.
+    // SQLite would ignore this I/O error, so set a flag that makes the statement fail.
     if ((code & 0xff) === RESULT.ioerr) this.#instance.hasUnreadableRow = true;
     this.#column = column;
     this.#value = code === 0 ? heap.word(results) : 0;

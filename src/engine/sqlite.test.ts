@@ -88,7 +88,7 @@ test('open() with `defensive` off lets SQL write to the schema', () => {
   sqlite.open('test.db', { readOnly: false, defensive: false }).exec(sql);
 });
 
-/** SQLITE_LIMIT_LIKE_PATTERN_LENGTH. */
+/** The id of SQLite's limit on LIKE and GLOB patterns: SQLITE_LIMIT_LIKE_PATTERN_LENGTH. */
 const PATTERN_LENGTH = 8;
 
 test('the length limit for LIKE and GLOB patterns prevents a stack overflow', () => {

@@ -6,7 +6,10 @@
 
 import { TYPE } from '../result/row-source.ts';
 
-/** Size of one value, and the offsets of its fields. An INTEGER or REAL is at offset 0. */
+/**
+ * The size of a `struct sqlite3_value` (`bytes`), and the byte offsets of its fields. An INTEGER or
+ * REAL value is stored at offset 0.
+ */
 export const VALUE = { bytes: 40, address: 8, length: 12, flags: 16 } as const;
 
 /** Bits of the `flags` field of `struct sqlite3_value`. */

@@ -22,7 +22,7 @@ type TableRow = readonly [
   columns: readonly (readonly [name: string, pk: number, hidden: number])[],
 ];
 
-/** An open savepoint, and the length of the recording when it was created. */
+/** An open savepoint. `length` is how many bytes of changes were recorded before it was created. */
 interface Savepoint {
   readonly name: string;
   readonly length: number;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { readHranaResults } from '../result/hrana-results.ts';
 import { Client, type Options, type TestStatement } from './client.suite.ts';
 
-/** Runs a request, and returns its results in the Hrana format. */
+/** Runs a request, and returns its results in the format of Hrana, libSQL's client protocol. */
 function run(
   client: Client,
   statements: readonly TestStatement[],

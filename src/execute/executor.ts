@@ -37,9 +37,9 @@ export class Executor {
   }
 
   /**
-   * Executes `compiled`, which is one of the statements in the SQL text `given`. `used` counts the
-   * positional parameter values that earlier statements of that text have consumed. Returns the
-   * updated count.
+   * Executes one statement. The SQL text in `given` may contain several statements, and `compiled`
+   * is the one to run. `used` is the number of positional parameter values that the preceding
+   * statements have consumed. Returns `used` plus the number that this statement consumes.
    *
    * @throws {SqliteError} if the statement fails; a part of its result may have been written
    * @throws {OverBudget} if it exceeds the budget; a part of its result may have been written
@@ -75,8 +75,8 @@ export class Executor {
         while (statement.step());
         this.writeNone(isRead ? this.#session.numbers : this.#session.countChanges());
       }
-      // PRAGMA integrity_check does not fail when a page read is aborted for lack of time. It
-      // reports the page as corrupt instead, so check here whether the budget ran out.
+      // When the time budget runs out, page reads are aborted, and most statements then fail. But
+      // PRAGMA integrity_check succeeds and wrongly reports corruption. So check the budget here.
       if (isRead && this.#limits.budget?.isSpent() === true) throw new OverBudget();
     } catch (cause) {
       recorder?.failed(statement.hasKeptChanges);
@@ -143,10 +143,11 @@ export class Executor {
       const message = `cannot ${control.toLowerCase()} - the request runs as one transaction`;
       throw new SqliteError(RESULT.error, message);
     }
-    // Throwing `OverBudget` moves the request from the main thread to a worker, which has its own
-    // connection. Temporary objects and per-request PRAGMAs would be lost in a later move, so move
-    // before they take effect. Also move if the rows that CREATE TABLE … AS copies must be recorded
-    // as changes, because that can be slow.
+    // Throwing `OverBudget` moves the request from the main thread to a worker thread, which has
+    // its own connection. Do that before running either of these kinds of statement:
+    // - One that creates a temporary object or sets a PRAGMA for this request. Its effect is local
+    //   to the connection, and would be lost if the request had to move later.
+    // - CREATE TABLE … AS, if changed rows are being recorded. Recording every row can be slow.
     const isLong = this.#session.recorder !== null && schemaChange?.copies === true;
     if (this.#limits.budget !== null && (createsTemporary || pragma?.kind === 'request' || isLong))
       throw new OverBudget();
@@ -203,8 +204,9 @@ export class Executor {
     const { budget, resultBytesMax, rowsMax } = this.#limits;
     const writer = this.#writer;
     const bytesMax = Math.min(resultBytesMax, budget?.resultBytesMax ?? Infinity);
-    // If earlier results already exceed the size limit, do not start this statement. `#interrupt`
-    // only asks SQLite to stop, and a one-row statement would finish anyway, so throw as well.
+    // Do not start this statement if the results of earlier ones already exceed the size limit.
+    // `#interrupt` alone is not enough, because a short statement can finish before SQLite notices
+    // the interrupt. So also throw an error.
     if (writer.length > bytesMax) {
       this.#interrupt();
       throw new SqliteError(RESULT.interrupt, 'interrupted');
@@ -231,7 +233,8 @@ export class Executor {
 
   #changesOf({ changes, lastInsertRowid }: Counters): ChangesResult {
     const { connection, guard, now } = this.#session;
-    // Do not reveal changes that triggers made to tables that the client may not access.
+    // `totalChanges` includes rows changed by triggers. Do not use it if a trigger may have touched
+    // a table that is hidden from the client, because that would leak information.
     const changed = guard.usesForbiddenTables
       ? changes > 0
       : connection.totalChanges > this.#changesBefore;

@@ -185,11 +185,12 @@ export class Guard {
   }
 
   /**
-   * A view can give a client limited access to a table that is otherwise forbidden. This method
-   * checks that no such view in the last statement has a string literal in double quotes.
+   * Rejects double-quoted string literals in views that the last statement uses to reach tables
+   * forbidden to the client.
    *
-   * SQLite reads "x" as a column name whenever a column x is in scope. A client could therefore
-   * replace the literal with any value, by defining a column x in an outer query.
+   * Such a literal could let the client bypass the view's filter. SQLite reads "x" as a column name
+   * whenever a column x is in scope. By defining a column x in an outer query, the client could
+   * replace the literal "x" with any value.
    *
    * The `prepare` callback must reject SQL that has double-quoted string literals.
    *
@@ -274,9 +275,9 @@ export class Guard {
   }
 
   /**
-   * Checks an action against the client's table rights. Table accesses are checked only while the
-   * client's statement is being prepared. While it runs, a virtual table such as FTS5 may query its
-   * own internal tables, and that must be allowed.
+   * Checks whether the client's per-table rights allow an action. Table accesses are checked while
+   * the client's statement is being prepared, but not while it runs. This lets a virtual table such
+   * as FTS5 query its own internal tables during execution.
    */
   #isPermitted(
     action: number,
@@ -299,9 +300,9 @@ export class Guard {
   #decideDuringExecution(): number {
     if (!this.#watch.isIdle) return OK;
     this.isStale = true;
-    // After the schema change, the statement may do more work or use other tables. If the request
-    // has a limit on either, deny the action. The caller then prepares the statement again, which
-    // repeats all checks.
+    // The schema has changed, so the earlier checks of this statement are outdated. That matters if
+    // the request has a work budget or the client is restricted to certain tables. In those cases,
+    // deny the action, so that the caller prepares and checks the statement again.
     return this.#watch.giveUp() || this.#rights !== null ? DENY : OK;
   }
 
@@ -320,8 +321,8 @@ export class Guard {
 
   #pragma(name: string, value: string | null): number {
     const use = usePragma(name, value);
-    // If `#observed` is null, the PRAGMA was issued from inside a running statement. For example,
-    // SELECT * FROM pragma_optimize issues PRAGMA optimize.
+    // `#observed` is set only while a client's statement is being prepared. If it is null, a
+    // running statement issued this PRAGMA, as SELECT * FROM pragma_optimize does.
     if (this.#observed === null) return use.kind === 'native' || value === null ? OK : IGNORE;
     this.#observed.pragma = use;
     return use.kind === 'native' || use.kind === 'upkeep' ? OK : IGNORE;
@@ -333,7 +334,10 @@ export class Guard {
   }
 }
 
-/** Reports missing objects with the same error as forbidden ones. */
+/**
+ * Replaces SQL errors such as "no such table" with the error for denied access, so that a client
+ * cannot find out which objects exist.
+ */
 function withoutNames(cause: unknown): unknown {
   const isPlain = cause instanceof SqliteError && cause.cause === undefined;
   if (!isPlain || cause.primary !== RESULT.error || SYNTAX.test(cause.message)) return cause;

@@ -101,7 +101,8 @@ test('run() detects slow functions in triggers, constraints and generated column
       client.try([['INSERT INTO t(a) VALUES (?)', 'a'.repeat(length)]], { budget: PLENTY }).kind;
     assert.equal(insert(2000), 'done');
     client.run([schema]);
-    // The INSERT was cached before the schema change, but the slow function must still be detected.
+    // After the schema change, the INSERT calls instr(), which is slow on long text. This must be
+    // detected even though the INSERT was prepared and cached before the change.
     assert.deepEqual([insert(1), insert(2000)], ['done', 'unfinished'], schema);
   }
 });
@@ -308,7 +309,7 @@ test('run() returns the same results however often a request is suspended and re
         let text = -1;
         while (outcome.kind === 'unfinished') {
           client = new Client(client.files);
-          // If the last attempt did not advance to the next statement, retry without a step limit.
+          // If two attempts in a row ran out of budget in the same statement, retry with no limit.
           const isStuck = text === outcome.place.text;
           ({ text } = outcome.place);
           outcome = client.try(

@@ -28,7 +28,7 @@ import {
   type Work,
 } from './work.ts';
 
-/** The start position recorded for a transaction that an earlier request opened. */
+/** A placeholder for the position of a transaction's BEGIN, if that was in an earlier request. */
 const EARLIER = { text: -1, length: 0 };
 
 /** SQLITE_CONSTRAINT_FOREIGNKEY. If COMMIT fails with this code, the transaction stays open. */
@@ -162,7 +162,7 @@ export class Request {
     }
   }
 
-  /** Whether the statement has no condition, or its condition holds. */
+  /** Whether to run the statement. A client can attach a condition that must hold for it to run. */
   #isWanted({ condition }: Statement): boolean {
     // `#from > 0` means that this SQL text has partly run, so its condition was already checked.
     if (condition === undefined || this.#from > 0) return true;
@@ -299,9 +299,10 @@ export class Request {
   #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
-      // A transaction may stay open only on a worker thread (where `budget` is null), and only if
-      // this run of the request started with that transaction. Otherwise, throwing `OverBudget`
-      // rolls it back, and the caller starts a new run at its BEGIN on a worker thread.
+      // A transaction may stay open only on a worker thread, where `budget` is null. Its BEGIN must
+      // also be the statement at which execution started or resumed. If either condition fails,
+      // throw `OverBudget`. The transaction is then rolled back, and the request resumes from the
+      // BEGIN on a worker thread.
       const place = this.#resumePoint?.place ?? this.#start;
       const isFirst = place.text === this.#start.text && place.from === this.#start.from;
       if (budget !== null || !isFirst) throw new OverBudget();

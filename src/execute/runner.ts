@@ -8,8 +8,8 @@ import { SHORT_TEXT_LENGTH } from './statements.ts';
 import type { Done, Limits, Settings, Unfinished, Work } from './work.ts';
 
 /**
- * The cost of preparing statements is estimated from the length of their SQL. This many characters
- * are added per statement, to account for its fixed overhead.
+ * The fixed cost of preparing one statement, expressed in characters of SQL. The total cost of
+ * preparing a statement is estimated as this number plus the length of its SQL.
  */
 const STATEMENT_LENGTH = 20;
 

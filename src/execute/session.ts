@@ -76,9 +76,9 @@ export class Session {
   enter(budget: Budget | null, rights: TableRights | null): void {
     this.watch.reset(budget);
     this.guard.rights = rights;
-    // By default, SQLite prepares some statements again for each new parameter value. Turn that off
-    // if the request has resource limits or restricted table access. For such a request, the
-    // statement would have to be checked against those restrictions each time it is prepared.
+    // By default, SQLite prepares some statements again for each new parameter value. If the
+    // request has resource limits or restricted table access, each preparation would have to be
+    // checked against them. Avoid that by keeping the first query plan for such requests.
     this.connection.hasFixedPlans = budget !== null || rights !== null;
     this.limitValues(budget?.valueBytesMax ?? this.valueBytesMax);
   }

@@ -140,9 +140,9 @@ export class TableGuard {
       const exists = known.tables.has(table) || known.views.has(table) || BUILT_IN.test(table);
       if (FUNCTION.test(table) && !exists) return true;
       if (column !== '' || user !== null) return false;
-      // This access names no column, as in count(*). SQLite attributes such an access to the client
-      // even if a view made it. So allow it if a permitted view uses the table. Also allow a name
-      // that is not in the schema, because that name must be a common table expression.
+      // This read names no column, as in count(*). For such a read, SQLite does not say whether a
+      // view made it. Allow the read if a permitted view or trigger uses the same table. Also allow
+      // it if `table` is not in the schema, since it then names a common table expression.
       if (database !== null) return within.has(table);
       return !exists;
     });
@@ -233,9 +233,10 @@ function namesOf(names: readonly string[]): Names {
 }
 
 /**
- * Whether `sql` contains WITH or `main`, which can disguise a client's table access as a view's.
- * WITH can define a common table expression that has the name of a view. With the qualifier `main`,
- * SQLite reports `SELECT count(*) FROM main.t` in the same way as if a view had read `t`.
+ * Whether `sql` contains the word WITH or `main`. With either, a client could make its own table
+ * access look like an access by a view:
+ * - WITH can define a common table expression that has the same name as a view.
+ * - SQLite's authorizer reports `SELECT count(*) FROM main.t` just as if a view had read `t`.
  */
 function mayShadowNames(sql: string): boolean {
   for (const { text, quote } of namesIn(sql))

@@ -31,7 +31,10 @@ const BUDGET_INSTRUCTIONS_MAX = 8_192;
  */
 const STATEMENT_STEPS = 50;
 
-/** Thrown when a request exceeds its budget. Changes since the last commit must be rolled back. */
+/**
+ * Thrown when a request does more work than is allowed on the main thread. The caller must roll
+ * back the changes made since the last commit.
+ */
 export class OverBudget extends Error {
   override readonly name = 'OverBudget';
 }
@@ -55,8 +58,8 @@ export class Watch {
   /** Steps between two calls of the progress handler. */
   #stride = STEPS;
   /**
-   * The approximate start time of the current statement. It is set when the limits are first
-   * checked, which saves reading the clock for statements that finish sooner.
+   * The approximate start time of the current statement. It is set only at the first periodic check
+   * of the limits, so very short statements never have to read the clock.
    */
   #startedAt: number | null = null;
   /** When the limits were first checked for the current request. The time budget starts then. */
@@ -117,8 +120,8 @@ export class Watch {
   }
 
   /**
-   * Marks the current statement as over budget, and returns true. If the request has no budget,
-   * does nothing and returns false.
+   * Records that the current statement is too expensive for the main thread, and returns true. If
+   * the request has no limit on its work (`budget`), does nothing and returns false.
    */
   giveUp(): boolean {
     if (this.#limits === null || this.#limits.budget === null) return false;

@@ -113,8 +113,8 @@ export interface Unfinished {
   readonly results: Uint8Array;
   readonly numbers: Counters;
   /**
-   * The request's SQL texts that have failed or been skipped so far. A later SQL text may have a
-   * condition that depends on these outcomes.
+   * Records which parts of the request have failed or been skipped so far. A client can make a
+   * later part run only if an earlier one succeeded or failed.
    */
   readonly unsuccessful: Unsuccessful;
   /** The new database settings, or null if the request has not changed them. */

@@ -16,7 +16,7 @@ export interface FunctionsFile {
   readonly declarations: readonly FunctionDeclaration[];
 }
 
-/** The startup data of the thread that loads the module. */
+/** The startup data of the thread that loads the module of user-defined SQL functions. */
 export interface DeclaringData {
   readonly url: string;
   readonly module: WebAssembly.Module;
@@ -28,7 +28,8 @@ export interface DeclaringData {
 export type Declared = readonly FunctionDeclaration[] | string;
 
 /**
- * Time limit for loading the module. A slow module would delay the start of every worker thread.
+ * Time limit for loading the module of user-defined SQL functions. Every worker thread loads that
+ * module when it starts, so loading must be fast.
  */
 const LOAD_MS = 10_000;
 

@@ -94,7 +94,10 @@ export class Contacts {
     this.#transport.connect([...peers, ...others.map((address) => ({ id: null, address }))]);
   }
 
-  /** Called when a peer connects. If it is a member that reconnects, the metrics count a join. */
+  /**
+   * Called when a peer connects. If the peer is a cluster member that had disconnected, the
+   * reconnection is counted in the `joins` metric.
+   */
   onConnected(hello: Member): void {
     const known = this.#lost.get(hello.id);
     this.#lost.delete(hello.id);

@@ -66,7 +66,7 @@ export class Group {
         onLeadership: (leadership) => {
           logger.info?.('Leadership changed', { group, ...leadership });
           events.onLeadership(leadership);
-          // A Raft leader manages membership. Chain replication leaves that to its coordinator.
+          // A new leader takes over membership changes, unless the group uses chain replication.
           if (!this.replica.isChain) this.membership.onChange();
         },
         onSnapshotNeeded: (request) => {

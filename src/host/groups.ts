@@ -34,7 +34,10 @@ export interface GroupsPort {
   readonly calls: Calls;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
-  /** The always-open group through which nodes agree to unload other groups from memory. */
+  /**
+   * The id of a replication group that is always open. Nodes use it to exchange the messages in
+   * which they agree to unload idle groups from memory.
+   */
   readonly channel: GroupId;
   /** Whether this node is a witness, which stores logs but no databases. */
   readonly isWitness: boolean;
@@ -70,15 +73,15 @@ const SETTLE_LOOK_MS = 10;
 const SETTLE_LOOKS = 100;
 
 /**
- * Maximum number of groups that are processed per check interval. Processing a group means applying
- * its pending log entries or trying to unload it, which can block the thread for a millisecond.
+ * Maximum number of groups that one periodic check processes. For each group, the check applies
+ * pending log entries or tries to unload the group. This can block the thread for a millisecond.
  */
 const KEPT_UP_PER_LOOK = 128;
 
 /** Interval between checks for groups whose members differ from the cluster's. */
 const ALIGN_MS = 100;
 
-/** Timeout of the ping that a non-voter sends to make the voters load an idle group. */
+/** Timeout of a wake-up ping, with which a non-voter asks voters to load a group into memory. */
 const WAKE_MS = 5000;
 
 /** Maximum number of packets queued for a group that is being opened. The rest are dropped. */
@@ -93,7 +96,7 @@ const WAITING_MAX = 256;
  * are then equal, so whichever member wakes first can win an election.
  */
 export class Groups {
-  /** Whether this node knows of all groups that node `id` belongs to. Callers may replace this. */
+  /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
   readonly #agreement: SleepAgreement;
@@ -149,7 +152,7 @@ export class Groups {
     // If this node may have lost log entries, open the group so that the leader can resend them.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
     else if (this.#members.length > 0 && hasOthers(hosted, this.#members)) {
-      // A node cannot leave the cluster while this group lists it, so update the members now.
+      // Update the group's outdated member list now. A node on that list cannot leave the cluster.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }
@@ -334,7 +337,7 @@ export class Groups {
     this.#lookSoon();
   }
 
-  /** Starts an election. A non-voter cannot, so it pings the voters to make them load the group. */
+  /** Starts an election. A non-voter instead pings the voters, so that they open the group. */
   #lead({ id: group, replica: { raft } }: Group): void {
     raft.campaignNow();
     if (raft.role !== 'learner') return;
@@ -387,11 +390,11 @@ export class Groups {
     return !staysAwake && usage.idleMs >= this.#port.sleepAfterMs;
   }
 
-  /** Whether this node may propose to unload the group. Only an idle leader may do so. */
+  /** Whether this node may propose to unload the group. Only the leader of an idle group may. */
   #mayOffer(hosted: HostedGroup): boolean {
     const replica = hosted.open?.group.replica;
     if (replica?.isReady !== true || hosted.isOffered || !this.#isUnused(hosted)) return false;
-    // Keep the group open while a follower lags. Closing it would compact away the missing entries.
+    // Closing a group compacts its log, so wait until every follower has all the log entries.
     const { progress, last } = replica.raft.status();
     return progress.every(({ match }) => match >= last);
   }
@@ -401,7 +404,7 @@ export class Groups {
     const { replica } = must(hosted.open, () => 'The Raft group is not loaded in memory').group;
     hosted.isOffered = true;
     const { group } = hosted.plan;
-    // Move the group to the end of the map, so that others are tried first next time.
+    // Move the group to the end of the map, so that other idle groups get their turn to unload.
     this.#groups.delete(group);
     this.#groups.set(group, hosted);
     const end = (): void => {

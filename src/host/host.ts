@@ -65,7 +65,7 @@ export class Host {
     replica.close();
   }
 
-  /** Schedules the pending work of `group` to run after the current events. */
+  /** Schedules the replica of `group` to do its pending work after the current callback ends. */
   schedule(group: GroupId): void {
     const replica = this.#replicas.get(group);
     if (replica === undefined || this.#closed) return;

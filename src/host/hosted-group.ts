@@ -45,7 +45,7 @@ export interface HostedGroup {
   durable: Index | null;
   /** Packets that arrived before the group was ready. */
   readonly waiting: { readonly from: NodeId; readonly packet: Packet }[];
-  /** Whether a local client is waiting for the group to wake. */
+  /** Whether a client on this node is waiting for the group to be loaded into memory. */
   isWanted: boolean;
   /** Whether the state machine is open or being opened. */
   isUsed: boolean;
@@ -69,8 +69,9 @@ export function logStartOf({ open }: HostedGroup): Index {
 }
 
 /**
- * Returns the members of a Raft group, as far as this node knows them. If the group is running with
- * chain replication instead, returns an empty list, because the catalog stores its members.
+ * Returns the members of a Raft group, as far as this node knows them. Returns an empty list for an
+ * open group that uses chain replication. The members of such a group are stored in the cluster's
+ * catalog of databases instead.
  */
 export function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
   const core = open?.group.replica.core;

@@ -175,7 +175,7 @@ test('makeReplica() does not apply overwritten entries that reappear after journ
   }
 });
 
-/** Finds a journal frame by searching for the value `byte`, and corrupts its header and data. */
+/** Corrupts the header and data of a journal frame whose data contains the value `byte`. */
 function loseFrame(disk: MemoryDisk, byte: number): void {
   for (const name of disk.list('/data/journal')) {
     const segment = `/data/journal/${name}`;

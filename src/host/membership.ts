@@ -16,15 +16,15 @@ const CHECK_INTERVAL_MS = 25;
 /** Interval at which the leader checks for lost or returning members. */
 const WATCH_MS = 1000;
 
-/** How long a voter must be unreachable before a standby replaces it. */
+/** How long a voter must be unreachable before a standby node is promoted in its place. */
 const LOST_MS = 10_000;
 
 /** Timeout for automatic membership changes. */
 const CHANGE_MS = 5000;
 
 /**
- * A warning is logged each time a learner has spent this many replication rounds without catching
- * up (Raft thesis, 4.2.1).
+ * A learner catches up in rounds, each of which sends it the entries that it still lacks (Raft
+ * thesis, 4.2.1). A warning is logged each time this many rounds have not been enough.
  */
 const ROUNDS_MAX = 10;
 
@@ -108,9 +108,11 @@ export class Membership {
   }
 
   /**
-   * Removes node `id` from the cluster. First, each database removes the node from its own members.
-   * That change may need the node's vote, so the node stays in the cluster until all databases are
-   * done. Call this only on the leader. An unknown id is not an error.
+   * Removes node `id` from the cluster. Each database has its own list of members, and must first
+   * remove the node from that list. A database may need the node's vote to do so. The node
+   * therefore stays in the cluster until all databases have removed it.
+   *
+   * Call this only on the leader. An unknown id is not an error.
    */
   remove(id: NodeId, deadline: number, done: (outcome: MembershipOutcome) => void): void {
     const { members } = this.config;
@@ -240,8 +242,8 @@ export class Membership {
   /** Whether a connected learner is waiting to be promoted. */
   #isWaiting(): boolean {
     const { members, learners, voters } = this.config;
-    // Use `filter`, not `some`, so that `#isLost` is called for every voter. That call tracks how
-    // long a node has been unreachable, and starts again from zero unless it is made regularly.
+    // Use `filter`, not `some`, so that `#isLost` is called for every voter. `#isLost` measures how
+    // long a node has been unreachable. The measurement resets if the node is not checked often.
     const lost = voters.filter((id) => this.#isLost(id));
     const isPlaceFree = lost.length > 0 || voters.length % 2 === 0;
     return members.some(({ id, role }) => {
@@ -280,8 +282,8 @@ export class Membership {
    * If this leader is leaving the cluster, transfers leadership to a voter that stays. Returns
    * whether a transfer was started.
    *
-   * The leader must know the members of every database, to decide when a node can be removed. A
-   * leaving node cannot know them, because the databases stop replicating to it.
+   * Before it removes a node, the leader must check that no database still uses that node. A leader
+   * that is leaving cannot make this check, because it stops receiving updates from the databases.
    */
   #yield(): boolean {
     const { members, voters } = this.config;
@@ -309,8 +311,9 @@ export class Membership {
   }
 
   /**
-   * Whether a learner has caught up. Each replication round ends when the learner has all entries
-   * that existed at its start. The learner has caught up once a round fits in an election timeout.
+   * Whether a learner has caught up with the leader. Progress is measured in rounds. A round ends
+   * when the learner has all entries that the leader had when the round began. The learner has
+   * caught up if it completes a round within one election timeout.
    */
   #isClose(id: NodeId): boolean {
     const now = this.#clock.now();

@@ -28,7 +28,10 @@ const CONFIG = { ...EMPTY_CONFIG, voters: ['a', 'b', 'c'], members: MEMBERS };
 const MARK = { index: 50, term: 1, config: CONFIG };
 const DIRECTORY = '/data/snapshots';
 
-/** A state machine that has applied 5 log entries. `restore` completes on a call of `takeOver`. */
+/**
+ * A state machine that has applied 5 log entries. Its `restore` method does not complete until the
+ * test calls `takeOver`.
+ */
 class SlowMachine extends IdleMachine {
   readonly restored: string[] = [];
   takeOver: (applied: number) => void = () => {};
@@ -43,7 +46,10 @@ class SlowMachine extends IdleMachine {
   }
 }
 
-/** The disk of a node that crashed after resetting its log, before loading the snapshot. */
+/**
+ * Returns the disk of a node that crashed while installing a snapshot. The node had already
+ * discarded its old log, but had not yet loaded the snapshot into its state machine.
+ */
 async function interrupted(clock: ManualClock): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const storage = openAll(disk, clock);

@@ -150,8 +150,8 @@ export class NodeHost implements TransportEvents {
     const restored = this.#ports.restored(CLUSTER_GROUP);
     this.#ports.transport.setHello(this.#hello());
     if (restored !== null && membersIn(restored).length > 0) {
-      // The cluster id is missing if the node crashed during bootstrap. No other node has seen an
-      // id in that case, so it is safe to generate a new one.
+      // The cluster id is missing if this node crashed while creating the cluster. An id is saved
+      // before it is sent to other nodes, so no node knows the lost id and a new one is safe.
       if (this.#cluster === null) this.#belongTo(this.#newCluster());
       this.#enter(restored);
       return true;
@@ -210,7 +210,7 @@ export class NodeHost implements TransportEvents {
     this.chains.leave(() => handOver(replicas, { clock: this.#ports.clock, timeoutMs }, done));
   }
 
-  /** Stops all groups and timers. The caller closes the ports. */
+  /** Stops all groups and timers. The caller must close the transport and the journal. */
   close(): void {
     this.#stopped = true;
     this.#joiner?.stop();
@@ -257,8 +257,8 @@ export class NodeHost implements TransportEvents {
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
     if (code === 'not-member') this.#roster.onRefused();
-    // These rejections are fatal, with one exception. If this node's cluster has several members,
-    // `wrong-cluster` may only mean that another cluster now uses one member's address.
+    // All recognized rejections stop this node, except `wrong-cluster` in a multi-node cluster.
+    // There the cause may be harmless: an unrelated node may have taken over a member's address.
     const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
     if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
   }
@@ -458,7 +458,10 @@ export class NodeHost implements TransportEvents {
     return opened;
   }
 
-  /** Handles a leader change. Rechecks member addresses, because only a leader can update them. */
+  /**
+   * Handles a leader change. If this node is the new leader, it updates any outdated member
+   * addresses in the cluster configuration.
+   */
   #onLeader({ membership }: Group, leader: NodeId | null): void {
     for (const hello of [this.self, ...this.#ports.transport.connected()])
       membership.onHello(hello);

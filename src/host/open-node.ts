@@ -401,9 +401,8 @@ async function makeTransport(
       zone,
       version,
       entryFormat,
-      // The cluster's initial members. `host.start()` also sets this field, but that is too late
-      // for a peer that connects earlier, because each peer gets this handshake only once per
-      // connection.
+      // The cluster's initial members. Set them now rather than wait for `host.start()` to do it. A
+      // peer may connect before that call, and the handshake is sent only once per connection.
       founders: parts.founders,
       recovering: [],
       peerAddress: ownAddress(options),

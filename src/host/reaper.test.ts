@@ -63,7 +63,7 @@ test('Reaper does not count downtime from periods when this node was not the lea
   clock.advance(1000);
   away.delete('b');
   clock.advance(LIMIT_MS);
-  // Node `b` restarts just when this node becomes leader again.
+  // Node `b` becomes unreachable again just as this node regains the leadership.
   away.add('b');
   state.isLeader = true;
   clock.advance(2000);

@@ -51,8 +51,9 @@ export class Reaper {
   }
 
   /**
-   * Returns the members that have been unreachable for too long. It queries the downtime of every
-   * member on each call, because `absence` resets a downtime that has not been queried recently.
+   * Returns the members that have been unreachable for too long. Each call must ask `absence`, the
+   * downtime tracker, about every member. If the tracker is not asked about a member for several
+   * seconds, it restarts that member's downtime at zero.
    */
   #due(): readonly Member[] {
     const { absence, limits, led } = this.#options;

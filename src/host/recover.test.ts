@@ -133,8 +133,9 @@ test('makeClusterAlone() can be repeated after a crash at any disk operation', a
       }
     }
   }
-  // Recovery updates the groups one after another. A crash in between leaves one group with the old
-  // voters (abc) and the other with the new voter (a). This outcome is allowed but not required.
+  // Recovery updates the two Raft groups one after another. After a crash in between, one group
+  // still has the voters a, b and c, and the other has only a. That outcome is valid, but it may
+  // not occur in this test, so leave it out of the comparison.
   seen.delete('new abc a');
   assert.deepEqual([...seen].sort(), ['new a a', 'new abc abc', 'old abc abc']);
 });

@@ -99,7 +99,8 @@ function writesFor({ group, last }: KeptGroup, storage: NodeStorage, self: Membe
   return [
     {
       ...write,
-      // If the database is ahead of the log, restart the log at the database's index.
+      // If the database has applied entries beyond the end of the log, treat the database as an
+      // installed snapshot. The log then continues after the last applied entry.
       installed: last.index > endOf(log).index ? { ...last, config } : null,
       entries: [{ index, term, kind: 'config', data: encodeConfig(config) }],
       commit: last.index,

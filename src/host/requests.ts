@@ -94,8 +94,9 @@ export class ClusterRequests {
       answer(null, encodeJoinAnswer({ cluster, members: membership.config.members }));
     };
     if (membership.isMember(member)) {
-      // The joining node is already a member, typically of a new cluster that has no leader yet.
-      // Start an election soon, because a majority of the voters may now be running.
+      // The joining node is already a member. This typically happens while the nodes of a new
+      // cluster are starting and have no leader yet. The request shows that one more member is
+      // running, so an election may now reach a majority. Start one soon.
       replica.raft.campaignSoon();
       this.#port.schedule();
       accept();

@@ -7,7 +7,7 @@ import type { Config, Member } from '../raft/config.ts';
  */
 export class Roster {
   readonly #self: Incarnation;
-  /** The data directory ids of the members whose removal is committed. */
+  /** The members whose removal is committed, each identified by its data directory's random id. */
   readonly removed: Set<Incarnation> = new Set();
   /** Whether a peer has reported that this node was removed. */
   #isRefused = false;

@@ -11,7 +11,7 @@ import type { RestoredGroup } from './node-ports.ts';
 /** How long the leader waits for the other members to save an idle group's data to disk. */
 const SETTLE_MS = 10_000;
 
-/** Maximum size of the uncompacted log that a sleeping group keeps in memory. */
+/** An idle group can be unloaded only if its log, which stays in memory, is at most this large. */
 const LOG_BYTES_MAX = 16_384;
 
 /** An idle group that is about to be unloaded. Its log must end at `at` on all members. */
@@ -20,7 +20,7 @@ export interface Sleeping {
   readonly at: Position;
 }
 
-/** A follower's handlers for the leader's requests to put a group to sleep. */
+/** A follower's handlers for the leader's requests to unload an idle group from memory. */
 export interface SleepHandlers {
   /**
    * Saves the group's data to disk. Calls `done` with the position of the last log entry, or with
@@ -42,8 +42,8 @@ export class SleepAgreement {
   readonly #channel: GroupId;
 
   /**
-   * Every request between nodes is addressed to a group. This class addresses all its requests to
-   * the group `channel`, so that group must never be unloaded.
+   * Every request between nodes must be addressed to a replication group. `channel` is the id of
+   * the group to which this class addresses its requests. That group must always stay in memory.
    */
   constructor(calls: Calls, channel: GroupId, handlers: SleepHandlers) {
     this.#calls = calls;
@@ -71,7 +71,7 @@ export class SleepAgreement {
     }
   }
 
-  /** Tells `members` to put the group to sleep, after all have agreed. */
+  /** Tells `members` to unload the idle group from memory. Call it after all have agreed. */
   tell(members: readonly NodeId[], sleeping: Sleeping): void {
     for (const member of members) this.#call(member, TOPIC.sleep, sleeping, () => {});
   }
@@ -91,8 +91,9 @@ export function hasCommands({ raft }: Replica, after: Index): boolean {
 }
 
 /**
- * Returns the position of the last log entry if the group can be unloaded now, otherwise null. If
- * the state machine is open (`hasMachine`), one condition is that it has applied all entries.
+ * Returns the position of the last log entry if the group can be unloaded from memory now,
+ * otherwise null. `hasMachine` tells whether the group's state machine is open. An open state
+ * machine must apply all entries before the group can be unloaded.
  */
 export function sleepPosition(replica: Replica, hasMachine: boolean): Position | null {
   const { raft } = replica;

@@ -268,9 +268,9 @@ export class SnapshotTraffic {
         repairing: () => this.#replica.damaged,
         applied: () => this.#replica.applied,
         tooOld: () => {
-          // The offered snapshot is older than this node's database, so ask for a newer one.
-          // Otherwise the leader would keep offering it: the leader knows only where this node's
-          // log ends, and not that the database is further ahead.
+          // The leader offered a snapshot that is older than this node's database. The leader
+          // cannot detect that, because it tracks only this node's log. Ask for a newer snapshot,
+          // or the leader would keep offering the same one.
           this.#askForCopy();
         },
         install: (mark, path, done) => {

@@ -5,14 +5,15 @@ import type { Disk } from '../storage/disk.ts';
 
 /**
  * The minimum interval between free space checks. A disk with more free space takes longer to fill,
- * so the interval is multiplied by the number of free GiB, up to `LOOK_MS_MAX`.
+ * so this value is multiplied by the number of free GiB. The result is capped at `LOOK_MS_MAX`.
  */
 const CHECK_INTERVAL_MS = 250;
 const LOOK_MS_MAX = 5000;
 
 /**
- * Writes are rejected when less than this much space is free. It is enough for the writes accepted
- * between two checks, if the journal and the database each grow by 64 MiB per second.
+ * Writes are rejected when less than this much space is free. Free space is checked only
+ * periodically, so this reserve must hold everything written between two checks. It assumes that
+ * the journal and the database each grow by at most 64 MiB per second.
  */
 const RESERVE_BYTES = 32 * 1024 * 1024;
 

@@ -64,7 +64,8 @@ export class NodePort implements Port {
       forward,
       acknowledge,
     };
-    // Only the request that commits needs an idempotency key.
+    // An idempotency key keeps a retry from committing twice. A request that may leave its
+    // transaction open is sent without one.
     const reply = mayStayOpen
       ? await database.execute(request)
       : await this.#names.send((key) => database.execute({ ...request, key }));
@@ -190,8 +191,9 @@ function transactionOf({ transaction, mayStayOpen }: SqlRequest): {
 }
 
 /**
- * Calls `run` with a `Reader` that stops waiting when `signal` is aborted. Removes the abort
- * listeners afterwards, because an application may use one signal for any number of requests.
+ * Calls `run` with a `Reader` (a waiting client) that reports a disconnect when `signal` is
+ * aborted. Removes the abort listeners afterwards. Otherwise they would accumulate on a signal that
+ * is used for many requests.
  */
 async function withReader<T>(signal: AbortSignal, run: (reader: Reader) => Promise<T>): Promise<T> {
   const { reader, release } = readerOf(signal);
@@ -202,7 +204,10 @@ async function withReader<T>(signal: AbortSignal, run: (reader: Reader) => Promi
   }
 }
 
-/** Adapts `signal` to a `Reader`. `release` removes the abort listeners that the reader added. */
+/**
+ * Creates a `Reader` (a waiting client) that reports a disconnect when `signal` is aborted. Call
+ * `release` to remove the reader's listeners from `signal`.
+ */
 function readerOf(signal: AbortSignal): { readonly reader: Reader; readonly release: () => void } {
   const listeners: (() => void)[] = [];
   const onDisconnect = (listener: () => void): void => {

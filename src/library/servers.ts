@@ -35,7 +35,7 @@ export interface HttpSettings {
 /** Settings of the gRPC server that clients connect to. */
 export type GrpcSettings = Omit<HttpSettings, 'allowOrigin' | 'writeQueue'>;
 
-/** A node's running client servers. HTTP and gRPC are both optional. */
+/** The running servers that a node's clients connect to. HTTP and gRPC are both optional. */
 export interface Servers {
   /** The URL of the HTTP server; null if it is off. */
   readonly httpUrl: string | null;

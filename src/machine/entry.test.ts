@@ -24,7 +24,7 @@ const HEADER: EntryHeader = {
   rows: null,
 };
 
-/** A sample reply, as stored in an entry. */
+/** A sample response to a client's write, in the form in which a log entry stores it. */
 const REPLY: KeptReply = {
   key: { client: 'c', number: 300, received: 2, since: 1, digest: 'd' },
   results: Uint8Array.of(123, 125),

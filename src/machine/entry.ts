@@ -41,7 +41,7 @@ const ENTRY_FORMAT_LEAST = 1;
 const HEADER_AT = 29;
 const DIGEST_BYTES = 16;
 
-/** Written when an entry has no optional header fields. The byte is their total length, 0. */
+/** The encoding of an empty list of optional header fields: just a length byte of 0. */
 const NO_FIELDS = Uint8Array.of(0);
 
 /** The empty reply list, for entries in which no request has an idempotency key. */

@@ -68,7 +68,7 @@ export class HeldStates {
     });
   }
 
-  /** Releases all held states, when the database is replaced or closed. */
+  /** Releases all snapshots. Called when the database is replaced or closed. */
   clear(): void {
     this.#cancellation.cancelled = true;
     this.#cancellation = { cancelled: false };

@@ -57,9 +57,9 @@ export function importFile(options: Import, done: (error: Error | null) => void)
     return;
   }
   const clockMs = Math.floor(clock.calendar());
-  // An imported file has no record of which client requests were already executed.
-  // `KeptReplies(index)` marks all requests before the import as unknown. A retry of such a request
-  // then fails, instead of possibly being executed twice.
+  // An imported file does not record which client requests were already executed. To avoid
+  // executing a request twice, `KeptReplies(index)` rejects retries of requests that were first
+  // sent before the import.
   const mark = { index, ...factsOf({ ...FIRST_STATE, clockMs }, new KeptReplies(index)) };
   runTask(writeCopy({ disk, clock, path }, pages, mark), cancellation, ({ error }) => {
     file.close();
@@ -100,8 +100,9 @@ class PlainPages implements BaseFile {
         'its text is UTF-16, but must be UTF-8. Load the output of "sqlite3 FILE .dump" instead',
       );
     }
-    // The page count in the header is valid only if these two fields match, because very old SQLite
-    // versions did not update it. If they differ, compute the page count from the file size.
+    // Very old SQLite versions did not update the page count in the header. The count is valid only
+    // if the header's "change counter" equals its "version-valid-for" number. Otherwise, compute
+    // the page count from the file size.
     const isValid = header.readUInt32BE(COUNTER_AT) === header.readUInt32BE(VALID_FOR_AT);
     const pageCount = isValid ? header.readUInt32BE(PAGE_COUNT_AT) : size / PAGE_BYTES;
     if (pageCount === 0 || !Number.isInteger(pageCount) || size < pageCount * PAGE_BYTES) {

@@ -15,7 +15,7 @@ export class KeptChanges {
   readonly #limits: () => DatabaseLimits;
   /** The row changes of the current transaction so far. It can span several log entries. */
   #parts: ChangeRecord[] = [];
-  /** Whether some row changes of the current transaction are missing from its log entries. */
+  /** Whether the current transaction changed the database without recording which rows changed. */
   #isUnknown = false;
 
   /** The database file `main` must be open. @throws {QuorliteError} `disk` on an I/O error */

@@ -51,7 +51,8 @@ test('find() distinguishes an evicted client from a new one', () => {
   const long = keep(keyOf(1, { client: 'long', since: 600 }), new Uint8Array(20_000));
   kept.add(601, [long]);
   assert.equal(found(kept, long.key), 'already-done');
-  // Client c1 has been evicted. A late commit of its request 2 must not make request 1 look new.
+  // Client c1 was evicted, so its request 1 is reported as 'forgotten'. Storing a reply for its
+  // request 2 must not change that, or a retry of request 1 would be executed again.
   kept.add(602, [keep(keyOf(2, { client: 'c1' }), reply)]);
   assert.equal(found(kept, keyOf(1, { client: 'c1' })), 'forgotten');
 });

@@ -73,9 +73,9 @@ export class KeptReplies {
   /** Adds the replies of a committed entry, and evicts the oldest clients if over a limit. */
   add(index: Index, replies: readonly KeptReply[]): void {
     for (const reply of replies) {
-      // A client's replies can be evicted while one of its requests waits to commit. Do not store
-      // that request's reply. If we did, the client's record would look complete, so a retry of an
-      // evicted request would be taken for a new request and executed again.
+      // Skip the reply if its client may have been evicted while the request waited to commit.
+      // Storing the reply would recreate the client's record without its earlier replies. A retry
+      // of an earlier request would then look new, and would be executed a second time.
       const { client, since } = reply.key;
       if (this.#clients.has(client) || since >= this.#forgotten) this.#add(index, reply);
     }
@@ -89,8 +89,9 @@ export class KeptReplies {
   }
 
   /**
-   * Encodes the replies for a checkpoint. It writes `#forgotten` and the number of clients, then
-   * each client's last log index and replies.
+   * Encodes the replies for a checkpoint. The output starts with the log index up to which replies
+   * may have been evicted, and the number of clients. Then, for each client, it has the log index
+   * of the client's last request and the client's replies.
    */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.#bytes + 64).varint(this.#forgotten);

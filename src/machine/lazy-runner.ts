@@ -54,8 +54,8 @@ export class LazyRunner {
   }
 
   /**
-   * Runs a request, or resumes it at `from`. `settings` holds the PRAGMA values to run it with,
-   * encoded by `packSettings`.
+   * Runs a request. To resume an unfinished request, pass its previous result as `from`. `settings`
+   * holds the PRAGMA values to use, encoded by `packSettings`.
    *
    * @throws if storage failed; uncommitted changes are then rolled back
    */

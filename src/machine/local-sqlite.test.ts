@@ -48,7 +48,8 @@ test('write() moves only potentially slow statements to a worker thread', () => 
     [rows(100_000, 'x'), true],
     [['INSERT INTO t (b) VALUES (?)', new Uint8Array(16_000)], false],
     [['INSERT INTO t (b) VALUES (?)', new Uint8Array(17_000)], true],
-    // Large values need a worker, because `instr` cannot be interrupted and takes 1 s on 64 KB.
+    // A statement that uses a large value must run on a worker thread. For example, `instr` can
+    // take 1 s on a 64 KB value and cannot be interrupted, so it would block the main thread.
     ["SELECT instr(zeroblob(17000), x'01')", true],
   ];
   for (const [said, isLong] of cases) {

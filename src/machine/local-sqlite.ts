@@ -30,8 +30,9 @@ const REQUEST_MS = 10;
 const VALUE_BYTES_MAX = 16_384;
 
 /**
- * A read moves to a worker thread after this many SQLite bytecode steps. They take about 40 µs,
- * which is close to the 50 µs that the move costs. A lookup by key needs only about 100 steps.
+ * A read moves to a worker thread after this many SQLite bytecode steps. That many steps take about
+ * 40 µs, and handing a read to a worker takes about 50 µs. A lookup by key needs only about 100
+ * steps, so it stays on the main thread.
  */
 const READ_STEPS = 2_000;
 const READ_RESULT_BYTES_MAX = 65_536;
@@ -51,7 +52,7 @@ const TEXT_LENGTH_MAX = 1000;
 /** Options of `LocalSqlite`. */
 export interface LocalSqliteOptions {
   readonly versions: PageVersions;
-  /** The checkpointed database file. It must be the same object that `versions` reads from. */
+  /** The database file on disk. It must be the same object that `versions` reads from. */
   readonly base: TimeLimitedBase;
   /** Returns the time that SQL date functions use for 'now', in milliseconds since 1970. */
   readonly calendar: () => number;
@@ -112,20 +113,20 @@ export class LocalSqlite {
    * Executes a write on top of all earlier changes, committed or not. The changed pages go into the
    * next log entry. Returns null if the write was not started and must run on a worker thread.
    *
-   * @throws after a failure that loses all changes that are not yet part of a log entry
+   * @throws on a severe failure. All changes that are not yet part of a log entry are then lost.
    */
   write(work: Work, settings: number): Done | Unfinished | null {
     const { maxBytes, changes } = this.#limits();
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
     this.#maxBytes = maxBytes;
     this.#records = changes;
-    // Track whether the next log entry will include a write that ran with row recording turned off.
-    // If no page changes are pending, earlier writes add nothing to that entry and do not count.
+    // Several writes can share one log entry. Remember whether any of them ran without recording
+    // its changed rows (`changes` is false). Earlier writes count only if they left modified pages.
     this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
     return this.#run(this.#writing, work, this.#writeLimits, settings);
   }
 
-  /** Returns the rows changed since the last call, or null if not all were recorded. */
+  /** Returns the rows changed since the last call, or null if any write did not record its rows. */
   takeRows(): PackedBody | null {
     const isWhole = this.#records && !this.#hasUnrecorded;
     this.#hasUnrecorded = false;

@@ -26,7 +26,10 @@ export interface LongCommand {
   readonly reader: Reader | undefined;
 }
 
-/** The PRAGMA values and the timestamp that a write inherits from the previous writes. */
+/**
+ * State that carries over from one write to the next: the PRAGMA values, and a timestamp that keeps
+ * 'now' in SQL date functions from running backward.
+ */
 type WriteContext = Pick<LongWrite, 'settings' | 'clockMs'>;
 
 /** Options of `LongCommands`. */
@@ -48,8 +51,8 @@ export class LongCommands {
   readonly #options: LongCommandsOptions;
   #next: LongCommand | null = null;
   /**
-   * Prevents the release of the database version on which the worker thread started its current
-   * command or transaction.
+   * Keeps an old version of the database readable for the worker thread. It is the version that was
+   * current when the thread's command or transaction began.
    */
   #pin: Pin | null = null;
   /** Incremented when this node stops leading, so that late results of a worker are ignored. */

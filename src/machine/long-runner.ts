@@ -61,7 +61,7 @@ export interface LongRunnerOptions {
   readonly reader: number;
   /** Directory for temporary files. */
   readonly directory: string;
-  /** Approximate size of one entry before compression. */
+  /** Approximate size of each log entry that a large write is split into, before compression. */
   readonly entryBytes: number;
   /** User-defined SQL functions. */
   readonly functions?: readonly SqlFunction[];
@@ -69,7 +69,7 @@ export interface LongRunnerOptions {
   readonly clock: Pick<Clock, 'now' | 'calendar'>;
 }
 
-/** Runs requests on a worker thread, where the main thread's tight limits do not apply. */
+/** Runs SQL requests on a worker thread, so that slow ones do not block the main thread. */
 export class LongRunner {
   readonly #options: LongRunnerOptions;
   readonly #reader: PageReader;
@@ -82,7 +82,10 @@ export class LongRunner {
    * explicitly and unused ones would pile up until garbage collection.
    */
   #memory: SharedArrayBuffer | null = null;
-  /** The Raft term of the previous write. When the term changes, cached pages are discarded. */
+  /**
+   * How many times this node had lost leadership as of the previous write. When the count changes,
+   * cached pages are discarded, because they may hold changes that were never committed.
+   */
   #term = 0;
   /** The database size limit that is set on the write connection. */
   #maxBytes = 0;
@@ -126,8 +129,8 @@ export class LongRunner {
   }
 
   /**
-   * Returns a connection factory for the file `name`. The `used` and `closed` hooks do nothing,
-   * because a worker has only two connections and never needs to close an idle one.
+   * Returns a connection factory for the file `name`. The `used` and `closed` hooks exist to find
+   * idle connections to close. They do nothing here, because a worker has only two connections.
    */
   #connectionsTo(name: string, readOnly: boolean): Connections {
     return {
@@ -258,7 +261,10 @@ export class LongRunner {
     return this.#recorder.take().map(packBody);
   }
 
-  /** Rolls back and closes the connection, whose cache may hold pages that were never committed. */
+  /**
+   * Rolls back any open transaction and closes the write connection. Closing discards the
+   * connection's page cache, which may hold changes that were never committed.
+   */
   #forget(): void {
     this.#open = null;
     this.#writing.close();

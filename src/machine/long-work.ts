@@ -66,7 +66,7 @@ export interface Written {
   readonly rows: readonly PackedBody[] | null;
   /** Where to resume the request after applying these changes, or null if it is finished. */
   readonly rest: Unfinished | null;
-  /** Whether a transaction is still open. If so, the worker thread keeps its changes. */
+  /** Whether a transaction is still open. If so, its changes stay on the worker thread for now. */
   readonly transaction: TransactionState;
 }
 
@@ -76,7 +76,10 @@ export interface LongWork {
   read(job: LongRead, timeoutMs: number, settle: Settle<Uint8Array>): () => void;
   /** Starts a write. Returns a function that cancels it, which makes it fail with an error. */
   write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void;
-  /** Starts a backup; `settle` receives its last chunk. Returns a function that cancels it. */
+  /**
+   * Starts a backup, and returns a function that cancels it. The data is sent through
+   * `job.channel`. `settle` is notified when the backup has finished or failed.
+   */
   backup(job: LongBackup, settle: Settle<Uint8Array>): () => void;
   close(): Promise<void>;
 }
@@ -97,8 +100,8 @@ const BEGINS = /^\s*BEGIN\b/i;
 const ENDS = /\b(?:COMMIT|END|ROLLBACK)\b/i;
 
 /**
- * Returns true if the SQL text shows that the request stays inside one transaction and leaves it
- * open. The check is approximate, so it can also return false for such a request.
+ * Returns true if the whole request runs inside one transaction and leaves that transaction open.
+ * Only keywords in the SQL text are checked, so false negatives are possible.
  */
 export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'continues'>): boolean {
   const { statements } = work;

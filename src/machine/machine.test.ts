@@ -38,7 +38,7 @@ test('an empty entry discards the incomplete transaction of an earlier leader', 
   const before = group.log.length;
   group.append(group.finish().entries);
   group.elect(group.node(1), before + 2);
-  // Append an empty entry, as the leader does for a read that goes through the log.
+  // Make the new leader append a log entry that contains no changes.
   group.append([group.leader.machine.seal()]);
   group.commit();
   assert.equal(group.leader.value(COUNT), 0);

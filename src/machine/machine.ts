@@ -104,7 +104,7 @@ export class DatabaseMachine implements Machine {
   /** If true, no checkpoint is written, because the database has failed or is being replaced. */
   #isBroken = false;
   readonly #callbacks = new PendingCallbacks();
-  /** The database settings, such as PRAGMA values, in one number. Includes uncommitted changes. */
+  /** Settings such as PRAGMA values, packed into one number. They may not be committed yet. */
   #settings: number;
 
   constructor(options: DatabaseMachineOptions) {
@@ -189,8 +189,8 @@ export class DatabaseMachine implements Machine {
     if (this.closedBy !== 0) return moved();
     const request: ExecutedWork = { ...work, mode: 'write', mayStayOpen };
     if (!this.#long.isOpen) this.#abandon();
-    // A request with an idempotency key may be retried, so it must not be committed in part. Run it
-    // on a worker thread, which makes the changes of all its statements commit together.
+    // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
+    // statements could commit separately, run it on a worker thread, which commits them together.
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || leavesOpen({ work: request, continues })) {
@@ -208,18 +208,18 @@ export class DatabaseMachine implements Machine {
       this.#long.give({ work: request, from: outcome, deadline, key, reader });
       return null;
     } catch (error) {
-      // This is fatal: the failure also rolled back earlier commands that are not in the log yet.
+      // This is fatal, because the failure also undid earlier commands that were not yet logged.
       this.#fail(error);
       return NO_BYTES;
     }
   }
 
-  /** The group id of the database that will replace this one, or 0. If not 0, writes fail. */
+  /** The group id of a database that is replacing this one, which blocks writes. 0 if none. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
   }
 
-  /** Sets `closedBy` and returns whether it changed. The next log entry replicates the value. */
+  /** Records that database `by` is replacing this one (0: none). Returns false if unchanged. */
   setClosedBy(by: GroupId): boolean {
     const isChanged = by !== this.closedBy;
     this.#settings = withCloser(this.#settings, by);
@@ -262,7 +262,7 @@ export class DatabaseMachine implements Machine {
       const { results, rest, settings, transaction } = written;
       if (settings !== null) this.#settings = settings;
       const result = rest === null ? results : null;
-      // Store the result for retries. If it is null (not finished), a retry gets an error.
+      // Save the result for retries. If statements remain to run, save null, so that a retry fails.
       if (key !== null && transaction === 'none') this.#replies.add(key, result);
       done({ entries: this.#makeAll(written), result, transaction });
     });
@@ -279,7 +279,7 @@ export class DatabaseMachine implements Machine {
     this.#versions.dropAfter(Math.max(this.#sequence.last.index, this.#versions.committed));
   }
 
-  /** Makes all nodes take a snapshot at the next log entry, so that their data can be compared. */
+  /** Makes each node snapshot its database as of the next log entry, to compare the copies. */
   holdNext(): void {
     this.#holdsNext = true;
   }
@@ -331,7 +331,7 @@ export class DatabaseMachine implements Machine {
   }
 
   /**
-   * Streams a backup of the committed data to `channel`, except that `settle` gets the last chunk.
+   * Backs up the committed data. The last chunk goes to `settle`, all earlier ones to `channel`.
    * The backup reads from a snapshot, and fails if the node discards that snapshot to free memory.
    *
    * @throws {QuorliteError} `overloaded`
@@ -459,7 +459,7 @@ export class DatabaseMachine implements Machine {
 
   #make(body: PackedBody, fields: Pick<Fields, 'begins' | 'ends' | 'holds' | 'rows'>): Uint8Array {
     const clockMs = this.#calendar();
-    // Replies are logged to answer retries. Put them in the transaction's last entry.
+    // A transaction's last log entry stores its replies, so a retried request gets the same reply.
     const replies = fields.ends ? this.#replies.take() : NO_REPLIES;
     return this.#sequence.make(body, { ...fields, clockMs, settings: this.#settings, replies });
   }

@@ -3,8 +3,8 @@ export class PendingCallbacks {
   readonly #answers = new Set<() => void>();
 
   /**
-   * Returns a wrapper that calls `done` at most once. If that has not happened when `close` is
-   * called, `done` receives the value of `otherwise()`.
+   * Registers the callback `done`, and returns a wrapper that calls it at most once. If `close`
+   * runs before the wrapper is called, `close` calls `done` with the result of `otherwise()`.
    */
   add<T>(done: (outcome: T) => void, otherwise: () => T): (outcome: T) => void {
     const tell = (outcome: T): void => {

@@ -6,7 +6,7 @@ import { makeChannel, receivePieces, sendPiece } from './piece-channel.ts';
 
 const LENGTHS = [1, 1000, 262_144, 1_000_000, 5, 600_000];
 
-/** Worker code that sends one piece of each length. */
+/** Worker thread code that sends one chunk of bytes for each size in `LENGTHS`. */
 const SENDER = `
   const { parentPort, workerData } = require('node:worker_threads');
   import(workerData.module).then(({ sendPiece }) => {

@@ -18,7 +18,10 @@ export interface Query {
   readonly timeoutMs: number;
   /** The snapshot to read, from `DatabaseMachine.keep`. Default: the latest committed data. */
   readonly at?: KeptState | null;
-  /** If set, rows are streamed through this shared buffer, and only the last chunk is returned. */
+  /**
+   * If set, the result is streamed to the caller in chunks through this shared buffer. The query's
+   * normal result then contains only the final chunk.
+   */
   readonly channel?: SharedArrayBuffer | undefined;
 }
 

@@ -10,7 +10,8 @@ test('the reply to a write is not committed with an earlier entry that has no re
   const earlier = replies.take();
   replies.add(key, Uint8Array.of(1));
   replies.commit(1, earlier);
-  // The leader changes before the write is committed, so a retry must execute it.
+  // Simulate a leader change before the write commits. The write's reply must be forgotten, so that
+  // a retry executes the write again.
   replies.drop();
   assert.equal(replies.find(key), null);
 });

@@ -18,7 +18,7 @@ export class Replies {
     this.#kept = kept;
   }
 
-  /** The replies of committed entries. */
+  /** The replies to committed requests, stored so that retries can be answered. */
   get kept(): KeptReplies {
     return this.#kept;
   }
@@ -48,7 +48,7 @@ export class Replies {
     return this.#forNextEntry.splice(0);
   }
 
-  /** Stores the replies of a committed entry. */
+  /** Saves the replies carried by a committed log entry, to answer retries of their requests. */
   commit(index: Index, replies: readonly KeptReply[]): void {
     if (replies.length === 0) return;
     this.#kept.add(index, replies);

@@ -25,25 +25,26 @@ export function unpackSettings(packed: number): Settings {
 }
 
 /**
- * Reads from a database's packed settings the id of the replication group that is replacing the
- * database. Returns 0 if there is none. A database rejects writes while it is being replaced.
+ * Returns the id of the replication group that will take this database's place, or 0 if the
+ * database is not being replaced. `packed` is the database's settings, encoded as one number.
  */
 export function closedBy(packed: number): GroupId {
   return Math.floor(packed / CLOSED_BY);
 }
 
 /**
- * Returns a copy of the database settings `packed` that names `group` as the replication group that
- * is replacing the database. Pass 0 if the database is not being replaced.
+ * `packed` is a database's settings, encoded as one number. Returns that number, updated to record
+ * that replication group `group` will take the database's place. A `group` of 0 records that the
+ * database is not being replaced.
  */
 export function withCloser(packed: number, group: GroupId): number {
   return (packed % CLOSED_BY) + CLOSED_BY * group;
 }
 
 /**
- * Converts packed settings to the single byte that log entries and checkpoints store. If the
- * database is being replaced, `packed` includes the id of the replication group that replaces it.
- * That id may not fit in the byte, so the byte has a one-bit flag and the id is stored separately.
+ * Converts a database's settings (`packed`) to the one byte that log entries and checkpoints store.
+ * While the database is being replaced, `packed` includes the id of its replacement. That id may
+ * not fit in a byte, so it is stored separately. The byte records only whether there is such an id.
  */
 export function settingsByte(packed: number): number {
   return withCloser(packed, closedBy(packed) === 0 ? 0 : 1);

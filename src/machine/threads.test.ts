@@ -146,8 +146,8 @@ test('long jobs leave one thread free for short jobs', async (t) => {
     return ended;
   });
   const short = fixture.run('a', time);
-  // Only two of the four endless jobs may keep a thread. The third is aborted and put back in the
-  // queue after one second. The same happens to the fourth a second later.
+  // One of the three threads is reserved for short jobs, so only two endless jobs may keep running.
+  // The third endless job is aborted and requeued after one second, and the fourth a second later.
   fixture.clock.advance(1000);
   fixture.clock.advance(1000);
   assert.match(await short, /^a /);
@@ -223,8 +223,10 @@ test('an idle thread yields its slot to another database, unless it holds state'
     [idle, keeper, waiting].map(({ threads }) => threads.count),
     [0, 1, 1],
   );
-  // The three pools may have two threads in total, so this job stops the thread of `waiting`. The
-  // two threads that ran 'keep' hold state and cannot be stopped, so job 'c' times out.
+  // The pools `idle`, `keeper` and `waiting` share a limit of two threads. To run the next job,
+  // `idle` stops the thread of `waiting` and starts its own. Both remaining threads have then run a
+  // 'keep' job, which leaves state in a thread so that it cannot be stopped. Job 'c' therefore gets
+  // no thread and times out.
   assert.match(await idle.run('keep'), /^keep 2 /);
   const late = waiting.run('c');
   waiting.clock.advance(100);

@@ -2,9 +2,10 @@
 export const PAGE_BYTES = 4096;
 
 /**
- * Read access to `main.db`. Each thread has its own instance. A checkpoint may overwrite a page
- * during a read, but it first copies the old content to memory. After reading the file, a caller
- * must therefore check memory again, as `PageView.read` does.
+ * Read access to the database file `main.db`. Each thread has its own instance. A checkpoint may
+ * overwrite a page while a thread is reading it, but first saves the old page in memory. After
+ * reading a page from the file, the caller must therefore look for such a saved copy and prefer it.
+ * See `PageView.read`.
  */
 export interface BaseFile {
   /** Number of pages in the file, including those written by other threads before the call. */

@@ -55,7 +55,7 @@ export class BodyWriter {
 /** Iterates over the changed pages in the body of a log entry. */
 export class BodyReader {
   page = 0;
-  /** Whether the page starts as all zeros before its ranges are applied. */
+  /** Whether the current page is new. Its changes are then applied to a page of zeros. */
   isNew = false;
   readonly #body: Uint8Array;
   #at = 0;

@@ -18,7 +18,7 @@ import { WalReader, WalWriter } from './sqlite-wal.ts';
 /** Pages moved from `main.db-wal` into `main.db` in one turn of the event loop. */
 const PAGES_PER_TURN = 64;
 
-/** While pages are moved into `main.db`, it is synced once per this many event loop turns. */
+/** The number of event loop turns between syncs of `main.db` while pages are copied into it. */
 const TURNS_PER_SYNC = SYNC_EVERY_BYTES / PAGE_BYTES / PAGES_PER_TURN;
 
 /** Number of checksums copied per turn of the event loop. Together they occupy one megabyte. */

@@ -1,4 +1,4 @@
-/** Test helpers that run SQLite on a virtual file backed by page versions. */
+/** Test helpers that run SQLite on a virtual database file that the test provides. */
 import type { Connection } from '../engine/connection.ts';
 import type { Heap, VirtualFile } from '../engine/files.ts';
 import { loadModule } from '../engine/module.ts';

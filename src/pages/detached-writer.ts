@@ -66,8 +66,8 @@ export class DetachedWriter {
   /**
    * Starts a transaction. Call it after `reader.begin`.
    *
-   * The SQLite connection may have cached data from writes that were later rolled back. In that
-   * case, the caller must close the connection before calling this method.
+   * If the SQLite connection has seen writes that were later rolled back, close the connection
+   * before calling this method, because it may still have cached data from those writes.
    */
   begin(): void {
     this.#draft.restart(this.#reader.pageCount);

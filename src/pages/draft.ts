@@ -35,9 +35,9 @@ export class Draft {
    * numbers are new, and have no previous content.
    */
   #keptPages = 0;
-  /** Changed pages that `seal` has not encoded yet, in descending order. */
+  /** The changed pages that remain to be encoded into a log entry, highest page number first. */
   readonly #unsealed: number[] = [];
-  /** The pages that the latest call of `seal` encoded. */
+  /** The pages that were encoded into the most recent log entry. */
   readonly #sealed: number[] = [];
   /**
    * Number of page writes that failed. After a failure the pending changes may be inconsistent,
@@ -183,7 +183,7 @@ export class Draft {
     const old = this.slotOf(page);
     if (old !== 0 && slots.isMemory(old)) return slots.load(old, old);
     const slot = slots.take(page);
-    // Allocating the slot may have moved the old content to the temporary file.
+    // Look up the page's previous slot again: to free memory, `take` may have moved pages to disk.
     const moved = this.slotOf(page);
     this.#changed.set(page, slot);
     if (moved !== 0) slots.free(moved);
@@ -193,10 +193,11 @@ export class Draft {
 
   /**
    * Loads the old content of `page`, so that the log entry can store only the difference. Returns
-   * the memory slot with that content, or 0 (a page of zeros) if the page is new or damaged.
+   * the number of the memory slot with that content. For a new or damaged page, returns slot 0,
+   * which holds zeros.
    *
-   * Damage can be ignored, because the new content cannot depend on the damaged content. If SQLite
-   * had tried to read the damaged page, that read would have failed.
+   * A damaged page is not an error here. Reading it would have failed, so SQLite must have
+   * overwritten it without using its old content.
    */
   #loadBase(page: number): number {
     if (page > this.#keptPages) return 0;

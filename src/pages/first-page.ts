@@ -29,7 +29,7 @@ export interface FirstPage {
   readonly validFor: number;
 }
 
-/** Converts page 1 to its on-disk form, in place. Returns the replaced values. */
+/** Overwrites header fields of page 1 for storage on disk. Returns their original values. */
 export function toDisk(page: Uint8Array, stamp: number): FirstPage {
   const view = viewOf(page);
   const formats = view.getUint16(FORMATS_AT);
@@ -49,8 +49,9 @@ export function toPlain(page: Uint8Array, isWal: boolean): void {
 }
 
 /**
- * Restores the header fields of page 1 that `toDisk` overwrote. Returns false, and changes nothing,
- * if the page was not written by the checkpoint that `first.stamp` identifies.
+ * Converts page 1 from its on-disk form back to its in-memory form, using the header values saved
+ * in `first`. Returns false, and changes nothing, if those values were saved by a different
+ * checkpoint than the one that wrote the page.
  */
 export function fromDisk(page: Uint8Array, first: FirstPage): boolean {
   const view = viewOf(page);

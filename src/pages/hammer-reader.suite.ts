@@ -131,7 +131,7 @@ class HammerReader {
     // corruption. Running a search first refreshes the cache.
     this.#ask(`SELECT count(*) FROM words WHERE words MATCH 'alpha'`);
     const result = this.#ask('PRAGMA integrity_check');
-    // integrity_check reports an unreadable page as corruption instead of failing.
+    // If a page read throws, integrity_check only reports corruption. Rethrow the original error.
     if (this.#sqlite.failure !== null) throw this.#sqlite.failure;
     this.#expect(result === 'ok', () => result);
   }

@@ -296,7 +296,7 @@ export class Hammer {
     }
   }
 
-  /** Makes a random change to the database. This covers the workload's rarer, larger operations. */
+  /** Runs a randomly chosen operation of a less common kind, such as a bulk update or VACUUM. */
   #change(random: (bound: number) => number): void {
     const [kind, from] = [random(60), random(9000)];
     if (kind < 10)
@@ -340,7 +340,7 @@ export class Hammer {
     this.#propose(parts);
   }
 
-  /** Appends the leader's entry bodies to the log. */
+  /** Appends one log entry for each element of `parts`, which holds the leader's page changes. */
   #propose(parts: readonly Uint8Array[]): void {
     for (const [i, body] of parts.entries()) {
       const entry = { version: ++this.#version, body, isLast: i === parts.length - 1 };
@@ -350,7 +350,7 @@ export class Hammer {
     this.#counts.entries += parts.length;
   }
 
-  /** Runs a long transaction on another connection, as if it were on another thread. */
+  /** Runs a long transaction on a separate SQLite instance, as a worker thread would. */
   #transactDetached(random: (bound: number) => number): void {
     this.#close();
     const { versions, file } = this.#leader;

@@ -41,7 +41,8 @@ test('PageVersions stays consistent when memory is full', TIMEOUT, async () => {
   const { spilledBytes } = await hammer({
     ...LARGE_LIMITS,
     memoryBytes: MIB / 4,
-    // When memory runs out, the writer reclaims pages even from a stalled reader, whose read fails.
+    // Allow reads to fail. When memory runs out, the writer frees old page versions even if a slow
+    // reader still needs them.
     mayLoseSnapshot: true,
     cachePages: 10,
     bodyBytesMax: 10_000,

@@ -153,7 +153,8 @@ function crashEverywhere(place: Place, change: Change): void {
 
 test('the state that MainFile recovers after a crash survives a power loss', () => {
   const images = someImages(1, 2, 10);
-  // Repeat the last version, so that its checkpoint writes only a new log index and metadata.
+  // Add a version that is identical to the last one. Saving it changes no page contents, only the
+  // stored log index and metadata.
   const versions = new RecordedVersions([...images, ...images.slice(-1)]);
   const last = images.length;
   const base = stateDisk();

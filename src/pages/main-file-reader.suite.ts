@@ -69,7 +69,8 @@ function read({ module, pages, number, main, stop }: ReaderTask): ReaderReport {
       connection.exec(`BEGIN; ${check}; ${check}; COMMIT`);
       transactions++;
     } catch (error) {
-      // The test allows so little memory that a slow reader's snapshot may be discarded.
+      // A "took too long" error is expected. The test sets a low memory limit, so the snapshot that
+      // a slow reader uses may be discarded.
       const { failure } = sqlite;
       if (!/took too long/.test(String(failure))) problem = `${String(error)}, ${String(failure)}`;
       sqlite.forgetFailure();

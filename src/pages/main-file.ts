@@ -112,8 +112,9 @@ export class MainFile implements BaseFile {
   }
 
   /**
-   * Makes the newest committed version durable, with the digest and metadata in `facts`. Readers on
-   * other threads are not disturbed. `done` receives the checkpoint's index and metadata.
+   * Writes the newest committed version of the database to disk, together with `facts` (its digest
+   * and metadata). Other threads can keep reading meanwhile. `done` receives the checkpoint's Raft
+   * index and metadata.
    */
   checkpoint(versions: VersionedPages, facts: CheckpointInfo, done: Done<StateMark>): void {
     const pages = new PinnedPages(versions, this.#replacement);

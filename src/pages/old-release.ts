@@ -13,8 +13,9 @@ const FIRST_CELL_AT = 12;
 const LEVELS_MAX = 20;
 
 /**
- * How many bytes at the start of the WAL file are searched for the name of release 0.1's internal
- * table. A database that was never checkpointed has its schema only in the WAL file.
+ * A database from release 0.1 is recognized by the name of an internal table. Until the first
+ * checkpoint, that name appears only in the WAL file. This many bytes at the start of the WAL file
+ * are therefore searched too.
  */
 const LOG_BYTES = 16 * PAGE_BYTES;
 

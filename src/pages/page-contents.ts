@@ -8,8 +8,9 @@ export interface SharedContents {
 }
 
 /**
- * Page contents by slot number. Slots below `memorySlots` are in shared memory, the others in a
- * temporary file. A *position* is the slot number times 4096 plus an offset in the page.
+ * Stores the contents of database pages in numbered slots, one page per slot. The first
+ * `memorySlots` slots are in shared memory, and the rest are in a temporary file. A byte is
+ * addressed by its *position*: the slot number times 4096, plus the offset in the page.
  */
 export class PageContents {
   readonly memorySlots: number;

@@ -21,11 +21,12 @@ export const PAGES_MAX: number = 2 ** 24;
 const SLOTS_MAX = 2 ** 25;
 
 /**
- * Size of the record that describes one stored version of a page.
- *
- * The record starts with two doubles: the version number, and the database version for which this
- * page version must be kept. Three 32-bit integers follow: the slot of the next older version, the
- * page number, and a flag that is 1 if the file main.db has the same content.
+ * Size of the record that describes one stored version of a page. Its fields are:
+ * - double: the version number
+ * - double: a database version that is in use and still needs this page content
+ * - int32: the slot (storage location) of the page's next older version
+ * - int32: the page number
+ * - int32: 1 if this page content is also in the database file
  */
 const RECORD_BYTES = 32;
 const DOUBLES = RECORD_BYTES / 8;
@@ -114,8 +115,8 @@ export class PageIndex {
   }
 
   /**
-   * An old page version is kept while a database version that contains it is pinned (in use).
-   * Returns the database version for which `slot` is kept, or -1 if none is recorded.
+   * Returns the database version that is in use and still needs the old page content in `slot`.
+   * Returns -1 if no such version is recorded.
    */
   retainingPin(slot: number): number {
     return this.#doubles[slot * DOUBLES + RETAINING_PIN] ?? 0;

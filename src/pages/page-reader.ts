@@ -58,8 +58,8 @@ export class PageReader implements State {
   }
 
   /**
-   * Copies `length` bytes at `offset` of the database to position `at` of the buffer `into`. They
-   * must all be within one page.
+   * Copies `length` bytes from position `offset` in the database to position `at` in the buffer
+   * `into`. The range to copy must not cross a page boundary.
    *
    * @throws {QuorliteError} `timeout` if the version being read has been discarded
    * @throws {DamagedPage}

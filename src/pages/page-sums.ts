@@ -60,8 +60,9 @@ export class PageSums {
   }
 
   /**
-   * Returns whether `bytes` match the checksum of `page`. Some header fields of page 1 are altered
-   * on disk, so their original values are first restored in `bytes`.
+   * Returns whether `bytes`, read from disk, match the checksum of `page`. Checksums cover the
+   * in-memory form of a page. Page 1 has a slightly different header on disk, so for that page this
+   * method first converts `bytes` in place to the in-memory form.
    */
   accepts(page: number, bytes: Uint8Array): boolean {
     return (page !== 1 || fromDisk(bytes, this.firstPage)) && checksum(bytes) === this.get(page);

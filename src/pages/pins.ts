@@ -29,13 +29,13 @@ export class Pins {
     return pin;
   }
 
-  /** Whether a pin that `pin()` returned still holds `version`. */
+  /** Whether `version` was pinned with `pin()` and is not yet released. */
   isOwned(version: number): boolean {
     for (const pin of this.#owned) if (pin.version === version) return true;
     return false;
   }
 
-  /** Whether a pin that `pin()` returned still holds a version older than `version`. */
+  /** Whether a version older than `version` was pinned with `pin()` and is not yet released. */
   isOwnedBefore(version: number): boolean {
     for (const pin of this.#owned) if (pin.version < version) return true;
     return false;

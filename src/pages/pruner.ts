@@ -12,8 +12,8 @@ export interface PrunerOptions {
 }
 
 /**
- * Frees old versions of pages once no reader needs them. A reader "pins" the database version that
- * it reads. For that reader, only the page versions that it can see are kept.
+ * Frees old versions of database pages. Each reader registers ("pins") the database version that it
+ * reads. An old page version is kept only while it belongs to a pinned database version.
  */
 export class Pruner {
   readonly pins: Pins;
@@ -23,8 +23,8 @@ export class Pruner {
   readonly #quarantine: Quarantine;
   #committed: State = { version: 0, pageCount: 0 };
   /**
-   * For each database version that a reader uses, the pages whose old content is kept for that
-   * reader. If several versions need the same content, only the oldest version lists the page.
+   * Maps a database version that is still being read to the numbers of the pages whose old content
+   * it needs. Content that several versions need is listed only under the oldest of them.
    */
   readonly #held = new Map<number, number[]>();
 
@@ -55,8 +55,8 @@ export class Pruner {
       const pin = this.pins.find(page, version, until);
       if (pin === -1) this.remove(slot);
       else {
-        // This version of the page is still needed. If it is outdated, remember to prune the page
-        // again when its readers finish. A current version is pruned when a commit replaces it.
+        // This version of the page is still needed. If a commit has already replaced or removed it,
+        // record it so that it is freed when its readers finish.
         if (until !== Number.POSITIVE_INFINITY || page > pageCount) this.#hold(page, slot, pin);
         oldest = slot;
       }
@@ -64,7 +64,7 @@ export class Pruner {
       slot = older;
     }
     // The oldest remaining version of the page may have been moved from memory to a temporary file.
-    // If main.db has the same content, drop that copy, because reading main.db is just as fast.
+    // Drop that version if the database file has the same content, since either file is as fast.
     if (oldest !== 0 && !this.#slots.isMemory(oldest) && index.isSaved(oldest)) {
       this.remove(oldest);
     }
@@ -101,9 +101,8 @@ export class Pruner {
   }
 
   /**
-   * Frees the old pages that are kept for the oldest database version that is still being read. The
-   * reads of that version then fail. Versions that the current thread is using are skipped, because
-   * they cannot be revoked. Returns false if no version can be revoked.
+   * Frees space by revoking the oldest database version that is kept only for readers on other
+   * threads. Those reads then fail. Returns false if there is no such version.
    */
   revokeOldest(): boolean {
     let oldest = Number.POSITIVE_INFINITY;
@@ -118,8 +117,8 @@ export class Pruner {
   }
 
   /**
-   * Makes all reads of database versions older than `version` fail. Only reads on other threads can
-   * be failed, so this throws `reason` instead if the current thread is using such a version.
+   * Aborts other threads' reads of database versions older than `version`. If the current thread is
+   * itself using such a version, aborts nothing and throws `reason`.
    */
   revokeBefore(version: number, reason: Error): void {
     if (this.pins.isOwnedBefore(version)) throw reason;

@@ -50,7 +50,10 @@ export class Quarantine {
     this.#pages.length = kept;
   }
 
-  /** Frees all slots. If a reader does not finish its page lookup in time, its read fails. */
+  /**
+   * Frees all quarantined memory slots. Waits briefly for threads that may still be reading from
+   * them. If a thread takes too long, its read is made to fail.
+   */
   forceFree(): void {
     for (let polls = 1; this.#slots.length > 0; polls++) {
       if (polls % POLLS_MAX === 0) this.#readers.revokeLookups(this.#pages);

@@ -43,8 +43,8 @@ export function pageCountAt(version: number): number {
 }
 
 /**
- * Generates log entry bodies. A test may discard an entry and generate its version again. It then
- * passes a different `attempt` to `make`, so that the two entries have different page contents.
+ * Generates the contents of log entries. Each entry creates one version of the database. To get
+ * different page contents for the same version, call `make` with a different `attempt` number.
  */
 export class RaceBodies {
   readonly #memory = new SharedArrayBuffer(2 * PAGE_BYTES);
@@ -77,7 +77,7 @@ export function judge(words: Int32Array, page: number, version: number): string 
     );
   }
   const pattern = words[2];
-  // Check only a sample of the page's content. Checking all of it would take longer than the read.
+  // For speed, check only every 31st word of the page.
   for (let i = WORDS - 1; i > PAGE_COUNT_WORD; i -= 31) {
     if (words[i] !== pattern) return `page ${page} at version ${version} has inconsistent bytes`;
   }

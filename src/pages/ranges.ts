@@ -14,9 +14,8 @@
 import { PAGE_BYTES } from './base-file.ts';
 
 /**
- * An upper bound on the encoded size of one page's changes. Each changed range needs a header, but
- * the unchanged bytes between two ranges are omitted, which saves at least as much space. The total
- * can therefore exceed the page size by only a few bytes.
+ * An upper bound on the encoded size of one page's changes. The worst case is a page in which all
+ * bytes changed, plus a few bytes of headers.
  */
 const ADDED_BYTES_MAX = PAGE_BYTES + 64;
 
@@ -41,7 +40,7 @@ export class RangeWriter {
   length = 0;
   readonly #memory: Buffer;
   readonly #words: BigInt64Array;
-  /** The encoded bytes. This is not a Buffer, because `take` needs a `slice` that makes a copy. */
+  /** The encoded bytes. A Uint8Array is used because its `slice` copies, unlike a Buffer's. */
   #output = new Uint8Array(2 * ADDED_BYTES_MAX);
   /** Offset in memory of the page being encoded. */
   #page = 0;

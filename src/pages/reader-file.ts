@@ -4,8 +4,9 @@ import type { PageReader } from './page-reader.ts';
 import { READER_SETTINGS } from './settings.ts';
 
 /**
- * Offset of the change counter in SQLite's file header. Reads return the database version in this
- * field, so that SQLite drops its page cache whenever the version changes.
+ * Offset of the change counter in SQLite's file header. When SQLite reads the header, we replace
+ * the counter with the database's version number. SQLite drops its page cache when the counter
+ * changes, so it never uses cached pages of another version.
  */
 const COUNTER_AT = 24;
 /** Offset of the header's version-valid-for number, which must equal the change counter. */
@@ -82,8 +83,9 @@ export class ReaderFile implements VirtualFile {
   }
 
   /**
-   * Writes the database's 4-byte version number at address `at`, within the buffer that SQLite is
-   * reading into (`length` bytes at address `to`). Does nothing if `at` is outside that buffer.
+   * Overwrites a 4-byte header field at address `at` with the database's version number. Does
+   * nothing unless the field is inside SQLite's read buffer, which has `length` bytes and starts at
+   * address `to`.
    */
   #putVersion(at: number, to: number, length: number): void {
     if (at < to || at + 4 > to + length) return;

@@ -111,7 +111,7 @@ export class Readers {
     }
   }
 
-  /** Revokes the pins of all readers on versions `from` to `to`, inclusive. */
+  /** Cancels every read transaction whose database version is from `from` to `to`, inclusive. */
   revoke(from: number, to: number): void {
     for (const number of this.#numbers) {
       const line = lineOf(number);
@@ -135,7 +135,7 @@ export class Readers {
     return pages;
   }
 
-  /** Revokes the pins of all readers that are looking up one of `pages`. */
+  /** Cancels the read transaction of every reader that is currently looking up one of `pages`. */
   revokeLookups(pages: readonly number[]): void {
     for (const number of this.#numbers) {
       const word = lineOf(number) * LINE_WORDS;
@@ -156,7 +156,10 @@ export interface KeptState extends State {
   release(): void;
 }
 
-/** Lets one reader, on any thread, pin a database version. `number` comes from `Readers.add`. */
+/**
+ * Lets one reader, on any thread, pin a database version so that it stays readable. The constructor
+ * takes the reader number that `Readers.add` returned.
+ */
 export class ReaderPin implements State {
   version = 0;
   pageCount = 0;
@@ -174,8 +177,8 @@ export class ReaderPin implements State {
   }
 
   /**
-   * Pins the newest committed version, so that it stays readable. If `at` is given, pins that
-   * version instead. In that case the writing thread must hold its own pin on `at` throughout.
+   * Pins the newest committed database version, so that it stays readable. If `at` is given, pins
+   * that version instead. The writing thread must then also keep `at` pinned until this read ends.
    */
   begin(at?: State): void {
     const words = this.#words;
@@ -194,7 +197,7 @@ export class ReaderPin implements State {
     } while (at === undefined && Atomics.load(words, TICKET) !== ticket);
   }
 
-  /** Releases the pin. */
+  /** Ends the read transaction, so that its database version no longer has to be kept readable. */
   end(): void {
     this.#transaction = 0;
     Atomics.store(this.#words, this.#line * LINE_WORDS + TRANSACTION, 0);

@@ -41,7 +41,8 @@ export const DETACHED_SETTINGS: FixedSettings = fix({
   // In this mode, SQLite checks before each transaction whether the file has changed.
   locking_mode: ['normal'],
   journal_mode: ['truncate'],
-  // `memory` is allowed too, because we briefly switch to it to drop all temporary objects.
+  // SQLite drops all temporary tables when `temp_store` changes. We trigger that by briefly
+  // switching to `memory`, so that value must be allowed too.
   temp_store: ['file', '1', 'memory', '2'],
 });
 

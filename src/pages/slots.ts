@@ -155,7 +155,10 @@ export class Slots {
     return slot < this.contents.memorySlots;
   }
 
-  /** Returns `slot` if it is in memory. Otherwise loads it into `scratch` and returns that. */
+  /**
+   * Returns a memory slot that holds the content of `slot`. This is `slot` itself if it is in
+   * memory. Otherwise the content is read from disk into the slot `scratch`, which is returned.
+   */
   load(slot: number, scratch: number): number {
     if (this.isMemory(slot)) {
       this.#recent[slot] = 1;
@@ -167,8 +170,8 @@ export class Slots {
   }
 
   /**
-   * Frees memory until the reserve of free slots is restored. It first evicts pages that main.db
-   * also has, and then moves the least recently used pages to the temporary file.
+   * Frees memory slots until `#reserve` of them are free. It first evicts pages that are already
+   * saved in the database file, and then moves the least recently used pages to the temporary file.
    */
   #refillReserve(): void {
     const { memorySlots } = this.contents;
@@ -178,7 +181,8 @@ export class Slots {
       if (this.#recent[this.#evictionCursor] === 0 && this.#owner.evict(this.#evictionCursor))
         missing--;
     }
-    // Allow two passes over the slots, because the first may only clear "recently used" flags.
+    // Go through the slots up to twice. The first pass skips recently used slots and clears their
+    // flags, so that the second pass can free them.
     for (let step = 0; step < 2 * memorySlots && missing > 0; step++) {
       const slot = this.#hand;
       this.#hand = slot + 1 < memorySlots ? slot + 1 : FIRST_SLOT;

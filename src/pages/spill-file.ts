@@ -20,14 +20,14 @@ export class SpillFile {
     this.#path = path;
   }
 
-  /** Reads up to `length` bytes at `position` into `into`, starting at `at`. */
+  /** Reads up to `length` bytes from file offset `position` to offset `at` of the buffer `into`. */
   read(position: number, length: number, into: Uint8Array, at: number): void {
     this.#descriptor ??= this.#attempt('open', () => fs.openSync(this.#path, 'r'));
     const descriptor = this.#descriptor;
     this.#attempt('read', () => fs.readSync(descriptor, into, at, length, position));
   }
 
-  /** Writes `length` bytes of `from`, starting at `at`, to `position` in the file. */
+  /** Writes `length` bytes from offset `at` of the buffer `from` to file offset `position`. */
   write(position: number, length: number, from: Uint8Array, at: number): void {
     this.#descriptor ??= this.#attempt('create', () => this.#create());
     const descriptor = this.#descriptor;

@@ -99,8 +99,9 @@ export class WalReader {
     if (this.pageCount !== 0 || this.#file.read(this.#frame, this.#position) < FRAME_BYTES)
       return 0;
     this.#position += FRAME_BYTES;
-    // A commit frame has a nonzero page count, which makes the next call return 0. Any later frames
-    // are ignored, because they come from another program, such as the sqlite3 shell.
+    // Only a commit frame has a nonzero page count. Storing that count makes the next call return
+    // 0. Quorlite writes one transaction per WAL, so any frames after the commit frame come from
+    // another program, such as the sqlite3 shell, and are ignored.
     const page = this.#view.getUint32(0);
     if (page !== 0) this.pageCount = this.#view.getUint32(WORD);
     return page;

@@ -13,7 +13,7 @@ export type StateFileName =
   | 'main.state'
   | 'main.state.next';
 
-/** The location of a database directory or snapshot file, with the disk and clock to use. */
+/** The path of a database directory or snapshot file, and the disk and clock used to access it. */
 export interface StatePlace {
   readonly disk: Disk;
   readonly clock: Clock;

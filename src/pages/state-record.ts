@@ -45,7 +45,7 @@ export interface StoredState {
   readonly sums: PageSums;
 }
 
-/** Writes the trailer: page checksums, metadata and the final record. */
+/** Writes the file's trailer: page checksums, metadata, and a record that describes both. */
 export function* writeState(writer: PieceWriter, { mark, sums }: StoredState): Task<void> {
   const end = sums.pageCount + 1;
   let sum = 0;
@@ -100,7 +100,7 @@ export function* readState(
   return { mark: { index: record.index, digest: record.digest, metadata }, sums };
 }
 
-/** Encodes the final record, without its leading checksum. */
+/** Encodes the fixed-length record at the end of the file. The caller prepends the checksum. */
 function encodeRecord({ mark, sums }: StoredState): Uint8Array {
   const { index, digest, metadata } = mark;
   assert(

@@ -1,4 +1,4 @@
-/** Helpers for tests of on-disk state: recorded versions of a real database, and checks. */
+/** Test helpers that record successive versions of a database and compare files with them. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -140,7 +140,7 @@ export class RecordedVersions implements VersionedPages {
   }
 }
 
-/** The digest and metadata that tests store with a version. */
+/** Returns a dummy digest and dummy metadata for a checkpoint of database version `version`. */
 export function factsOf(version: number): CheckpointInfo {
   return {
     digest: new Uint8Array(16).fill(version),
@@ -179,7 +179,10 @@ export function save(main: MainFile, versions: RecordedVersions, version: number
   return settle((done) => main.checkpoint(versions, factsOf(version), done));
 }
 
-/** Checks every byte of `main` against the recorded pages for its checkpoint index. */
+/**
+ * Checks that the database file `main` exactly matches the version that was last checkpointed.
+ * `versions` provides the expected pages. Returns the number of that version.
+ */
 export function checkPages(main: MainFile, versions: RecordedVersions): number {
   const index = main.mark?.index ?? 0;
   assert.equal(main.pageCount, versions.pageCount(index));
@@ -196,8 +199,8 @@ export function checkPages(main: MainFile, versions: RecordedVersions): number {
 }
 
 /**
- * Checks that the older `version` is still readable during a checkpoint. Each of its pages must be
- * either unchanged in `main.db` or preserved in memory.
+ * Checks that a running checkpoint has not destroyed `version`, an earlier version of the database.
+ * Each page of that version must still be in `main.db`, or have been saved in memory.
  */
 export function checkOldPages(main: MainFile, versions: RecordedVersions, version: number): void {
   const into = new Uint8Array(PAGE_BYTES);

@@ -17,7 +17,8 @@ test('StoredPages.read() retries during a concurrent write, and returns a whole 
     sums.set(2, checksum(NEW));
     sums.end();
   };
-  // For each read: the bytes that the file returns, and the writing thread's next action.
+  // Each pair scripts one read of the fake file. It holds the bytes to return, and a function that
+  // simulates what a concurrent writer does right after that read.
   const reads: [Uint8Array, () => void][] = [
     [OLD.with(0, 9), () => sums.begin()],
     [NEW.with(0, 9), () => {}],

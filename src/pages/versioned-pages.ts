@@ -32,7 +32,10 @@ export class PinnedPages implements BaseFile {
   readonly #pin: PinnedVersion;
   readonly #cancellation: Cancellation;
 
-  /** The caller must cancel `cancellation` when a snapshot replaces the database. */
+  /**
+   * If a snapshot replaces the database, these pages become invalid. The caller must then signal
+   * that through `cancellation`.
+   */
   constructor(versions: VersionedPages, cancellation: Cancellation) {
     this.#versions = versions;
     this.#pin = versions.pin();

@@ -56,7 +56,7 @@ class Pages {
     this.#saved = checkpoint(this.versions, this.file, this.#saved);
   }
 
-  /** Pages of memory and of the temporary file that are in use. */
+  /** The number of pages in use, counting those in memory and those spilled to a temporary file. */
   get used(): number {
     const { memoryShare, spilledBytes } = this.versions.usage;
     const { memory } = this.versions.share;

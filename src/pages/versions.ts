@@ -48,8 +48,8 @@ interface Entry extends State {
 }
 
 /**
- * Maximum number of snapshots kept for read transactions. Snapshots and reader threads share a
- * fixed number of reader slots, so this limit leaves some slots for the threads.
+ * Maximum number of snapshots kept for read transactions. Each snapshot and each reader thread
+ * needs a slot in a table of fixed size. This limit keeps snapshots from taking all the slots.
  */
 const KEPT_MAX = 64;
 
@@ -142,8 +142,8 @@ export class PageVersions {
 
   /**
    * Opens the database file for SQLite's single write connection. Close that connection before
-   * calling `apply`, `discard`, `dropAfter` or `reset`. These methods change pages that the
-   * connection may have cached, so any later write on the connection fails.
+   * calling `apply`, `discard`, `dropAfter` or `reset`, because these methods make its page cache
+   * stale. If the connection is left open, its later writes fail.
    */
   openWriter(heap: Heap): WriterFile {
     const opened = this.#changes;
@@ -166,7 +166,10 @@ export class PageVersions {
     return this.#draft.seal(bytesMax);
   }
 
-  /** Records the changes that `seal` just encoded as the uncommitted version `version`. */
+  /**
+   * Call after `seal` has encoded the pending page changes as a log entry. Stores those changes as
+   * a new, uncommitted database version. `version` is the index of that log entry.
+   */
   sealed(version: number): void {
     this.#append(version, (take) => this.#draft.release(take));
   }
@@ -226,7 +229,8 @@ export class PageVersions {
     const pageCount = entries.at(-1)?.pageCount ?? pagesBefore;
     this.#publish({ version, pageCount });
     for (const { pages } of entries) for (const page of pages) this.#pruner.prune(page);
-    // If the database shrank, also prune the pages past its new end. No log entry lists them.
+    // If the database shrank, also free unneeded versions of the pages that were cut off. The loop
+    // above covers only pages that the log entries wrote.
     for (let page = pageCount + 1; page <= pagesBefore; page++) {
       if (this.#index.head(page) !== 0) this.#pruner.prune(page);
     }
@@ -257,9 +261,9 @@ export class PageVersions {
    * Keeps a snapshot of the committed version for later reads. The caller must release the snapshot
    * exactly once. The snapshot may be discarded earlier if space runs out.
    *
-   * `share` is the fraction of the snapshot limit, `KEPT_MAX`, that applies to this call.
+   * At most `KEPT_MAX` snapshots can be open. Pass a `share` below 1 to apply a lower limit.
    *
-   * @throws {QuorliteError} `overloaded` if that many snapshots are already open
+   * @throws {QuorliteError} `overloaded` if `share * KEPT_MAX` snapshots are already open
    */
   keep(share: number = 1): KeptState {
     if (this.#keptCount >= share * KEPT_MAX) {
@@ -294,7 +298,8 @@ export class PageVersions {
   }
 
   /**
-   * Copies a page of a pinned version to `into` at `at`. A page never written reads as zeros.
+   * Copies `page`, as of database version `version`, into the buffer `into` at offset `at`. The
+   * caller must keep that version readable with a pin. An unwritten page reads as zeros.
    *
    * @throws {DamagedPage}
    */
@@ -345,7 +350,10 @@ export class PageVersions {
     this.#pruner.prune(page);
   }
 
-  /** Reports that `main.db` has every page as of `version`, so these pages can be evicted. */
+  /**
+   * Called when a checkpoint has written all changes up to `version` to `main.db`. The written
+   * pages may then be evicted from memory.
+   */
   checkpointed(version: number): void {
     this.#saved = version;
     this.#pruner.observe(this.#committed);
@@ -429,7 +437,8 @@ export class PageVersions {
     this.#pruner.observe(this.#committed);
     this.#pruner.reclaim();
     // If the temporary file is too large, abort the reads of the oldest version to free its pages.
-    // The space may be freed only after a delay, so a loop here could abort too many reads.
+    // Do this only once per call. The space may not be freed at once, so repeating until the file
+    // is small enough could abort more reads than necessary.
     if (this.#slots.spilled > this.#spilledMax) this.#pruner.revokeOldest();
   }
 

@@ -232,8 +232,8 @@ class IncomingHandshake implements ConnectionOwner {
     connection.channel = theirs.channel;
     this.#transcript = { dialler: bytes, acceptor: ours };
     const problem = preambleProblem(this.#context, theirs);
-    // If the two preambles are incompatible, close without an explanation. The peer runs the same
-    // check on the preamble that was just sent, so it finds the problem itself.
+    // A preamble (the first bytes sent) gives the protocol version and whether a secret is used. On
+    // a mismatch, send no error message: the peer sees the same mismatch in this node's preamble.
     if (problem !== null) this.#closeWith(NO_BYTES, problem);
   }
 

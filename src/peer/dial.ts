@@ -66,7 +66,7 @@ export class Link implements ConnectionOwner {
   readonly #events: LinkEvents;
   #control: Connection | null = null;
   #bulk: Connection | null = null;
-  /** The peer's identity, known once its first welcome frame arrives. */
+  /** The peer's identity, or null until the peer has sent it during the handshake. */
   #identity: Identity | null = null;
   #handshake: { readonly channel: Channel; transcript: Transcript; hello: Uint8Array } | null =
     null;

@@ -190,9 +190,9 @@ export function encodeRefusal(
 /**
  * Decodes a refusal frame, or returns null if `frame` is not one.
  *
- * A node shuts down when it is refused for certain reasons, such as `not-member`. A forged frame
- * must not cause that. If the HMAC is invalid, a warning is therefore put in front of the reason
- * text, so that the text no longer matches any of those reasons.
+ * If the frame's HMAC is invalid, the returned reason is prefixed with a warning. A node shuts down
+ * when it recognizes certain reasons, such as `not-member`. It does not recognize a prefixed
+ * reason, so a forged frame cannot shut it down.
  */
 export function decodeRefusal(
   frame: Frame,

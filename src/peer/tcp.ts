@@ -255,9 +255,8 @@ export class TcpTransport implements Transport {
     },
     onRefused: ({ target: { address, temporary } }, reason) => {
       this.#context.logger.debug?.('connection refused by a peer', { address, reason, temporary });
-      // This node may shut down when it learns that a peer refused it. So ignore refusals on
-      // temporary links, which this node opens in response to a connection from an unknown node.
-      // Otherwise such a node could shut this one down.
+      // A refusal can make this node shut down, and an unknown node must not be able to cause that.
+      // So ignore refusals on temporary links, which are opened only to reply to unknown nodes.
       if (!temporary) this.#emitLater((events) => events.onRefused(address, reason));
     },
   };

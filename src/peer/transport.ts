@@ -73,9 +73,9 @@ export interface TransportEvents {
    */
   admit(peer: Hello): string | null;
   /**
-   * Called each time a handshake with an address passed to `connect` is rejected by either side,
-   * for example because the nodes belong to different clusters. If the peer could not prove that it
-   * knows the cluster secret, `reason` begins with a note that says so.
+   * Called when this node dials `address` and either side rejects the handshake, for example
+   * because the nodes belong to different clusters. If the peer did not prove that it knows the
+   * cluster secret, `reason` begins with a warning about that.
    */
   onRefused(address: Address, reason: string): void;
 }

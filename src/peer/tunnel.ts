@@ -45,7 +45,8 @@ export class TunnelRefusal extends Error {
 
 /**
  * Returns the error for an unexpected HTTP status. A 5xx status counts as a temporary failure,
- * because a proxy returns it while the node behind it is down. Any other status is a refusal.
+ * because proxies respond with 5xx while the remote node is down. Any other status means that the
+ * remote node rejected the transport.
  */
 export function statusError(transport: string, status: number): Error {
   const detail = `HTTP status ${status}`;

@@ -1,7 +1,10 @@
 import type { Address, Incarnation, NodeId } from '../base/ids.ts';
 import type { MemberRole } from '../base/role.ts';
 
-/** A member of a group. Consensus depends only on its id and on whether it is a witness. */
+/**
+ * A member of a replication group. The consensus algorithm uses only the member's id and whether it
+ * is a witness (a node that stores the log but no database).
+ */
 export interface Member {
   readonly id: NodeId;
   /**

@@ -65,7 +65,7 @@ export interface ConfirmedRead {
 }
 
 /**
- * Asks the driver to send a snapshot to a follower that needs entries which are no longer in the
+ * Asks the caller to send a snapshot to a follower that needs entries which are no longer in the
  * log. The snapshot must include all entries up to `minimum`.
  */
 export interface SnapshotRequest {
@@ -73,7 +73,7 @@ export interface SnapshotRequest {
   readonly minimum: Position;
 }
 
-/** The actions that the Raft core asks its driver to perform. Lists may be empty. */
+/** The actions, such as I/O, that the Raft algorithm asks its caller to perform. */
 export interface Effects<Sent = Message> {
   readonly write: Write | null;
   /** Messages that can be sent immediately, in parallel with the disk write. */
@@ -97,6 +97,6 @@ export interface Effects<Sent = Message> {
    */
   readonly recovering: boolean | null;
   readonly snapshots: readonly SnapshotRequest[];
-  /** Protocol violations by peers. The driver reports each one and closes the connection. */
+  /** Protocol violations by peers. The caller must report each one and disconnect that peer. */
   readonly protocolErrors: readonly { readonly from: NodeId; readonly reason: string }[];
 }

@@ -3,11 +3,11 @@ import { drawTimeout } from './state.ts';
 import type { State } from './state.ts';
 
 /**
- * Multiplied by `failoverDelayMs`, this gives the minimum delay before a node retries an election
- * that it started because its connection to the leader closed.
+ * When its leader disconnects, a node starts an election early. That election fails if the other
+ * voters have not yet noticed that the leader is gone. The node then waits at least this many times
+ * `failoverDelayMs` before it retries.
  *
- * Such an election fails if the other voters have not yet noticed that the leader is gone. The
- * delay allows for a network round trip and two disk syncs. It doubles with each retry, until it
+ * The wait allows for a network round trip and two disk syncs. It doubles with each retry, until it
  * reaches the election timeout.
  */
 const FAILOVER_RETRY_DELAYS = 4;
@@ -60,7 +60,10 @@ export function scheduleFailover(state: State): void {
   timer.dueMs = Math.min(timer.dueMs, state.now + Math.max(before, 0) * settings.failoverDelayMs);
 }
 
-/** Delays this node's failover campaign, so that another candidate's campaign can finish. */
+/**
+ * A node starts an election early when its leader disconnects. This function delays that election,
+ * so that another node that is already a candidate has time to win.
+ */
 export function postponeFailover(state: State): void {
   const { timer } = state;
   if (timer.failoverCampaigns === null && !timer.failoverArmed) return;
@@ -81,7 +84,10 @@ export function shortenUnfitTimer(state: State): void {
   timer.dueMs = Math.min(timer.dueMs, state.now + drawPause(state));
 }
 
-/** Returns the delay before the next failover campaign, or null to use the normal timeout. */
+/**
+ * After its leader disconnects, a node retries failed elections sooner than usual. Returns the
+ * delay before the next such retry, or null if the normal election timeout applies.
+ */
 function drawRetry(state: State): number | null {
   const { timer, settings } = state;
   if (timer.failoverCampaigns === null) return null;

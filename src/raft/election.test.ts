@@ -373,7 +373,7 @@ test('E15: after a stall a follower reads queued messages before it times out', 
   cluster.deliver({ to: 'n2' });
   cluster.tick('n2');
   assert.equal(cluster.role('n2'), 'follower');
-  // If no heartbeat is queued, the follower starts an election on the second tick.
+  // n3 stalls too, but receives no heartbeat afterwards. Its second tick starts an election.
   cluster.now += 3000;
   cluster.tick('n3');
   cluster.tick('n3');

@@ -64,8 +64,8 @@ export function onPreVote(state: State, message: PreVote): void {
   else if (!hearsLeader(state, to) && !isUpToDate(message.last, state.log.lastPosition)) {
     shortenUnfitTimer(state);
   }
-  // Grant with the term that the candidate proposed. Reject with our own term, so that a candidate
-  // that is behind can adopt it.
+  // If the pre-vote is granted, the reply carries the term that the candidate proposed. Otherwise
+  // it carries this node's term, so that a candidate with an older term can catch up.
   const replyTerm = granted ? term : state.term;
   state.outbox.send({ kind: 'pre-vote-reply', from: state.id, to, term: replyTerm, granted });
 }
@@ -73,7 +73,8 @@ export function onPreVote(state: State, message: PreVote): void {
 /** Grants at most one vote per term, to a candidate whose log is up to date (Raft §5.2, §5.4.1). */
 export function onVote(state: State, message: Vote): void {
   const { from: to } = message;
-  // The previous leader's lease may still be valid, even if this node is already in a newer term.
+  // Refuse to vote while the last known leader may still hold its read lease. That lease can be
+  // valid even after this node has moved to a newer term.
   const isLeased = state.settings.leases && !message.transfer && hearsLeader(state, to);
   const granted = !isLeased && mayVote(state, message, false);
   if (granted) {

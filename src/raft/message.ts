@@ -5,7 +5,10 @@ import type { Entry, Index, Position, Term } from './entry.ts';
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's term. In a pre-vote request or grant, the proposed next term. */
+  /**
+   * The sender's current term. Exception: a pre-vote request, and a reply that grants it, carry the
+   * term in which the candidate wants to be elected.
+   */
   readonly term: Term;
 }
 
@@ -86,14 +89,18 @@ export interface AppendReply extends Envelope {
   readonly hint: Position | null;
   /** The follower may have lost acknowledged entries and must not count towards a quorum. */
   readonly recovering: boolean;
-  /** Whether the follower is suitable as leader; see `Fitness`. */
+  /** Whether the follower considers itself suitable to become the leader. */
   readonly fit: boolean;
   /**
-   * The `readSequence` of the append being answered. Set to 0 when acknowledging a snapshot, or
-   * when rejecting a message from an older term.
+   * A copy of `readSequence` from the leader's append message. The leader uses it to confirm its
+   * leadership for pending reads. It is 0 if this reply acknowledges a snapshot or rejects a
+   * message from an older term.
    */
   readonly readSequence: number;
-  /** The `sentAtMs` of the append being answered. Set to 0 in the same cases as `readSequence`. */
+  /**
+   * A copy of `sentAtMs` from the leader's append message. It is 0 if this reply acknowledges a
+   * snapshot or rejects a message from an older term.
+   */
   readonly sentAtMs: number;
 }
 

@@ -68,13 +68,13 @@ export class Progress {
   /** Whether the peer last reported itself as suitable to be leader. */
   fit = true;
   /**
-   * The latest leadership check that the peer has answered. The leader numbers these checks, and
-   * serves a waiting read once a majority has answered.
+   * The sequence number of the latest heartbeat round that the peer has answered. Before serving a
+   * read, the leader confirms that it still leads by waiting for a majority to answer a new round.
    */
   readEcho = 0;
   /** The send time, on the leader's clock, of the latest message that the peer answered. */
   sentAtEchoMs: number = Number.NEGATIVE_INFINITY;
-  /** The highest commit index sent to the peer. Only entries already sent to the peer count. */
+  /** The highest log index that the peer has been told is committed. */
   toldCommit: Index = 0;
   /** Whether to send the commit index without delay, because a read on the peer waits for it. */
   noticeNow = false;
@@ -108,7 +108,10 @@ export class Progress {
     return this.#snapshotIndex;
   }
 
-  /** The index up to which this peer counts towards a commit quorum; 0 while it is recovering. */
+  /**
+   * The last log index that the leader counts as stored on this peer when it commits entries. It is
+   * 0 while the peer is recovering from a possible loss of entries.
+   */
   get counted(): Index {
     return this.recovering ? 0 : this.#match;
   }
@@ -162,7 +165,7 @@ export class Progress {
     this.becomeProbe(next);
   }
 
-  /** Stops probing until the peer responds. */
+  /** Stops sending probes (appends that test where the logs match) until the peer responds. */
   pauseProbe(): void {
     this.#probeSent = true;
   }
@@ -205,7 +208,8 @@ export class Progress {
   heartbeatAnswered(): void {
     this.#probeSent = false;
     if (this.#state === 'replicate' && this.recovering) {
-      // The peer needs an append to finish recovering, even if there are no new entries.
+      // The peer may have lost entries. Only an append message can confirm that its log is complete
+      // again, so send one even if there are no new entries.
       this.verifyDue = true;
     } else if (this.#state === 'replicate' && this.inflight.count > 0) {
       this.verifyDue = this.#match === this.#matchAtHeartbeat;

@@ -155,7 +155,10 @@ export class Raft {
     campaignNow(this.#state);
   }
 
-  /** Returns the effects of all inputs since the last call, or null if there are none. */
+  /**
+   * Returns the work that the caller must now do, such as messages to send and entries to write.
+   * Each item is returned only once. Returns null if there is no work.
+   */
   takeEffects(): Effects | null {
     return takeEffects(this.#state);
   }

@@ -41,7 +41,8 @@ test('D2: a new leader confirms no read before an entry of its term is committed
   cluster.wire = [];
   cluster.readIndex('n2', 1);
   cluster.readIndex('n3', 2);
-  // Heartbeat replies alone are not enough to confirm the read.
+  // The new leader must not confirm the read yet, even after a round of heartbeats. It first has to
+  // commit an entry of its own term.
   cluster.now += 100;
   cluster.tick('n2');
   cluster.deliver({ kind: 'heartbeat' });

@@ -11,8 +11,9 @@ import type { Leader, State } from './state.ts';
 // index once it has proved that it was still the leader after the read was requested. The proof is
 // that a quorum replies to a message sent after the request.
 //
-// A late reply to an older message proves nothing. To tell the two apart, the leader groups reads
-// into numbered rounds. Its messages carry the latest round number, and replies repeat that number.
+// Replies to messages sent before the request do not count. To recognize them, the leader groups
+// reads into numbered rounds. Its messages carry the latest round number, and replies repeat that
+// number.
 
 /** Registers a local read. Works in any role. */
 export function registerRead(state: State, context: number): void {
@@ -119,9 +120,10 @@ function finish(state: State, leader: Leader, round: Round): void {
 }
 
 /**
- * Tries to answer followers' read requests before a quorum has replied to the heartbeats of
- * `round`. By sending a request, a follower has itself confirmed the leader for that read. The
- * request is answered if its sender, the leader and the nodes that have replied form a quorum.
+ * Answers followers' read requests early, where possible. Before a read, a quorum must confirm that
+ * this node is still the leader. The leader itself counts toward that quorum, as do the nodes that
+ * replied to the heartbeats of `round`. The requesting follower counts too, because its request
+ * shows that it accepts this leader.
  */
 function finishRemotes(state: State, leader: Leader, round: Round): void {
   if (round.remotes.length === 0) return;
@@ -150,7 +152,10 @@ function answer(state: State, leader: Leader, remote: RemoteRead, index: Index):
   state.outbox.answerRead({ to: remote.from, requestId: remote.requestId, index });
 }
 
-/** Returns the latest read round that the voter `id` has confirmed. */
+/**
+ * Returns the highest round number that the voter `id` has sent back in a reply. Such a reply
+ * confirms this node's leadership for the reads of that round (a numbered batch of reads).
+ */
 function echoOf(state: State, leader: Leader, id: NodeId): number {
   if (id === state.id) return state.readSequence;
   const progress = leader.peers.get(id);

@@ -27,10 +27,13 @@ export function trust(state: State, verified: Index): void {
 }
 
 /**
- * Checks whether a recovering node has all committed entries again. Its log is known to match the
- * leader's up to index `verified`, which must be at least the leader's commit index. The entry at
- * the commit index must also be from the current term, because a new leader's commit index can be
- * out of date. If both conditions hold, recovering mode ends once the entries are on disk.
+ * Checks whether a node that lost log entries has all committed entries again. `verified` is the
+ * index up to which its log is known to match the leader's. Two conditions must hold:
+ * - `verified` has reached the leader's commit index.
+ * - The entry at that commit index is from the current term. Otherwise the leader is new, and its
+ *   commit index may be out of date.
+ *
+ * The node then leaves recovering mode as soon as the entries are on disk.
  */
 export function considerRecovered(state: State, message: Append, verified: Index): void {
   if (!state.recovering || state.recoveredTicket !== null) return;

@@ -283,7 +283,7 @@ test('R10: a follower acknowledges only durable entries', () => {
   member.finishWrites(1);
   const reply = answer(cluster);
   assert.equal(reply?.kind === 'append-reply' && reply.index, 2);
-  // A duplicate append needs no new write, but its reply must wait for the pending one.
+  // Resend all entries. This causes no new write, but the reply must wait until entry 3 is on disk.
   cluster.step(append(1, [0, 0], entries));
   assert.equal(cluster.wire.length, 0);
   member.finishWrites();

@@ -10,8 +10,8 @@ export function onAppendReply(state: State, leader: Leader, message: AppendReply
   const progress = leader.peers.get(message.from);
   if (progress === undefined) return;
   const { index, hint } = message;
-  // A rejection with index 0 is not about the log. It answers a message from an old term, and only
-  // tells the sender the current term. This node already has that term, so ignore the reply.
+  // A peer rejects with index 0 when it receives a message from an old term. Such a reply only
+  // announces the current term. This node is already in that term, so it ignores the reply.
   if (hint !== null && index === 0) return;
   if (hint === null && index > state.log.last) {
     const reason =

@@ -52,7 +52,7 @@ test('S9: a snapshot at or below the commit index is ignored', () => {
     }
   };
   offer();
-  // The snapshot is also ignored after the log was compacted past it.
+  // The follower still ignores these snapshots after it has compacted its log through index 3.
   raft.compact(3);
   offer();
   const leader = cluster.get('n1').raft;

@@ -51,8 +51,9 @@ export function compact(state: State, index: Index): void {
     index <= state.applied,
     () => `Cannot compact to entry ${index}: the last applied entry is ${state.applied}`,
   );
-  // Compaction needs the term of the entry at `index`. After this node has lost log entries, that
-  // entry may be missing, or not yet checked against the leader's log. If so, do not compact.
+  // Compaction needs the term of the entry at `index`. If this node is recovering from a damaged
+  // log, that entry may be missing or may differ from the leader's. So never compact past
+  // `state.trusted`, the last index that is known to match the leader's log.
   if (index <= state.log.start.index || index > Math.min(state.log.last, state.trusted)) return;
   const term = must(state.log.term(index), () => `No term at ${index}`);
   state.log.compact(index);

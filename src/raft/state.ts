@@ -76,7 +76,10 @@ export interface Leader {
   quorumDueMs: number;
   /** Deadline for sending the commit index to followers; null if they all have it. */
   noticeDueMs: number | null;
-  /** Whether this leader's removal is committed. If so, it tells the followers and steps down. */
+  /**
+   * True once a membership change that removes this leader is committed. The leader then tells the
+   * followers about the commit, and steps down.
+   */
   leaving: boolean;
 }
 
@@ -102,8 +105,8 @@ export type Fitness = 'fit' | 'limited' | 'unfit';
 /** The timer that decides when a node starts an election. */
 export interface ElectionTimer {
   /**
-   * When the timer expires. The node then starts an election. If it is not allowed to, it only
-   * marks the leader as unknown.
+   * The time at which this node starts an election. A node that cannot be a candidate, such as a
+   * non-voter, instead marks the leader as unknown at that time.
    */
   dueMs: number;
   /**
@@ -172,20 +175,20 @@ export class State {
   now: number;
   lastTickMs: number;
   /**
-   * Whether the previous tick postponed its timeout check. A tick that runs late does so, to let
-   * waiting messages be read first (timing.ts).
+   * Whether the previous timer tick postponed checking for timeouts. This happens after the process
+   * has stalled, so that messages that arrived during the stall are read first (timing.ts).
    */
   timeoutCheckDeferred = false;
   readonly timer: ElectionTimer;
   readonly contact: LeaderContact;
 
-  /** How suitable this node is as leader, as set by the driver. */
+  /** How suitable this node is as leader. Set by the code that uses this Raft module. */
   fitness: Fitness = 'fit';
 
   recovering: boolean;
   /**
-   * A node that lost log entries has recovered once it has fetched them again and stored them. This
-   * is the sequence number of the disk write to wait for. Null until all are fetched.
+   * Used while this node recovers lost log entries. Recovery ends when the disk write with this
+   * sequence number completes. Null until the leader has resent the lost entries.
    */
   recoveredTicket: number | null = null;
   /**
@@ -194,10 +197,13 @@ export class State {
    */
   trusted: Index = Number.POSITIVE_INFINITY;
 
-  /** Number of heartbeat rounds that this process has started to confirm reads, in any term. */
+  /**
+   * Before serving a batch of reads, a leader confirms its leadership with a round of heartbeats.
+   * This field counts those rounds. It is not reset when the term changes.
+   */
   readSequence = 0;
 
-  /** The values last reported to the driver, used to detect changes. */
+  /** The values last reported to the code that uses this Raft module. Kept to detect changes. */
   readonly told: { leadership: Leadership; config: Config; recovering: boolean };
 
   constructor(settings: Settings, restored: Restored, context: { random: Random; now: number }) {
@@ -223,8 +229,9 @@ export class State {
     const told = Math.max(restored.commit, mark.index);
     const committed = Math.max(told, restored.applied);
     this.recovering = restored.recovering || committed > this.log.last;
-    // If storage lost entries, older entries that they had overwritten may be back in the log.
-    // Those were never committed, so in that case do not raise the commit index to the applied one.
+    // Normally the log is committed at least up to the applied index. After data loss, however, the
+    // log may hold stale, uncommitted entries at those positions, because the writes that replaced
+    // them were lost. In that case, rely only on the stored commit index.
     this.commit = Math.min(restored.recovering ? told : committed, this.log.last);
     if (this.recovering) this.trusted = this.commit;
     this.applied = restored.applied;
@@ -235,8 +242,8 @@ export class State {
     // vote for a while. Leases are not stored on disk, so assume that one was granted just now.
     this.contact = { heardMs: context.now, heardFrom: null, lost: false };
     const timeoutMs = drawTimeout(settings, context.random);
-    // The only voter of a group starts an election immediately. It must not skip the election, or
-    // it would lead in the same term again (openraft once had this bug).
+    // If this node is the only voter, it starts an election immediately. The election is needed to
+    // increment the term: a restarted leader must not reuse its old term (openraft had this bug).
     const alone = this.config.voters.length === 1 && !isJoint(this.config) && this.isVoter;
     this.timer = {
       timeoutMs,

@@ -63,9 +63,9 @@ function stepNewer(state: State, message: Message): boolean {
 }
 
 /**
- * Handles a message from an older term. Replies with the current term if the sender needs it. An
- * outdated leader needs it in order to step down. A node that asks for pre-votes needs it in order
- * to be elected, and may be the only node whose log is recent enough to win.
+ * Handles a message from an older term. Two kinds of sender are told the current term. An outdated
+ * leader is told so that it steps down. A node that asks for pre-votes is told so that it can try
+ * again with a newer term, because it may be the only node whose log is recent enough to win.
  */
 function stepOlder(state: State, message: Message): void {
   const { id: from, term } = state;

@@ -93,8 +93,8 @@ export class Compaction {
   }
 
   /**
-   * Makes the state durable and compacts the log. `done` receives whether any entry was removed,
-   * and the index of the last entry known to be in a checkpoint.
+   * Checkpoints the state machine, then removes old log entries. Calls `done` with two values:
+   * whether any entry was removed, and the last log index known to be covered by a checkpoint.
    */
   compact(trailingBytes: number, done: (compacted: boolean, durable: Index) => void): void {
     const { clock, machine, core, compactBytes, schedule, measures } = this.#options;
@@ -134,8 +134,8 @@ export class Compaction {
    */
   #point(durable: Index, trailingBytes: number): Index {
     const { core, applied } = this.#options;
-    // The state machine and `core` each track the last applied index, so respect both. The index in
-    // `core` can be lower after a restart in which log entries were lost.
+    // The state machine and the replication protocol (`core`) each track the last applied index.
+    // Use the lower one. They can differ after a restart in which log entries were lost.
     const highest = Math.min(durable, applied(), core.status().applied, ...this.#pins.values());
     const low = core.first - 1;
     return lastWhere(low, Math.max(low, Math.min(highest, core.last)), (index) => {

@@ -215,7 +215,8 @@ test('turn() yields to other events after its time slice', () => {
   const outcomes = ['first', 'second', 'third'].map((name) => leader.propose(slow(name)));
   leader.replica.drain();
   group.clock.defer(() => order.push('event'));
-  // Call drain() again before the event loop runs. A real node does this if its disk is fast.
+  // drain() executes queued commands. A node with a fast disk may call it twice without returning
+  // to the event loop. The second call must not run 'third' ahead of the waiting event.
   leader.replica.drain();
   group.clock.settle();
   assert.deepEqual(order, ['first', 'second', 'event', 'third']);

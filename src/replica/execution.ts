@@ -42,7 +42,7 @@ export class Execution {
   readonly #schedule: () => void;
   readonly #writes: Histogram;
   #ready = false;
-  /** The long command, which runs on a worker thread, or null if there is none. */
+  /** The command that is running on a worker thread (a "long" command), or null if none is. */
   #long: Pending | null = null;
   #longSince = 0;
   /** The last log index at the time when the latest batch of commands started to execute. */
@@ -52,8 +52,8 @@ export class Execution {
   /** The worker thread's output, kept until all its entries are in the log. */
   #finished: Appending | null = null;
   /**
-   * Whether the entries from a worker thread may have reached the log's limit on uncommitted bytes.
-   * Queued commands are normally refused at that limit. While this flag is set, they wait instead.
+   * Whether queued commands should wait, instead of being refused, when the log holds too much
+   * uncommitted data. Set when a worker thread's entries are appended, since they can fill the log.
    */
   #isFilled = false;
   /** Whether execution is yielding to the event loop after using up its time slice. */
@@ -210,7 +210,7 @@ export class Execution {
       this.#proposals.putBack(pending.slice(at));
       if (this.#long === null) this.#yieldToEventLoop();
     }
-    // Append the changes made so far, before a long command continues on a worker thread.
+    // Append this batch's changes to the log before any command moves to a worker thread.
     if (executed.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
       const entry = this.#machine.seal();
       if (!this.#ready) {
@@ -224,15 +224,15 @@ export class Execution {
   }
 
   /**
-   * Whether this node acts as the head (leader) of a chain although its lease has expired. Another
-   * node may have become the head, so the local data may be stale. Before a transaction reads, this
-   * node must then prove that it is still the head by committing an empty entry.
+   * Whether another node may have replaced this one as the leader of a replication chain. That is
+   * possible once this node's lease has expired. Its data may then be stale, so it must prove that
+   * it still leads, by committing an empty entry, before a transaction reads.
    */
   #mayBeReplaced(now: number): boolean {
     return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
   }
 
-  /** Runs the rest of the long command on a worker thread. */
+  /** Hands the current command to a worker thread, which continues to execute it. */
   #finish(): void {
     this.#machine.finish((outcome) => {
       if (outcome.result !== null) this.#writes.observe(this.#clock.now() - this.#longSince);
@@ -256,7 +256,7 @@ export class Execution {
     });
   }
 
-  /** Appends a long transaction's entries until the log is full or the time slice ends. */
+  /** Appends the worker thread's entries to the log, until the log is full or `TURN_MS` passes. */
   #append(finished: Appending): void {
     const until = this.#clock.now() + TURN_MS;
     this.#isFilled = finished.next !== null;
@@ -269,7 +269,8 @@ export class Execution {
       if (this.#clock.now() >= until) break;
     }
     if (finished.next !== null) {
-      // If the log is full, the next commit schedules another attempt.
+      // Entries remain. If the log has room, continue after yielding to the event loop. If the log
+      // is full, appending resumes when the next entry commits.
       if (this.#core.refusal === null) this.#yieldToEventLoop();
       return;
     }
@@ -278,8 +279,8 @@ export class Execution {
   }
 
   /**
-   * Called once the changes made by the worker thread are in the log. Completes the command if it
-   * has a result. Otherwise the worker thread continues to execute the command.
+   * Called once the worker thread's changes are in the log. A null `result` means that the command
+   * has more to do, so the worker thread resumes it. Otherwise the command is complete.
    */
   #end({ result, transaction: state }: Finished): void {
     const long = this.#long;
@@ -307,8 +308,8 @@ export class Execution {
     const accepted = this.#core.propose([data]);
     assert(accepted.ok, () => 'The log rejected an entry after reporting that it would accept one');
     if (executed.length > 0) this.#proposals.accepted(executed, accepted.first, accepted.term);
-    // This call must come last. If it fails, the replica closes and notifies only the commands that
-    // are already registered in `#proposals`.
+    // Tell the state machine last, because a failure there closes the replica. The commands must
+    // already be registered in `#proposals` by then, or their clients would get no response.
     this.#machine.added(accepted.first, data);
   }
 }

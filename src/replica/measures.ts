@@ -16,7 +16,7 @@ export class Measures {
    * read first waited for the chain's tail to confirm what is committed.
    */
   readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
-  /** In chain replication, how often this node asked the last node for the commit index. */
+  /** How many times this node asked the last node of a replication chain for the commit index. */
   versionQueries = 0;
   /** The number of checkpoints written. */
   checkpoints = 0;

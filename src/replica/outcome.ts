@@ -40,6 +40,6 @@ export type ReadOutcome =
   | { readonly kind: 'ready'; readonly index: Index }
   /** No leader confirmed the read in time. */
   | { readonly kind: 'timeout' }
-  /** This node is not a member of the chain, so another node must serve the read. */
+  /** This node is not in the replication chain, so another node must serve the read. */
   | { readonly kind: 'outside' }
   | { readonly kind: 'stopping' };

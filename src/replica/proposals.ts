@@ -115,7 +115,7 @@ export class Proposals {
     this.#deadlineMax = Infinity;
   }
 
-  /** Holds a command's result back until the existing entry `index` of `term` is applied. */
+  /** Delays a command's response until the log entry with this `index` and `term` is applied. */
   join(executed: Executed, index: Index, term: Term): void {
     const waiters = this.#waiters.get(index);
     if (waiters?.term !== term) {
@@ -126,7 +126,7 @@ export class Proposals {
     this.#executedCount++;
   }
 
-  /** Answers the commands that wait for the index of this applied entry. */
+  /** Called when `entry` has been applied. Answers the commands that wait for its log index. */
   applied(entry: Entry): void {
     const waiters = this.#waiters.get(entry.index);
     if (waiters === undefined) return;
@@ -141,9 +141,9 @@ export class Proposals {
   }
 
   /**
-   * Chain replication only. Called when this node has stored the entries of epoch `term` up to
-   * index `durable`. Answers those commands in these entries that have `isEarly` set, which means
-   * that their client does not wait for the commit.
+   * Responds to the clients that chose not to wait for the commit (`isEarly`), which only chain
+   * replication allows. Called when this node's log is on disk up to index `durable`. Only commands
+   * that were executed in `term` are answered.
    */
   stored(durable: Index, term: Term): void {
     for (const [index, waiters] of this.#waiters) {
@@ -154,8 +154,8 @@ export class Proposals {
   }
 
   /**
-   * Called after a snapshot at `index` is installed. Commands that wait for entries up to `index`
-   * get an unknown outcome, because the snapshot does not show whose entries were committed.
+   * Called after a snapshot has replaced the log up to `index`. Commands in that part of the log
+   * get the response "outcome unknown", because this node cannot tell whether they were committed.
    */
   skipped(index: Index): void {
     for (const waiting of this.#waiters.keys()) {
@@ -168,7 +168,7 @@ export class Proposals {
     }
   }
 
-  /** Makes every wait for a commit end by `deadline`. Called when leadership is lost. */
+  /** Makes all commands time out at `deadline` at the latest. Called when leadership is lost. */
   bound(deadline: number): void {
     this.#deadlineMax = deadline;
   }

@@ -102,7 +102,7 @@ export class Replica {
     return this.core.protocol === 'chain';
   }
 
-  /** Whether the group is a chain that does not include this node. */
+  /** Whether the database uses chain replication and this node is not a member of the chain. */
   get isOutside(): boolean {
     return this.core.protocol === 'chain' && this.core.isOutside;
   }
@@ -232,7 +232,7 @@ export class Replica {
     this.#wake();
   }
 
-  /** Starts a leadership transfer to node `to`, or to the best follower if `to` is null. */
+  /** Starts a leadership transfer to node `to`. If `to` is null, Raft chooses a follower. */
   transferLeadership(to: NodeId | null): TransferOutcome {
     if (this.core.protocol === 'chain') return { ok: false, reason: 'no-target' };
     const outcome = this.core.transferLeadership(to);
@@ -263,7 +263,7 @@ export class Replica {
     return this.#damaged;
   }
 
-  /** Advances the core's timers, request timeouts and periodic compaction. */
+  /** Runs the consensus timers, expires overdue requests, and compacts the log when it is due. */
   tick(now: number): void {
     if (this.#closed) return;
     this.core.tick(now);
@@ -389,7 +389,7 @@ export class Replica {
     this.#endWaits();
   }
 
-  /** Schedules the queued requests, or fails them if the replica is closed. */
+  /** Schedules processing of the queued requests, or fails them if the replica is closed. */
   #wake(): void {
     if (!this.#closed) this.#port.schedule();
     else this.#options.clock.defer(() => this.#endWaits());

@@ -35,12 +35,15 @@ export const TOPIC = {
   hold: 23,
   /** Requests the rows that were changed after a given log index. */
   changes: 24,
-  /** Asks the leader to close a database that is being replaced, or to reopen it. */
+  /** Asks the leader to close or reopen a database. Used when the database is being replaced. */
   close: 25,
   /** A one-way chain replication message that carries no log entries. */
   chain: 30,
   /** A one-way chain replication message with log entries. It uses the channel for bulk data. */
   chainEntries: 32_798,
-  /** A one-way message that reports the status of a node's chains to the coordinator. */
+  /**
+   * A one-way message with the status of a node's replication chains. It is sent to the
+   * coordinator, the node that decides the members of each chain.
+   */
   chainReports: 31,
 } as const;

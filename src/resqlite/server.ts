@@ -21,7 +21,8 @@ import type { Outcome } from './statement-machine.ts';
 const CALLS_MAX = 4096;
 
 /**
- * Memory limit for partly received requests. Unsent responses have their own limit of this size.
+ * Memory limit for all partly received requests together. A separate limit of the same size applies
+ * to responses that have not been sent yet.
  */
 const BUFFERED_BYTES_MAX = 268_435_456;
 

@@ -15,7 +15,8 @@ export interface HranaResult {
   readonly kind: keyof typeof HRANA_KIND;
   /**
    * JSON in the format of libSQL's Hrana protocol. If `kind` is `result`, it holds the statement's
-   * output or metadata. If `kind` is `error`, it holds the error. Otherwise it is `null`.
+   * output or metadata. If `kind` is `error`, it holds the error. For a skipped statement, it is
+   * the JSON text `null`.
    */
   readonly json: Uint8Array;
 }

@@ -26,9 +26,9 @@ const heads = new WeakMap<readonly ResultColumn[], Uint8Array>();
  * Writes results as JSON for libSQL's Hrana protocol. Use `readHranaResults` to split the output by
  * statement.
  *
- * For a Hrana cursor, which streams results, each line holds one JSON object. The first object of
- * each result is written only from `"cols":` onward. The caller must prepend the opening brace and
- * the other fields.
+ * With `isCursor`, the output has one JSON object per line, for streaming. The first line of each
+ * result is left incomplete: it is just `"cols":[…]}`. The caller must prepend the opening brace
+ * and any fields that come before `cols`.
  */
 export class HranaWriter implements RowsWriter {
   readonly #isCursor: boolean;

@@ -39,8 +39,8 @@ const BACKSLASH = 0x5c;
 const ZERO = 0x30;
 
 /**
- * An empty placeholder for the shared buffer while one writer is using it. Any other writer finds
- * no room in the placeholder, and allocates its own buffer.
+ * An empty buffer that is assigned to `slab` while a `JsonBytes` instance is writing to the shared
+ * buffer. A second instance then finds no room in `slab`, and allocates its own buffer.
  */
 const TAKEN = new Uint8Array(0);
 

@@ -5,8 +5,8 @@ import { RqliteWriter } from './rqlite-writer.ts';
 import { TypedWriter } from './typed-writer.ts';
 
 /**
- * A column of a result. Writers cache the encoding of each column array, so pass the same array for
- * every execution of a statement.
+ * A column of a result. The encoded form of a column list is cached by array identity. To benefit
+ * from the cache, pass the same array for every execution of a statement.
  */
 export interface ResultColumn {
   readonly name: string;
@@ -80,9 +80,9 @@ export interface RowsWriter {
   /** Initializes this empty writer with `results`, the output of a writer of the same format. */
   resume(results: Uint8Array): void;
   /**
-   * Returns the encoded results, or an encoded error if the whole request failed. `replyFailure`
-   * tells the two apart. A small output is a slice of a shared buffer, so copy it before posting it
-   * to another thread.
+   * Returns the encoded results, or an encoded error if the whole request failed. Pass the bytes to
+   * `replyFailure()` to check for such an error. The bytes may be a view into a larger, shared
+   * buffer, so copy them before posting them to another thread.
    */
   finish(): Uint8Array;
 }

@@ -81,7 +81,7 @@ function kindOf(type: string): ColumnKind {
   return isText ? 'text' : 'plain';
 }
 
-/** Encodes `text` in the same way as `JsonBytes.string`. */
+/** Encodes `text` as a JSON string, and also escapes `<`, `>`, `&`, U+2028 and U+2029. */
 function jsonText(text: string): string {
   return JSON.stringify(text).replaceAll(
     /[<>&\u2028\u2029]/g,

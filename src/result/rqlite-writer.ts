@@ -20,7 +20,7 @@ import type {
 import { type ColumnKind, type Shape, shapeOf } from './rqlite-shape.ts';
 import { timeOfInteger, timeOfText } from './time.ts';
 
-/** Go's JSON encoder rejects infinity with this error, which fails the whole reply. */
+/** The start of the error that rqlite returns, instead of any results, if a value is infinite. */
 const INFINITY =
   'json: error calling MarshalJSON for type *http.DBResults: json: unsupported value: ';
 
@@ -126,7 +126,8 @@ export class RqliteWriter implements RowsWriter {
     assert(this.length === 0, () => `resume() needs an empty writer, found ${this.length} bytes`);
     const message = replyFailure(results);
     if (message === null) this.#json.raw(results);
-    // `rewind(n)` clears a failure whose `length` is n or more. Use -1 so that this one stays.
+    // `results` holds an error instead of rows. Record the error at output position -1, because
+    // `rewind(n)` discards any error at position n or later, and this one must never be discarded.
     else this.#failure = { message, length: -1 };
   }
 

@@ -32,7 +32,10 @@ export class TypedWriter implements RowsWriter {
 
   readonly #send: SendPiece | null;
 
-  /** Pass `send` to stream the result of one statement. Each piece that is sent has whole rows. */
+  /**
+   * If `send` is given, the result of a single statement is streamed to it in chunks. A row is
+   * never split between chunks.
+   */
   constructor(send: SendPiece | null) {
     this.#send = send;
     kept = null;
@@ -65,7 +68,7 @@ export class TypedWriter implements RowsWriter {
     this.#end(result);
   }
 
-  /** Writes the statement's columns as a result without rows. */
+  /** Writes a result that has the statement's column names and types, but no rows. */
   describe({ columns }: Description): void {
     this.open(columns);
     this.close(NOTHING);

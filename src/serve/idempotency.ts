@@ -5,16 +5,23 @@ import type { Work } from '../command/command.ts';
 import { encodeWork } from '../command/encode.ts';
 import { ALONE, CLIENT_LENGTH_MAX, type RequestKey } from '../command/request-key.ts';
 
-/** Matches the keys of quorlite's client: `quorlite:<client>:<number>:<received>:<since>`. */
+/**
+ * Matches the idempotency keys that quorlite's client library generates:
+ * `quorlite:<client>:<number>:<received>:<since>`. `RequestKey` describes the four fields.
+ */
 const NUMBERED = /^quorlite:([\w-]{1,64}):(\d{1,15}):(\d{1,15}):(\d{1,15})$/;
 
 /**
- * Requests are deduplicated by client id. An idempotency key that does not match `NUMBERED` has no
- * client id, so the whole key serves as one. This prefix keeps such ids distinct from real ones.
+ * The server recognizes a retry by its client id and request number. A free-form idempotency key
+ * contains no client id, so the server makes one from this prefix and the key. The prefix ensures
+ * that the result differs from every real client id.
  */
 const PREFIX = 'key ';
 
-/** Identifies one write within a request that makes several under the same `Idempotency-Key`. */
+/**
+ * One HTTP request can make several writes, which all share its `Idempotency-Key` header. A `Part`
+ * identifies one of those writes.
+ */
 interface Part {
   /** Zero-based position of this write. */
   readonly number: number;

@@ -86,8 +86,8 @@ test('HttpServer answers 503 when a connection pipelines too many requests', asy
   const client = await setup.connect();
   client.write(post('["a"]'));
   await held(1);
-  // Send four more requests. Once the first request is answered, one runs, two are queued, and one
-  // is rejected. The TE header makes node:http handle them instead of our own HTTP parser.
+  // Send four more requests. The server will run one of them, queue two, and reject the last.
+  // Our own HTTP parser does not support the TE header, so it passes them to node:http.
   client.write(post('["a"]', 'TE: trailers\r\n').repeat(4));
   await setup.arrived();
   for (let at = 0; at < 4; at++) {
@@ -130,7 +130,7 @@ for (const path of ['plain', 'node'] as const) {
     const other = await setup.connect();
     other.write(ask);
     assert.match(await other.answer(), /^HTTP\/1\.1 503 [^]*too many large responses/);
-    // A write's response is never rejected, because the write has already been committed.
+    // A write is exempt from the limit on large responses, because it has already committed.
     other.write(post('["b"]'));
     assert.match(await other.answer(), /^HTTP\/1\.1 200/);
     setup.database.onData = () => Promise.resolve(replyOf('1'));

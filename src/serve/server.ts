@@ -65,7 +65,7 @@ export interface HttpServerOptions extends GateOptions {
   readonly version: string;
   /** How queued writes are batched. Usually `DEFAULT_WRITE_QUEUE`. */
   readonly writeQueue: WriteQueueOptions;
-  /** Returns additional top-level sections for `/status`. */
+  /** Returns sections to add to the `/status` response, next to the server's own sections. */
   readonly sections: StatusSources['sections'];
   /** Performs the TLS handshake with clients. If null, the server uses unencrypted HTTP. */
   readonly tls: TlsAcceptor | null;
@@ -259,7 +259,10 @@ export class HttpServer {
     return server;
   }
 
-  /** Intercepts new connections, so that the fast path reads them before Node's server does. */
+  /**
+   * Routes new connections to our faster HTTP parser, `PlainConnections`. That parser passes a
+   * connection on to Node's HTTP server when it cannot handle a request.
+   */
   #takePlainConnections(): PlainConnections {
     const server = this.#server;
     const { users } = this.#options;

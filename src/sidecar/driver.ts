@@ -9,7 +9,10 @@ import { type SidecarStatus, STARTING, statusOf } from './status.ts';
 /** How often the list of shards is refreshed and the replication progress is saved. */
 const TICK_MS = 3000;
 
-/** The pause after a failed step. It is also used as the minimum time between status reports. */
+/**
+ * The pause before replication is retried after an error. It is also the minimum time between
+ * status reports.
+ */
 const PAUSE_MS = 100;
 
 /** How often all tables are scanned to find writes that did not fire a trigger. */
@@ -19,7 +22,10 @@ const SCAN_MS = 3_600_000;
 export class Driver {
   readonly #replicator: Replicator;
   readonly #report: (status: SidecarStatus) => void;
-  /** The shards that are not read again until they report new changes or the wait times out. */
+  /**
+   * The shards (databases in the cluster) on which the driver is waiting for new changes. Such a
+   * shard is not read again until it reports a change or the wait times out.
+   */
   readonly #quiet = new Set<number>();
   #woken = Promise.withResolvers<void>();
   #isTickDue = true;
@@ -87,7 +93,10 @@ export class Driver {
     }
   }
 
-  /** Runs each step once. A failed step does not prevent the others from running. */
+  /**
+   * Runs each of the replication steps listed below once, even if an earlier step fails. Returns
+   * true if any step had work to do.
+   */
   async #round(): Promise<boolean> {
     const replicator = this.#replicator;
     let [isBusy, firstError] = [false, ''];

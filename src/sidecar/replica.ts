@@ -26,7 +26,7 @@ import {
   type Tracked,
 } from './schema/tracked.ts';
 
-/** Time limit for draining the change log in one transaction. */
+/** How long one transaction may spend moving recorded local writes to the send queue. */
 const COLLECT_MS = 100;
 
 /**
@@ -45,9 +45,10 @@ export class FileReplica {
   /** The position of each unfinished table scan, by the table's slot (its id in this file). */
   readonly scans: Map<number, ScanPosition> = new Map();
   /**
-   * A random id attached to the rows that this sidecar sends. The sidecar skips received rows with
-   * this id, because they are its own. After a schema change it may need its own earlier rows, for
-   * example to refill a dropped table. It therefore picks a new id, so that they are not skipped.
+   * A random id attached to the rows that this sidecar sends. When the cluster sends those rows
+   * back, the sidecar recognizes the id and skips them. The id is replaced after a schema change,
+   * because the sidecar may then need the rows that it sent earlier, for example to refill a table
+   * that was dropped.
    */
   sender: number = newSender();
   /**
@@ -61,7 +62,7 @@ export class FileReplica {
   /** The tables whose changes are sent to the cluster, keyed by their local table id. */
   #sending: ReadonlyMap<number, Table> = new Map();
   #tables: ReadonlyMap<number, Table> = new Map();
-  /** The schema fingerprint (see `#cookie`) when the capture triggers were last updated. */
+  /** The schema's fingerprint at the last update of the triggers that record local writes. */
   #captured = '';
   /**
    * The schema fingerprint from when the file's schema last matched the cluster's. Empty if the two
@@ -79,7 +80,7 @@ export class FileReplica {
     this.#patterns = patterns;
   }
 
-  /** The tables that are replicated in both directions, by their ids in the cluster. */
+  /** The tables for which rows are both sent and received, keyed by cluster-wide table id. */
   get tables(): ReadonlyMap<number, Table> {
     return this.#tables;
   }
@@ -108,7 +109,7 @@ export class FileReplica {
     return this.#agreed !== '';
   }
 
-  /** Checks the file for schema changes and returns `isAgreed`. */
+  /** Returns true if the file's schema matched the cluster's and has not changed since then. */
   checkSchema(): boolean {
     if (this.#agreed !== this.#cookie()) this.#agreed = '';
     return this.isAgreed;
@@ -168,9 +169,9 @@ export class FileReplica {
       this.scan(recaptured);
       this.#openTables(revisions);
       this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
-      // A transaction in the outbox is incomplete until its last entry arrives from the change log.
-      // Dropping a table can delete that entry. If the change log is empty, no more entries will
-      // arrive, so mark the transaction as complete.
+      // Local writes move from the change log to the outbox (the send queue). The outbox may still
+      // be waiting for the last write of a transaction, but dropping a table can delete that write
+      // from the log. If the log is empty, tell the outbox that the transaction is complete.
       if (!this.log.observe()) this.outbox.end();
       if (restored.size > 0) this.#collect(Infinity);
       for (const slot of restored) forgetVersions(this.file, slot);
@@ -214,7 +215,10 @@ export class FileReplica {
     });
   }
 
-  /** Moves change log entries to the outbox. Returns whether the change log is now empty. */
+  /**
+   * Moves recorded local writes from the change log to the outbox (the queue of rows to send),
+   * stopping at `deadline`. Returns whether the change log is now empty.
+   */
   #collect(deadline: number): boolean {
     do {
       const taken = this.log.take(this.#sending);

@@ -46,7 +46,7 @@ export class Replicator {
   readonly #store: Store;
   readonly #options: ReplicatorOptions;
   #revisions: readonly Revision[] = [];
-  /** Proposed schema revisions. They are sent again until the outcome is known. */
+  /** Schema changes proposed to the cluster. They are resent until the cluster responds. */
   #proposals: readonly Revision[] = [];
   #mayLackRevisions = true;
   #retryAt = Infinity;
@@ -54,8 +54,9 @@ export class Replicator {
   #copying: { readonly object: number; readonly shard: number; readonly after: Key | null } | null =
     null;
   /**
-   * One log index for each shard. Received rows that violated a constraint are retried only after
-   * every shard's log has been applied up to its index. Null if no retry is pending.
+   * A received row that violates a constraint is set aside, and retried after the local file has
+   * caught up with the cluster. This array holds, for each shard, the log index that the file must
+   * reach before the retry. Null if no retry is pending.
    */
   #barrier: number[] | null = null;
 
@@ -78,7 +79,10 @@ export class Replicator {
     return this.#file.get('incomplete').filter((object) => this.replica.tables.has(object));
   }
 
-  /** Looks up the shards. Call it periodically, because they can change. */
+  /**
+   * Looks up the shards: the databases in the cluster that store this file's rows. Call this
+   * periodically, because the set of shards can change.
+   */
   async connect(): Promise<void> {
     await this.replica.capture();
     const ids = await this.#shards.open();
@@ -125,12 +129,12 @@ export class Replicator {
     return true;
   }
 
-  /** Saves the progress of sending and receiving in the file. */
+  /** Records in the local SQLite file which changes have been sent and received so far. */
   async save(): Promise<void> {
     if (this.isReady) await this.replica.merge(() => this.#file.set('applied', this.applied));
   }
 
-  /** Sends the next transactions of the outbox. */
+  /** Sends the next batch of queued local transactions to the cluster. */
   async send(): Promise<boolean> {
     const { outbox } = this.replica;
     const count = this.applied.length;
@@ -181,9 +185,9 @@ export class Replicator {
       const after = applied[shard] ?? 0;
       try {
         const part = await this.#store.receive(shard, { after, sender });
-        // `#barrier` holds the log index that we are waiting to receive from each shard. Stop
-        // waiting if the shard has nothing more to send. That index might never arrive, because a
-        // shard does not send log entries that change no rows.
+        // `resolve` may be waiting for this shard's changes up to the log index `#barrier[shard]`.
+        // A shard skips log entries that change no rows, so that index might never arrive. End the
+        // wait as soon as the shard has nothing more to send.
         if (part.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
         applied[shard] = part.through;
         parts.push(part);
@@ -247,8 +251,9 @@ export class Replicator {
           Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
         saveTracked(this.#file, tracked);
       });
-      // If rows have disappeared without a DELETE, request a schema check. That check also looks at
-      // `missingRows`, and pauses replication of the table until the operator intervenes.
+      // 'found' means that rows have disappeared although no DELETE was logged. Setting
+      // `#mayLackRevisions` forces a schema check. That check pauses replication of any table with
+      // missing rows until the operator intervenes.
       if (tracked.missingRows === 'found') this.#mayLackRevisions = true;
       if (!isDone || !this.isReady) return true;
     }

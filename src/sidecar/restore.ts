@@ -11,9 +11,10 @@ export interface Restore {
 }
 
 /**
- * Replaces the rows of the replicated tables in one transaction, which replicates like any other.
+ * Replaces the rows of the application's replicated tables with the rows from the file `dump`. This
+ * is done in one ordinary transaction, which is then replicated to the other nodes.
  *
- * @throws {QuorliteError} `invalid-request` if the restore fails. The file is then unchanged.
+ * @throws {QuorliteError} `invalid-request` if the restore fails. No rows are changed in that case.
  */
 export async function restore(workerData: Restore): Promise<void> {
   const url = programFile('sidecar/restore-worker');

@@ -20,7 +20,10 @@ import type { Revision } from './schema/revision.ts';
 import { type SidecarStatus, STARTING } from './status.ts';
 import type { WorkerData, WorkerMessage } from './worker.ts';
 
-/** How often a node checks whether the shard leaders need rebalancing. */
+/**
+ * Replicated rows are spread over several databases, called shards. This is how often a node checks
+ * that the leaders of the shards are distributed evenly across the nodes.
+ */
 const BALANCE_MS = 3000;
 
 /**
@@ -110,8 +113,8 @@ export class Sidecar {
   }
 
   /**
-   * Converts changes to the cluster's internal tables into changes to the application's tables,
-   * which is the form that subscribers receive.
+   * The cluster stores the application's rows in internal tables. This method rewrites changes to
+   * those tables so that subscribers see the application's own tables and columns.
    */
   showChanges(part: HistoryPart): Promise<HistoryPart> {
     return showChanges(part, this.#revisionOf);

@@ -19,7 +19,7 @@ export interface SidecarStatus {
   readonly conflicts: number;
 }
 
-/** The status until the capture triggers are installed. */
+/** The sidecar's status during startup, until it has installed the triggers that record changes. */
 export const STARTING: SidecarStatus = {
   state: 'starting',
   error: '',

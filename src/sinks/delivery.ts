@@ -31,8 +31,8 @@ const LAST_SAVE_MS = 1000;
 const SAVE_IDLE_MS = 60_000;
 
 /**
- * Size at which a batch of changes is full, although the current transaction is still added whole.
- * The limit is needed because a batch is held in memory and encoded as one string.
+ * Once a batch of changes reaches this size, no further transaction is added to it. The limit is
+ * needed because a batch is held in memory and encoded as one string.
  */
 const BATCH_BYTES = 4_194_304;
 

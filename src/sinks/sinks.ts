@@ -13,7 +13,7 @@ const CHECK_MS = 250;
 /** How often to check for new sinks while no database has one. */
 const IDLE_CHECK_MS = 2000;
 
-/** Timeout for configuring a sink or waking a database. */
+/** Timeout for saving a sink's settings, or for reopening a database that was closed when idle. */
 const STEP_MS = 5000;
 
 /** The options of `Sinks`. */

@@ -39,7 +39,7 @@ export interface ScriptStatement {
   readonly end: number;
 }
 
-/** The construct that is still unfinished in a script, for display in a prompt. */
+/** What an incomplete script ends inside. An interactive shell shows this in its prompt. */
 export type Pending = 'statement' | 'trigger' | 'string' | 'name' | 'comment';
 
 /**
@@ -80,7 +80,7 @@ export class StatementSplitter {
   #named = false;
   /** Trailing characters that cannot be interpreted until the next piece arrives. */
   #carry = '';
-  /** Where the piece being scanned begins in the script. */
+  /** The script arrives in pieces. This is the offset of the current piece in the whole script. */
   #base = 0;
   /** Where the statement begins in the script; -1 before its first token. */
   #start = -1;
@@ -88,7 +88,7 @@ export class StatementSplitter {
   #end = 0;
   /** The parts of the current statement that arrived in earlier pieces. */
   #parts: string[] = [];
-  /** Set at the end of the script, when incomplete tokens can get no more input. */
+  /** True once the whole script has arrived, so the scanner must not wait for more input. */
   #final = false;
 
   /** Adds the next piece of the script, and returns the statements that are now complete. */
@@ -131,7 +131,7 @@ export class StatementSplitter {
     this.#final = false;
   }
 
-  /** Returns the construct that is still unfinished, or null between statements. */
+  /** Returns what the input so far ends inside, such as a string. Null between statements. */
   pending(): Pending | null {
     if (this.#mode === 'quoted') return this.#close === "'" ? 'string' : 'name';
     if (this.#mode === 'block-comment' || this.#mode === 'line-comment') return 'comment';
@@ -291,7 +291,7 @@ export class StatementSplitter {
       break;
     }
     this.#end = this.#base + end;
-    // A colon at the end of the piece may be half of a `::`.
+    // A parameter name may contain `::`. If the input so far ends in `:`, wait for more input.
     return end === at && this.#mode === 'parameter' ? NEEDS_MORE : end;
   }
 

@@ -93,8 +93,8 @@ function concludeGroup(
     repairs.push({ kind: 'hard-state', group, hardState: vote.hardState });
   }
   if (reason !== summary.recovering) repairs.push({ kind: 'recovering', group, reason });
-  // If the journal lost data (`reason` is set), a lost write may have replaced some of the entries
-  // that were recovered. Those entries would be outdated, so treat none of them as committed.
+  // If `reason` is set, the journal may have lost writes. A lost write may have been meant to
+  // overwrite entries that we just recovered. So treat no recovered entry as committed.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
   return {
     group: { hardState: vote.hardState, mark, entries, commit, recovering: reason },

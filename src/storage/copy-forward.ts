@@ -9,7 +9,7 @@ import { decodeEntries } from './record.ts';
 import { isWhole, scanSegment } from './scan.ts';
 import { decodeSegmentHeader, segmentName } from './segment.ts';
 
-/** Maximum ratio of the total size of segments to the size of the entries still needed. */
+/** Journal files may grow to this multiple of the size of the entries still needed from them. */
 const PINNED_MAX = 4;
 
 /**
@@ -26,8 +26,8 @@ export function pinsTooMuch(ledger: Ledger, segmentBytes: number): boolean {
  * that the segment can be deleted. Returns false if the segment is damaged. The damage is then
  * handled by recovery at the next startup.
  *
- * An entry is not copied if the pending `changes` overwrite it. Otherwise, the next startup could
- * read the copy and put the obsolete entry back into the log.
+ * `changes` lists the log updates that are about to be written. An entry that these updates replace
+ * is not copied, because the next startup could read the copy and restore the obsolete entry.
  */
 export function copyForward(
   place: { readonly disk: Disk; readonly directory: string; readonly segment: number },
@@ -85,7 +85,7 @@ function readEntries(
   return lastSeq === end ? logs : null;
 }
 
-/** Returns, for each group, the first log index that the pending changes overwrite. */
+/** Returns, for each replication group, the first log index that `changes` will overwrite. */
 function replacedFrom(changes: readonly Change[]): Map<GroupId, Index> {
   const limits = new Map<GroupId, Index>();
   for (const change of changes) {

@@ -35,7 +35,7 @@ export interface DirectoryOptions {
   readonly node: NodeId;
   /** The cluster that the directory must belong to; null accepts any cluster. */
   readonly cluster: ClusterId | null;
-  /** Generates a new directory's unique id, called its incarnation. */
+  /** The source of randomness for the unique id that a new data directory is given. */
   readonly random: Random;
   /** The version of the running quorlite. It is recorded when a directory is created. */
   readonly createdBy: string;
@@ -274,8 +274,8 @@ function syncAncestors(disk: Disk, path: string): void {
       disk.syncDirectory(above);
     } catch (error) {
       if (isIoError(error)) throw error;
-      // Syncing this ancestor is forbidden or unsupported. That would not be so for a directory
-      // that this process created. So the ancestor already existed, as did those above it.
+      // Syncing this ancestor is forbidden or unsupported. A process can sync the directories that
+      // it creates, so this ancestor already existed. The directories above it need no sync.
       return;
     }
     below = above;

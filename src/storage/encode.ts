@@ -25,11 +25,12 @@ import {
 import type { MovedFrame } from './recover.ts';
 
 /**
- * Encodes a Raft write as journal frames. A crash may keep only the first few frames, so every
- * prefix of them must describe a valid state.
+ * Encodes a change to Raft's persistent state as a series of journal records (frames). A crash may
+ * lose the frames at the end, so the state must be valid after each frame.
  *
- * In particular, the commit index stored in a frame never covers entries in later frames. If the
- * later frames were lost, the old entries at those indexes would wrongly count as committed.
+ * For this reason, a frame never marks log entries as committed if they are in a later frame. Those
+ * entries may replace older ones at the same indexes. If the later frame were lost, the older
+ * entries would wrongly count as committed.
  */
 export function writeFrames(
   out: FrameWriter,
@@ -51,8 +52,9 @@ export function writeFrames(
 }
 
 /**
- * Adds `change` to `changes` and encodes it as a frame, unless its kind needs no frame. To write
- * log entries, use `writeEntries` instead.
+ * Appends `change` to the list `changes`, and writes a journal record (frame) for it to `out`. Some
+ * kinds of change exist only in memory, and no record is written for those. To write log entries,
+ * use `writeEntries` instead.
  */
 export function writeChange(out: FrameWriter, change: Change, changes: Change[]): void {
   changes.push(change);
@@ -142,7 +144,10 @@ export function writeCheckpoint(out: FrameWriter, checkpoint: Checkpoint): void 
   out.end();
 }
 
-/** Encodes a frame that records the journal's durable position and the groups' commit indexes. */
+/**
+ * Encodes a journal record that says how much of the journal has been synced to disk. The record
+ * also holds `hints`, the commit indexes of the replication groups.
+ */
 export function writeDurableMark(out: FrameWriter, hints: readonly CommitHint[]): void {
   encodeCommitHints(out.begin(headerFields('durable-mark', NODE_FRAME)), hints);
   out.end();

@@ -37,12 +37,15 @@ export interface FrameFields {
   readonly count: number;
 }
 
-/** The position in the journal of a flush group (the frames covered by one sync). */
+/** Describes where in the journal a batch of frames will be written. */
 export interface Placement {
   readonly salt: number;
-  /** Byte offset in the segment. It is a multiple of the sector size. */
+  /** The byte offset in the journal file. It is a multiple of the disk sector size. */
   readonly offset: number;
-  /** Offset of the first byte that the next sync will make durable; at most `offset`. */
+  /**
+   * The file offset at which the unsynced data starts. It is less than `offset` if earlier writes
+   * are waiting for the same sync.
+   */
   readonly flushOffset: number;
   /** Sequence number of the first frame. */
   readonly seq: number;
@@ -76,7 +79,7 @@ export class FrameWriter {
     return this.#starts.length;
   }
 
-  /** The number of bytes that `seal` will return, including the pad frame. */
+  /** The number of bytes that `seal` will return, including padding up to a whole disk sector. */
   get sealedBytes(): number {
     return roundUp(this.#bytes.length + FRAME_HEADER_BYTES + PAD_BYTES_MIN, SECTOR_BYTES);
   }
@@ -109,7 +112,10 @@ export class FrameWriter {
     this.#opened = false;
   }
 
-  /** Appends a pad frame and completes all frame headers for the given position. */
+  /**
+   * Pads the collected frames to a whole disk sector. Then fills in the header fields that depend
+   * on `place`, the position in the journal where the frames will be written.
+   */
   seal(place: Placement): SealedFrames {
     this.#pad(place.last ? FRAME_LAST : 0);
     const bytes = this.#bytes.view();
@@ -155,7 +161,8 @@ function sealPayload(bytes: Uint8Array, view: DataView, start: number): void {
   const from = start + FRAME_HEADER_BYTES;
   if (length >= SECTOR_BYTES) {
     // Recovery treats an all-zero sector as unwritten, so XOR the payload with a mask that avoids
-    // such sectors. Include the alignment padding, which shares a sector with the payload.
+    // such sectors. The payload is padded to a multiple of 8 bytes. Mask that padding too, because
+    // it is in the payload's last sector.
     const to = from + roundUp(length, 8);
     const mask = chooseMask(bytes, from, to);
     if (mask !== 0) {

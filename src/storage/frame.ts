@@ -19,10 +19,16 @@ export const SECTOR_BYTES = 512;
 /** Size of a frame header. */
 export const FRAME_HEADER_BYTES = 64;
 
-/** The magic number of a frame, `QLF1` in ASCII. On disk it is XORed with the segment's salt. */
+/**
+ * The magic number of a frame, `QLF1` in ASCII. On disk it is XORed with a number specific to the
+ * segment file (the salt).
+ */
 export const FRAME_MAGIC = 0x31464c51;
 
-/** Minimum number of filler bytes in a pad frame. Filler bytes are never zero. */
+/**
+ * Minimum payload size of a pad frame, which extends a write to the next disk sector boundary. Its
+ * payload consists of non-zero filler bytes.
+ */
 export const PAD_BYTES_MIN = 8;
 
 /** Target payload size of a frame of log entries. Entries that do not fit start a new frame. */
@@ -62,8 +68,8 @@ export const FRAME_LAST = 1;
 /** Header flag: the payload is stored XORed with the 16-bit `mask` field of the header. */
 export const FRAME_MASKED = 2;
 /**
- * Header flag: the frame's entries were copied from an older segment. Replay uses them only to fill
- * gaps in the log, never to overwrite entries.
+ * Header flag: the frame's log entries were copied from an older segment file. When the log is
+ * rebuilt at startup, these copies only supply missing entries and never replace existing ones.
  */
 export const FRAME_COPIED = 4;
 
@@ -110,8 +116,9 @@ export interface Frame {
 }
 
 /**
- * Returns the initial value for a frame header's checksum. It depends on the segment's salt and the
- * frame's offset, so a frame that was written to the wrong place fails its checksum.
+ * Returns the initial value for a frame header's checksum. It depends on the frame's offset and on
+ * `salt`, a number specific to the segment file. A frame that was written to the wrong place
+ * therefore fails its checksum.
  */
 export function headerSeed(salt: number, offset: number): number {
   return (salt ^ (offset / 8)) >>> 0;
@@ -156,7 +163,7 @@ export function readHeader(bytes: Uint8Array, offset: number, salt: number): Fra
   };
 }
 
-/** Returns a view of the payload as stored, without removing its mask. */
+/** Returns the payload bytes as stored on disk, without copying them or undoing any XOR mask. */
 export function storedPayload(bytes: Uint8Array, frame: Frame): Uint8Array {
   const from = frame.offset + FRAME_HEADER_BYTES;
   return bytes.subarray(from, from + frame.length);

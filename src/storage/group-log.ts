@@ -2,7 +2,10 @@ import type { Entry, Index } from '../raft/entry.ts';
 
 /** The log of one replication group, as it is rebuilt from the journal. It may have gaps. */
 export class GroupLog {
-  /** The entries by log index. An entry is absent if its frame was lost or its segment deleted. */
+  /**
+   * The entries by log index. An entry is absent if the journal record that held it is unreadable,
+   * or if the journal file that held it was deleted.
+   */
   readonly #entries = new Map<Index, Entry>();
   #last: Index;
 
@@ -22,7 +25,10 @@ export class GroupLog {
     this.#last = first + entries.length - 1;
   }
 
-  /** Fills gaps with entries copied from an older segment. Existing entries are kept. */
+  /**
+   * Adds those of `entries` that fall into gaps in this log, and ignores the others. It is used for
+   * entries that the journal copied from an older file to a newer one.
+   */
   fill(entries: readonly Entry[]): void {
     for (const entry of entries) {
       if (entry.index > this.#last || this.#entries.has(entry.index)) continue;

@@ -53,7 +53,7 @@ test('a group that lost frames resets its commit index to the start of its log',
   const { journal } = openTestJournal(disk, clock, OPTIONS);
   const writes = [
     { hardState: { term: 1, vote: null }, entries: entriesFrom(1, 9) },
-    // These entries overwrite uncommitted ones. The test then destroys their frame.
+    // These entries overwrite uncommitted ones. The test later corrupts this write on disk.
     { hardState: { term: 2, vote: null }, entries: entriesFrom(3, 4, 2, 700) },
     { entries: entriesFrom(7, 2, 2), commit: 6 },
     { entries: entriesFrom(9, 1, 2), commit: 8 },
@@ -64,8 +64,9 @@ test('a group that lost frames resets its commit index to the start of its log',
   }
   const segment = `/data/journal/${disk.list('/data/journal')[0] ?? ''}`;
   const bytes = disk.readAll(segment).slice();
-  // Find the second write in the file and overwrite it with garbage, including its header. Each
-  // test entry is filled with the byte `index + term * 7`, so search for index 3 and term 2.
+  // Find the second write in the file and overwrite it with garbage, including its header. That
+  // write starts with the entry of index 3 and term 2. The entry can be found by its content,
+  // because every data byte of a test entry equals `index + term * 7`.
   const at = bytes.indexOf(3 + 2 * 7, 4096 + 1024);
   bytes.fill(0xa5, at - (at % 512), at + 4 * 700);
   disk.replace(segment, bytes);

@@ -200,7 +200,7 @@ class CrashLoop {
       );
       const model = states[match]?.model;
       assert(model !== undefined, `group ${group} was recovered as\n${text}\n${history()}`);
-      // Recovered state must be durable, so it must also survive the next restart.
+      // The state that recovery returned must survive the next restart, like an acknowledged write.
       next.set(group, [{ model, acknowledged: true }]);
     }
     this.#states = next;

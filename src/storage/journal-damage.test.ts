@@ -137,8 +137,9 @@ interface TinyJournal {
   /** The state of each group after all acknowledged writes. */
   readonly models: Models;
   /**
-   * The state after those writes that the journal itself records as synced. Each sync is recorded
-   * by the following write. If the process was killed, the last write is therefore not included.
+   * The state of each group, counting only writes that the journal's files prove were synced. Each
+   * write records that the previous one was synced. If the process was killed, the last write has
+   * no such record and is not counted.
    */
   readonly proven: Models;
 }
@@ -227,7 +228,8 @@ for (const close of [true, false]) {
     const { disk, proven } = tinyJournal(close);
     for (const { path, bytes } of filesOf(disk)) {
       for (let at = 0; at < usedBytes(bytes); at++) {
-        // This byte is already zero, so starting at the next offset produces the same file.
+        // Skip a byte that is already zero. Zeroing the file from here to its end gives the same
+        // result as zeroing it from the next byte.
         if (bytes[at] === 0) continue;
         const copy = disk.fork();
         copy.replace(path, bytes.slice().fill(0, at));

@@ -16,7 +16,7 @@ import { encodeSlot, META_SLOT_BYTES } from './meta.ts';
 
 const HARD_STATE = { term: 1, vote: 'a' };
 
-/** Makes the `nth` call of `operation` fail. In the result, `after` counts the later calls. */
+/** Fails the `nth` call of `operation`. Returns a counter of the calls made after that one. */
 function failNth(
   disk: MemoryDisk,
   operation: DiskCall['operation'],

@@ -30,7 +30,7 @@ import { type Identity, type OpenSegment, SEGMENT_HEADER_BYTES } from './segment
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
 
-/** `status()` reports whether a batch of this many entries would be synced in the background. */
+/** The sync mode depends on the batch size. `status()` shows the mode for this many entries. */
 const MANY_ENTRIES = 64;
 
 /** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
@@ -142,7 +142,7 @@ export class Journal {
     this.#pending.dones.push(done);
   }
 
-  /** Records that the group has recovered any acknowledged entries that this node had lost. */
+  /** Records that this node has regained the entries of `group` that it acknowledged but lost. */
   healed(group: GroupId, done: () => void): void {
     this.#appendChange({ kind: 'recovering', group, reason: null }, done);
   }
@@ -281,7 +281,7 @@ export class Journal {
     writer.reset();
   }
 
-  /** Starts the next segment with a checkpoint, which is synced together with the next frames. */
+  /** Starts a new segment with a summary of every group's state. The caller must sync it. */
   #roll(bytes: number): void {
     this.#syncDurableMark();
     const checkpoint = {
@@ -304,7 +304,7 @@ export class Journal {
     this.#metaStale = true;
   }
 
-  /** Syncs the last write of `#markDurable`, if needed. Call this before closing a segment. */
+  /** Syncs the marker frame that `#markDurable` left unsynced. Call before closing a segment. */
   #syncDurableMark(): void {
     if (this.#unsyncedFrom === null) return;
     this.#active.file.sync();
@@ -399,8 +399,8 @@ export class Journal {
   #acknowledge(flush: Flush): void {
     this.#activity++;
     for (const done of flush.dones) done();
-    // Copy entries out of old segments only if this flush included a caller's write. Copying causes
-    // another flush, so without this condition the two could trigger each other forever.
+    // Allow copying entries out of old segments only if this flush had a caller's write. Copying
+    // causes a flush of its own, and if that flush could copy too, the cycle might never end.
     if (this.#collect) this.#collectSegments(flush.dones.length > 0);
     if (this.#idleTimer === null) this.#watchIdle();
   }

@@ -208,7 +208,10 @@ export class MemoryDisk implements Disk {
     return copy;
   }
 
-  /** Internal. Counts a disk call. If the test injects a fault, calls `onFault` and throws. */
+  /**
+   * For use in this module only. Asks `this.fault` whether a disk call should fail. If so, calls
+   * `onFault` and throws. Also counts the calls that modify or sync the disk.
+   */
   injectFault(
     operation: DiskCall['operation'],
     path: string,
@@ -336,7 +339,8 @@ class MemoryHandle implements DiskFile {
 
   #sync(file: MemoryFile, issued = file.pending()): void {
     this.#disk.injectFault('sync', this.#path, (fault) => {
-      // Like Linux, report the error once and mark the dirty pages as clean (fsyncgate).
+      // Imitate Linux after a failed fsync ("fsyncgate"): the unsynced data never reaches the disk,
+      // but the next sync reports success.
       if (fault !== 'killed') file.drop();
     });
     file.sync(issued);

@@ -150,7 +150,10 @@ export class MetaFile {
     return new MetaFile(file, meta, damaged);
   }
 
-  /** Writes the next slot. The caller must sync it before calling `save` again. */
+  /**
+   * Writes `fields` to the older of the meta file's two slots. The caller must sync the file before
+   * calling `save` again.
+   */
   save(fields: Pick<Meta, 'identity' | 'segment' | 'durableSeq' | 'groups'>): void {
     this.#write({ ...fields, version: this.#meta.version + 1, complete: true });
   }
@@ -191,7 +194,7 @@ export function encodeSlot(meta: Meta): { readonly bytes: Uint8Array; readonly g
     .text(meta.identity.node)
     .text(meta.identity.incarnation)
     .text(meta.identity.cluster ?? '');
-  // Reserve space for the `complete` flag, the two counts and the checksum.
+  // Leave room for the `complete` flag, the number of names, the number of groups and the checksum.
   const available = CRC_AT - head.length - 17;
   let groups = 0;
   for (const { group, hardState } of meta.groups) {

@@ -4,7 +4,7 @@ import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Disk, DiskFile, SyncDone } from './disk.ts';
 import { freeSlowly } from './free-slowly.ts';
 
-/** Files of at least this size are deleted gradually. Smaller ones are unlinked directly. */
+/** Files of at least this size are deleted in steps, to avoid stalling other disk operations. */
 const LARGE_BYTES = 8_388_608;
 
 /** A `Disk` backed by node:fs. Skips directory syncs on Windows, where NTFS journals metadata. */
@@ -129,7 +129,7 @@ class NodeFile implements DiskFile {
     });
   }
 
-  // Writes are frequent, so this uses try/catch instead of `attempt`, which needs a closure.
+  // Catches errors inline. The `attempt` helper would allocate a closure for every write.
   write(bytes: Uint8Array, position: number): void {
     try {
       let total = 0;

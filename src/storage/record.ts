@@ -33,14 +33,14 @@ export interface GroupSummary {
 /** The first frame of a segment. It holds the state needed to start replay there. */
 export interface Checkpoint {
   /**
-   * Sequence number of the last frame to replay from older segments. Any later frames in those
-   * segments are skipped. They might not have been synced before a restart, so recovery wrote them
-   * again in this segment, after the checkpoint.
+   * Sequence number of the last frame (journal record) to replay from older segment files. If those
+   * files contain later frames, replay skips them, because crash recovery has copied them into this
+   * segment.
    */
   readonly previousEnd: number;
   /**
-   * The number of the segment that holds frame `previousEnd`, or 0 if there is none. Recovery
-   * ignores any segments between that one and the segment of this checkpoint.
+   * The number of the segment file that precedes this one during replay, or 0 if there is none.
+   * Recovery ignores any segment files that are numbered between the two.
    */
   readonly previousSegment: number;
   readonly groups: readonly GroupSummary[];
@@ -124,13 +124,13 @@ export function decodeRecovering(payload: Uint8Array): string | null {
   return reason === '' ? null : reason;
 }
 
-/** Encodes the groups' commit indexes, which are the payload of a `durable-mark` frame. */
+/** Encodes a list of replication groups and the commit index of each, for a journal record. */
 export function encodeCommitHints(out: ByteWriter, hints: readonly CommitHint[]): void {
   out.varint(hints.length);
   for (const { group, commit } of hints) out.varint(group).varint(commit);
 }
 
-/** Decodes the groups' commit indexes from the payload of a `durable-mark` frame. */
+/** Decodes a journal record that lists replication groups and the commit index of each. */
 export function decodeCommitHints(payload: Uint8Array): CommitHint[] {
   const reader = new ByteReader(payload);
   const hints: CommitHint[] = [];

@@ -38,15 +38,18 @@ export interface MovedFrame {
 /** The result of reading and replaying the segments. */
 export interface Recovered {
   readonly replay: Replay;
-  /** A record of the journal's state before the `moved` frames. It starts the new segment. */
+  /**
+   * The first record to write to the new segment that recovery creates. It summarizes the journal's
+   * state as of the last frame that is known to have been synced.
+   */
   readonly checkpoint: Checkpoint;
-  /** Frames that may not have been synced. They are written again after the checkpoint. */
+  /** Intact frames that may not have been synced. They must be copied to a new segment file. */
   readonly moved: readonly MovedFrame[];
   /** A sequence number higher than that of any frame found. */
   readonly nextSeq: number;
   /**
-   * The header checksum of the last frame, which the new checkpoint frame stores as a link to its
-   * predecessor. The value is 0 (no link) if recovery discards or copies any frames.
+   * Each frame stores the header checksum of the frame before it. This is the value to store in the
+   * first frame of the new segment. It is 0 (no checksum) if recovery discards or copies frames.
    */
   readonly chain: number;
   readonly frames: number;
@@ -64,7 +67,7 @@ export interface RecoverOptions {
   readonly disk: Disk;
   readonly directory: string;
   readonly used: readonly SegmentFile[];
-  /** The number of a new segment. Frames that may not have been synced will be copied there. */
+  /** The number of the segment file that will receive copies of any possibly unsynced frames. */
   readonly newSegment: number;
   /** Sequence number of the last durable frame, according to the meta file. */
   readonly durableHint: number;
@@ -212,8 +215,8 @@ class Recovery {
       if (!this.#cut) this.#frame(piece, place);
     }
     this.#oldest = false;
-    // Frames after `limit` are not needed, because an earlier recovery discarded them or copied
-    // them to a newer segment. So once replay has reached `limit`, ignore any further damage here.
+    // `limit` is the number of the last frame needed from this segment. If replay got that far, any
+    // damage in the rest of the segment does not matter, so do not report it.
     if (this.#lastSeq >= limit) this.#pending = null;
   }
 
@@ -323,7 +326,10 @@ class Recovery {
     this.#report('harmless', where, 'unused space contains unexpected bytes, but no data is lost');
   }
 
-  /** Stops replay at the damage in `where`. Call only if no later frame is known to be durable. */
+  /**
+   * Stops replay at the damaged byte range `where`, and reports the damage. This discards all later
+   * frames, so call it only if none of them is known to be durable.
+   */
   #cutHere(torn: boolean, where: Pick<Finding, 'file' | 'from' | 'to'>): void {
     this.#cut = true;
     const after = `after frame ${this.#lastSeq}`;
@@ -355,8 +361,8 @@ class Recovery {
 }
 
 /**
- * Whether recovery copies this kind of frame to the new segment. Bookkeeping frames are not copied,
- * because the new segment gets its own.
+ * Whether recovery copies this kind of frame to the new segment. The three kinds below hold only
+ * the journal's own bookkeeping, which is written anew for each segment.
  */
 function isMoved({ kind }: Frame): boolean {
   return kind !== 'pad' && kind !== 'durable-mark' && kind !== 'checkpoint';

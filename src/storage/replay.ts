@@ -19,12 +19,12 @@ import {
 export class Replay {
   readonly ledger: Ledger;
   readonly logs: Map<GroupId, GroupLog> = new Map();
+  /** Groups whose log was deliberately deleted and has not been created again. */
+  readonly forgotten: Set<GroupId> = new Set();
   /**
    * Describes the damaged journal record of each affected group. Damage to log entries and votes is
    * tracked separately, in `logs` and `voteLost`.
    */
-  readonly forgotten: Set<GroupId> = new Set();
-  /** Maps a group to a description of its damaged record. Excludes damaged entries and votes. */
   readonly damaged: Map<GroupId, string> = new Map();
   /** Groups whose newest term or vote was lost. */
   readonly voteLost: Set<GroupId> = new Set();
@@ -33,7 +33,10 @@ export class Replay {
     this.ledger = ledger;
   }
 
-  /** Applies an intact frame that is stored in `segment` or will be copied there. */
+  /**
+   * Replays an undamaged journal record (`frame`). `segment` is the number of the journal file that
+   * will hold the record after recovery.
+   */
   apply(frame: Frame, payload: Uint8Array, segment: number): void {
     const { group } = frame;
     const { ledger } = this;

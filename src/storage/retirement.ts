@@ -39,7 +39,7 @@ export class Retirement {
     if (!this.#busy) this.#next();
   }
 
-  /** Stops deleting segment files. After shutdown, another process may use the directory. */
+  /** Stops deleting files, because another process may take over the directory after shutdown. */
   stop(): void {
     this.#stopped = true;
     this.#retry?.cancel();

@@ -32,10 +32,11 @@ export function hasSegments(disk: Disk, directory: string): boolean {
 }
 
 /**
- * Lists the used and spare segments in a journal directory and deletes unfinished files.
+ * Lists the segment files in a journal directory, both those with data and the preallocated empty
+ * ones. Deletes leftover `.tmp` files.
  *
  * @throws {QuorliteError} `corrupt` if a segment is missing, has the wrong size, or has a damaged
- * header; `wrong-version`, `wrong-incarnation`
+ * header. Other possible codes are `wrong-version` and `wrong-incarnation`.
  */
 export function findSegments(disk: Disk, directory: string, identity: Identity): SegmentFiles {
   const seqs: number[] = [];

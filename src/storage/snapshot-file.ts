@@ -33,7 +33,7 @@ export function snapshotName(offer: SnapshotOffer): string {
   return `${group}-${position.index}-${position.term}-${id.slice(0, 16)}`;
 }
 
-/** Whether an offer received from another node is well formed. */
+/** Whether the snapshot metadata received from another node is well formed. */
 export function isOffer({ id, size, group, position }: SnapshotOffer): boolean {
   const numbers = [size, group, position.index, position.term];
   return ID.test(id) && numbers.every((number) => Number.isSafeInteger(number) && number >= 0);

@@ -343,7 +343,8 @@ export class SnapshotStore {
     try {
       this.#disk.remove(path);
     } catch {
-      // The caller reports the original error. A later start or transfer cleans up the file.
+      // Ignore this error: the caller reports the error that made the snapshot fail. The file is
+      // cleaned up at the next startup or snapshot transfer.
     }
   }
 

@@ -100,8 +100,8 @@ export class Spares {
       this.#nextSeq++;
       return spare;
     }
-    // No spare file is suitable, so create a segment with the next number, `seq`. The spare files
-    // are numbered from `seq` too, so delete them first.
+    // No spare file is suitable, so create segment number `seq` now. Delete the spare files first,
+    // because they have already taken the file names for `seq` and the following numbers.
     for (const { seq: tooSmall, file } of this.#ready.splice(0)) {
       file.close();
       disk.remove(`${directory}/${segmentName(tooSmall)}`);

@@ -13,7 +13,7 @@ export interface DiskUnderTest {
   readonly directory: string;
 }
 
-/** Registers the tests of the Disk port for one implementation. */
+/** Registers the tests for one implementation of the `Disk` interface. */
 export function testDiskPort(name: string, make: () => DiskUnderTest): void {
   testFiles(name, make);
   testDirectories(name, make);

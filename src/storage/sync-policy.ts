@@ -20,8 +20,8 @@ const FEW_ENTRIES = 2;
 /** The sync durations above which the adaptive mode switches from inline to background syncs. */
 export interface SyncLimits {
   /**
-   * Sync in the background if the average sync takes longer than this. The limit is doubled for
-   * flushes of very few entries.
+   * Sync in the background if the average sync takes longer than this. The limit is doubled for a
+   * sync that covers very few log entries.
    */
   readonly syncInlineMaxMs: number;
   /** Sync in the background if any of the last hundred syncs took longer than this. */

@@ -266,12 +266,13 @@ test('databases: a database closed by an abandoned operation is reopened', async
   await databases.create('shop', TIMEOUT_MS);
   const shop = (await databases.find('shop')) as GroupDatabase;
   await execute(shop, ['CREATE TABLE t(x)']);
-  // The leader periodically reopens databases that were left closed. Disable that for now, so that
-  // the test can first check that a closed database rejects writes.
+  // The leader periodically reopens databases that were left closed to writes. Disable this
+  // reopening for now, so that the test can first check that such a database rejects writes.
   const reopen = shop.reopen.bind(shop);
   const disabled = t.mock.method(DatabaseGate.prototype, 'reopen', () => Promise.resolve());
-  // Simulate a node that closes the database for an operation, and then crashes. 99 is the id of
-  // that operation. A request to reopen the database with another id (98) must have no effect.
+  // Simulate a node that closes the database to writes and crashes before reopening it. The
+  // database is closed with the arbitrary id 99, and only the same id can reopen it. So the attempt
+  // with id 98 must have no effect.
   await shop.close(99, TIMEOUT_MS);
   await reopen(98, TIMEOUT_MS);
   await assert.rejects(execute(shop, ['INSERT INTO t VALUES(1)']), { code: 'moved' });

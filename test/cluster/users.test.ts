@@ -164,7 +164,10 @@ test('a read-only user cannot write by tampering with a Hrana baton', async () =
   });
 });
 
-/** Sends statements over Hrana, continuing the stream identified by `baton`. */
+/**
+ * Sends statements over Hrana, libSQL's protocol. `baton` is the session token from the previous
+ * response, or null to start a new session.
+ */
 async function runAs(
   ask: Ask,
   as: string,

@@ -20,7 +20,10 @@ export interface Explained {
   readonly reason: DifferenceClass | null;
 }
 
-/** Classifies a request's differences, stopping at one that can make the databases diverge. */
+/**
+ * Finds the cause of each difference between the responses of quorlite and rqlite. Stops after a
+ * difference that may leave the two databases with different data.
+ */
 export function explain(differences: readonly Difference[]): readonly Explained[] {
   const explained: Explained[] = [];
   for (const difference of differences) {
@@ -284,7 +287,10 @@ function bytesOf(value: Difference['ours']): Buffer | null {
   return Array.isArray(value) ? Buffer.from(value.map((byte) => Number(textOf(byte)))) : null;
 }
 
-/** Rounds each REAL to 14 digits. Integers are not affected, because dumps put them in quotes. */
+/**
+ * Rounds each REAL in the JSON `text` to 14 significant digits. INTEGER values in table dumps are
+ * not rounded, because the dumps encode them as strings.
+ */
 function roundReals(text: string): string {
   const real = /\d+\.\d+(?:e[-+]\d+)?|(?<=[[,]-?)\d{16,}(?=[,\]])/g;
   return text.replaceAll(real, (digits) => Number(digits).toPrecision(14));

@@ -6,8 +6,9 @@ const OBJECTS = `
   SELECT type, name, sql FROM sqlite_master WHERE name NOT LIKE 'sqlite%' ORDER BY 2`;
 
 /**
- * Generates a dump query for each table. `quote` shows each value's type. REAL values are not
- * quoted, because SQLite versions format them differently.
+ * For each table, generates a SELECT that returns all its rows. Values are formatted as SQL
+ * literals with `quote()`, so that their types are visible. REAL values are returned as they are,
+ * because their literals differ between SQLite versions.
  */
 const DUMPS = `
   SELECT format('SELECT %s FROM %s ORDER BY 1', group_concat(replace(

@@ -71,7 +71,7 @@ async function startPair(): Promise<Pair> {
   );
 }
 
-/** Sends one request sequence, stopping early if the databases may have diverged. */
+/** Sends one request sequence to quorlite and rqlite. Stops early once their data may differ. */
 async function converse(number: number): Promise<void> {
   await pair.clear();
   const conversation: ApiRequest[] = [];

@@ -67,7 +67,8 @@ test('if adding a chain is interrupted, its keys are unavailable until a retry',
   await assert.rejects(openKeyValue(remote, 'kv', { chains: 4 }), /killed/);
   mock.restore();
   await using impatient = connect({ nodes: cluster.urls, timeoutMs: 1000 });
-  // On a slow machine, a request may time out before the write is refused. If so, try again.
+  // The interrupted call above left `key` in the middle of a move to another replication chain, so
+  // writes to it are refused. On a slow machine, a request may time out instead. If so, try again.
   await until('the write to be refused because its key is moving', () =>
     openKeyValue(impatient, 'kv')
       .then((service) => service.write(key, 'x'))

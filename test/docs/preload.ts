@@ -33,8 +33,9 @@ registerHooks({
 });
 
 /**
- * Wraps each default address in a call that replaces its port at run time. Inserting the port
- * itself would change the source on every run, and invalidate Node's compile cache.
+ * Rewrites each address literal in `code` to a `docsAddress` call, which substitutes the test's
+ * port at run time. Writing the port directly into `code` would defeat Node's compile cache,
+ * because the port differs between test runs.
  */
 function wrapPorts(code: string): string {
   return code.replaceAll(/(['"])(?:[\w.]*:)?\d{4,5}\1/g, 'docsAddress($&)');

@@ -12,7 +12,7 @@ import { type Answered, isAcknowledged, numberIn, read, send, write } from './sq
 const file = import.meta.filename;
 const NEEDS = 'mount -t tmpfs -o size=1m tmpfs /tmp';
 const MIB = 1024 * 1024;
-/** Enough space for a database and a journal (four 16 MiB segments after a restart). */
+/** Enough space for a node's database and its journal, which takes 64 MiB after a restart. */
 const NODE_MIB = 128;
 /** Enough space for four journal segments, but not for a fifth. */
 const JOURNAL_MIB = 4 * 16 + 4;

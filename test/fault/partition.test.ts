@@ -110,9 +110,9 @@ isolatedTest({
     const { network, cluster, lead } = await startInNetwork(3);
     await using _ = cluster;
     const [bridge = -1, apart = -1] = cluster.others(lead.at);
-    // The test checks that a node cut off from the leader cannot depose it. Write nothing yet.
-    // Otherwise that node's log would fall behind, and it would lose elections for that reason
-    // alone.
+    // This test checks that a node that is cut off from the leader cannot take over leadership. Do
+    // not write yet: the cut-off node would miss the writes, and a node with an outdated log cannot
+    // win an election anyway, so the test would prove nothing.
     await cluster.ready();
     network.partition(lead.at, apart);
     await until('the node to lose contact with the leader', async () => {

@@ -131,7 +131,7 @@ test('a node without the functions has all data, and names the missing function'
   cluster.nodes[2] = db;
   const { count } = (await db.get`SELECT count(title) AS count FROM article`) ?? {};
   assert(Number(count) > 0);
-  // The library forwards a statement to the leader if this node cannot prepare it.
+  // This node lacks the function `slug`, so the library forwards the statement to the leader.
   assert.deepEqual(await db.get`SELECT slug('A B') AS slug`, { slug: 'a-b' });
   const missing = { 'SELECT slug(1)': 'slug', 'SELECT * FROM longest_title': 'longest' };
   for (const [sql, name] of Object.entries(missing)) {

@@ -13,7 +13,10 @@ import { type Measurement, runWorkloads } from './workloads.ts';
 /** Error codes of `databases.create` that guarantee that the database was not created. */
 const REFUSALS: ReadonlySet<string> = new Set(['unauthorized', 'forbidden', 'name-taken']);
 
-/** `quorlite bench`: resolves with 0 if every request succeeded and the database was dropped. */
+/**
+ * Runs `quorlite bench` in a temporary database. Resolves with exit code 0 if every request
+ * succeeded and the temporary database was dropped afterwards.
+ */
 export async function bench(options: BenchOptions, url: string | null): Promise<number> {
   await using port = await connectTo({ ...options, url });
   const { databases } = port;

@@ -44,7 +44,7 @@ export const protocolOptions: OptionTable<ProtocolOptions> = {
   }),
 };
 
-/** Converts the options that were given to database settings. */
+/** Builds database settings from the command-line options, omitting options that are not set. */
 export function protocolSettings(given: ProtocolOptions): {
   readonly protocol?: Protocol;
   readonly chain?: Partial<ChainPolicy>;

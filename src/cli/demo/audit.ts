@@ -5,10 +5,13 @@ import { MONEY, MONEY_TOTAL, pageStatement, TOTAL } from './schema.ts';
 const PAGE_ROWS = 10_000;
 const TIMEOUT_MS = 20_000;
 
-/** The result of comparing the final database content with the writes that clients sent. */
+/** The result of checking the database at the end of the demo against the clients' writes. */
 export interface FinalCheck {
   readonly audit: Audit;
-  /** Error messages if the write counter or the sum of all account balances is wrong. */
+  /**
+   * One message for each failed check. The checks cover the stored count of writes and the total
+   * balance of the demo's bank accounts.
+   */
   readonly violations: readonly string[];
 }
 

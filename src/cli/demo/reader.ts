@@ -4,7 +4,7 @@ import { pause } from '../wait.ts';
 import type { Ledger } from './ledger.ts';
 import { missingStatement, MONEY, MONEY_TOTAL, TOTAL } from './schema.ts';
 
-/** Each read looks for each writer's last N acknowledged writes. This is N. */
+/** How many of each writer's most recent acknowledged writes a read checks for. */
 const CHECKED_WRITES = 10;
 const TIMEOUT_MS = 2000;
 /** Pause between reads, so that nodes that are restarting get enough CPU time. */

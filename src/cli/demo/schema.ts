@@ -37,7 +37,7 @@ export function writeStatements(write: WriteId): readonly string[] {
   ];
 }
 
-/** Returns a query that counts how many of these writes are missing. */
+/** Returns a query that counts how many of `writes` are missing from the database. */
 export function missingStatement(writes: readonly WriteId[]): string {
   if (writes.length === 0) return 'SELECT 0';
   const wanted = writes.map(({ writer, sequence }) => `(${writer},${sequence})`).join(',');

@@ -6,7 +6,7 @@ import { SETUP } from './schema.ts';
 import type { NodeHash } from './summary.ts';
 import type { Write } from './writer.ts';
 
-/** Write timeout. It is longer than any acceptable outage. */
+/** Write timeout. It is long enough for a write to wait while the cluster elects a new leader. */
 const WRITE_MS = 10_000;
 const SETUP_MS = 20_000;
 const VERIFY_MS = 20_000;

@@ -109,7 +109,10 @@ async function announce(
   if (roles !== null) console.log(banner(nodes, roles));
 }
 
-/** Waits until the cluster is ready and describes its leader or chain. Returns null if aborted. */
+/**
+ * Waits until the cluster is ready. Returns a text that describes the nodes' roles, such as which
+ * node is the leader, or null if the wait is aborted.
+ */
 async function rolesWhenReady(
   nodes: readonly NodeProcess[],
   signal: AbortSignal,

@@ -4,8 +4,8 @@ import { type Finding, judge } from './finding.ts';
 
 const MIB = 2 ** 20;
 /**
- * Minimum free disk space. It covers the journal files that a node creates at startup, plus a
- * reserve. Without that reserve, the node rejects writes.
+ * Minimum free disk space. It is enough for the journal files that a node creates at startup, plus
+ * the space that must remain free for the node to accept writes.
  */
 const FREE_BYTES_MIN = 128 * MIB;
 const FREE_BYTES_LOW = 1024 * MIB;

@@ -5,7 +5,10 @@ import { createLogger } from '../logger.ts';
 import type { RecoverOptions } from '../options.ts';
 import { describe, toJson } from './report.ts';
 
-/** `quorlite recover`: reports a node's logs and, if confirmed, makes it a single-node cluster. */
+/**
+ * `quorlite recover`: prints the state of a node's Raft logs. If the user confirms, it then makes
+ * that node the only member of a new cluster.
+ */
 export async function recover(options: RecoverOptions): Promise<number> {
   const { data, json, yes, dryRun } = options;
   const logger = createLogger({ level: 'warn', format: 'auto' });

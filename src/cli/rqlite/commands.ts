@@ -15,7 +15,7 @@ import { outline } from '../shell/outline.ts';
 import { formatRows } from '../shell/rows.ts';
 import { runLines } from './lines.ts';
 
-/** Commands whose output or arguments differ in rqlite's shell. */
+/** Replacements for those of our shell commands that behave differently in rqlite's shell. */
 const OWN: Readonly<Record<string, Omit<DotCommand, 'name'>>> = {
   '.tables': {
     usage: '',

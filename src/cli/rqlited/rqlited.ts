@@ -31,7 +31,7 @@ const SNAPSHOT = { intervalMs: 10_000, entries: 8192 };
 
 /** Timeout for each request that applies flags such as `-fk` (foreign keys) to the database. */
 const SETTING_MS = 30_000;
-/** The delay before flags such as `-fk` are applied again after a failure. */
+/** Delay before retrying a failed attempt to apply command-line flags to the database. */
 const RETRY_MS = 1000;
 /** The vacuum and optimize intervals that a database accepts: one second to 1000 days. */
 const INTERVAL_MS = { min: 1000, max: 1000 * 86_400_000 };
@@ -100,9 +100,9 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
   const sources = { flags: texts, env: process.env, envPrefix: 'QUORLITE_', file: null };
   const options = resolveOptions(serveOptions, { ...sources, flagName: nameOf });
   const { join, peer, peerAdvertise, bootstrapExpect, heartbeat, electionTimeout } = options;
-  // Decide whether this node helps to create the cluster. -bootstrap-expect is the number of
-  // initial nodes. If -join lists at least that many and does not list this node, then this node is
-  // a later addition and only joins.
+  // Decide whether this node is one of the cluster's initial nodes. The flag `-bootstrap-expect`
+  // gives their number. If the flag `-join` lists at least that many addresses and this node is not
+  // among them, the listed nodes create the cluster and this node joins it afterwards.
   const isFounder = join.length < bootstrapExpect || join.includes(peerAdvertise ?? peer);
   return {
     ...options,

@@ -166,7 +166,10 @@ async function stopOnSignals(): Promise<void> {
   await promise;
 }
 
-/** Makes a child of `dev` or `demo` exit with its parent, even if the parent is killed. */
+/**
+ * If `quorlite dev` or `quorlite demo` started this process, makes it exit when that parent process
+ * exits or is killed.
+ */
 function exitWithParent(): void {
   if ((process.env[SUPERVISED_VARIABLE] ?? '') === '') return;
   process.once('disconnect', killItself);

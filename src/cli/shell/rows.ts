@@ -146,8 +146,8 @@ function isPlan({ columns }: RowSet): boolean {
 function formatPlan({ rows }: RowSet): string {
   const steps = rows.map(([id, parent, , detail = null], at) => ({ id, parent, detail, at }));
   const under = (parent: Cell | undefined, after: number, indent: string): string => {
-    // In a real plan, children come after their parent, so search only the later rows. This
-    // prevents endless recursion if an ordinary query happens to have the same column names.
+    // Look for children only in the rows after their parent, where a real plan has them. An
+    // ordinary result can be mistaken for a plan, and a cycle in its rows would recurse forever.
     const parts = steps.filter((step) => step.at > after && step.parent === parent);
     const lines = parts.map(({ id, detail, at }) => {
       const isLast = at === parts.at(-1)?.at;

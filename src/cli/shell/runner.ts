@@ -57,8 +57,8 @@ export class Runner {
     const outcomes = await this.#request(statements, true);
     const failed = firstFailure(outcomes, statements.length);
     if (failed === null) return this.#show(outcomes);
-    // A failed commit is reported at the position after the last statement. Blame the last
-    // statement instead, or the code below would rerun the same batch forever.
+    // If the commit itself failed, `failed.at` points past the last statement. Treat the last
+    // statement as the failed one. Otherwise the code below would rerun the whole batch forever.
     const at = Math.min(failed.at, statements.length - 1);
     // The whole batch was rolled back. Rerun the statements before the one that failed. One of them
     // may fail this time, for example because another client has changed the data.

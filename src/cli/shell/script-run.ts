@@ -19,7 +19,7 @@ export interface Script {
   readonly name: string;
   readonly source: AsyncIterable<string> | Iterable<string>;
   readonly onProgress: OnProgress;
-  /** Runs a line that begins with a dot. */
+  /** Runs a shell command, which is a line that begins with a dot, such as `.quit`. */
   readonly onCommand: (line: string) => Promise<Next>;
 }
 

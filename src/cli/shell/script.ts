@@ -1,7 +1,7 @@
 import { StatementSplitter } from '../../sql/splitter.ts';
 import type { PlacedStatement } from './plan.ts';
 
-/** Splits a script that arrives in chunks into statements with their line numbers. */
+/** Splits a SQL script into statements with line numbers. The script may arrive in chunks. */
 export class ScriptReader {
   readonly #splitter = new StatementSplitter();
   /** Offsets of the line breaks after the start of the last returned statement. */

@@ -18,9 +18,10 @@ export async function sidecar(options: SidecarOptions): Promise<number> {
 }
 
 /**
- * Creates the sidecar, which checks and locks the application's SQLite file.
+ * Creates the sidecar, which replicates another application's SQLite file. The file is checked and
+ * locked first.
  *
- * @throws {QuorliteError} if the file cannot be used, or this node is a witness
+ * @throws {QuorliteError} if the file cannot be used, or this node is a witness (stores no data)
  */
 export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
   const { include, exclude, shards, sink, transactionRows } = options;

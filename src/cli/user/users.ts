@@ -76,9 +76,9 @@ export function describeUser(user: UserInfo): string {
 }
 
 /**
- * Converts `--allow`, `--db` and `--tables` to an update of a user's permissions. With `--db` and
- * no `--tables`, `--allow none` revokes the permissions on that database and on all its tables.
- * Without `--db`, it revokes all permissions.
+ * Converts `--allow`, `--db` and `--tables` to an update of a user's permissions. `--allow none`
+ * alone revokes all permissions. `--allow none --db NAME` revokes only the permissions on that
+ * database and on its tables.
  *
  * @throws {QuorliteError} `configuration` for `--tables` without `--db` or `--db` without `--allow`
  */

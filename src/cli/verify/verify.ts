@@ -11,7 +11,10 @@ export async function verify(options: VerifyOptions, url: string | null): Promis
   return verdict.equal ? 0 : 1;
 }
 
-/** Formats the comparison. `equal` is true only if every node responded with the same hash. */
+/**
+ * Compares the database hashes that the nodes reported, and formats a report. `equal` is true only
+ * if every node responded with the same hash.
+ */
 export function judge({ index, nodes }: Verification): {
   readonly equal: boolean;
   readonly text: string;

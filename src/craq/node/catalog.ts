@@ -40,8 +40,8 @@ export class Catalog implements StateMachine {
   }
 
   /**
-   * Passes the current layout to `chains`, and does so again after each applied log entry until the
-   * catalog is closed.
+   * Keeps `chains` informed of the replication chain's layout (its members and their order). The
+   * layout is passed now, and again after each applied log entry, until `close` is called.
    */
   feed(chains: Chains, replica: Replica, proposer: Proposer): void {
     if (this.#isClosed) return;

@@ -28,7 +28,7 @@ export type OpenStore = (directory: string) => Store | Promise<Store>;
 
 const KEYS_PER_CALL = 500;
 
-/** The keys that begin with `prefix` and follow `prefix + after`, in order. */
+/** Yields, in order, the keys that begin with `prefix` and sort after `prefix + after`. */
 export function* keysIn(store: Store, prefix: string, after = ''): Generator<string> {
   for (let last: string | undefined = prefix + after; last !== undefined;) {
     const keys = store.keys(last, KEYS_PER_CALL);

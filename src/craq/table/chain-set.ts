@@ -157,8 +157,8 @@ class ChainSet implements Objects {
     const count = chain + 1;
     for (let from = 0; from < chain; from++) {
       await this.#table(from).raiseCount(count);
-      // Copy a key if it belongs to the new chain now and belonged to chain `from` before. The
-      // second test skips stale copies, which an interrupted move of keys can leave behind.
+      // Copy the keys that move from chain `from` to the new chain. Chain `from` may also hold
+      // stale copies of keys that it gave away earlier, so check that it was the key's last owner.
       const moves = (key: string): boolean =>
         chainOf(key, count) === chain && chainOf(key, chain) === from;
       for await (const items of this.#select(from, moves)) await this.#table(chain).adopt(items);

@@ -45,7 +45,7 @@ const LIST = `SELECT count, key, version, value FROM craq_chains LEFT JOIN craq_
       WHERE key > ? ORDER BY key LIMIT ${PAGE.items}))
   WHERE start < ${PAGE.bytes}) ORDER BY key`;
 
-/** A read's consistency options, and the number of chains that the client assumes. */
+/** Options of a read: its consistency, and how many replication chains the client thinks exist. */
 export interface View extends Consistency {
   /** The number of chains. */
   readonly count: number;

@@ -64,8 +64,8 @@ export class Chains {
   }
 
   /**
-   * Updates the list of chains from the catalog. A new chain must be passed to this method before
-   * its database is opened.
+   * Updates this node's list of chain-replicated databases from `catalog`. For a new database, call
+   * this method before opening the database.
    */
   follow(catalog: ChainCatalog): void {
     this.#catalog = catalog;
@@ -101,7 +101,10 @@ export class Chains {
     return Math.max(0, Math.max(wanted, layout.minimum) - present.length);
   }
 
-  /** The node that coordinates the chains, which is the catalog's leader. Null if it is unknown. */
+  /**
+   * The node that chooses the members of all replication chains, or null if it is unknown. The
+   * leader of the cluster's metadata database has this job.
+   */
   get coordinator(): NodeId | null {
     return this.#cluster?.replica.leadership.leader ?? null;
   }
@@ -119,7 +122,7 @@ export class Chains {
     this.#reportSoon();
   }
 
-  /** Called when the catalog's leader changes or is lost. */
+  /** Called when the catalog (the cluster's metadata database) gets a new leader or has none. */
   onLeader(): void {
     const replica = this.#cluster?.replica;
     const { incarnation } = this.#options;
@@ -139,7 +142,7 @@ export class Chains {
     this.#reportSoon();
   }
 
-  /** Called when a read needs this node's read lease. Renews the lease if necessary. */
+  /** Renews this node's lease (its time-limited right to serve reads), if renewal is due. */
   needLease(group: GroupId): void {
     this.#cluster?.lease.need(this.#catalog.records.get(group)?.layout?.leaseMs ?? this.#leaseMs);
   }
@@ -197,8 +200,8 @@ export class Chains {
   }
 
   /**
-   * Gives each chain its current layout (the ordered member list), and then the read lease. The
-   * lease confirms that the layout is current, so the reverse order could confirm an outdated one.
+   * Passes the latest member list to each replication chain, and then allows the chain to serve
+   * reads. In the opposite order, a chain could serve reads with an outdated member list.
    */
   #update(): void {
     if (this.#cluster === null) return;

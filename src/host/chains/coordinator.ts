@@ -25,7 +25,10 @@ export interface CoordinatorPort {
   readonly cluster: () => readonly Member[];
   /** Whether a node is connected. The local node counts as connected. */
   readonly isConnected: (node: ChainNode) => boolean;
-  /** For new chains: how long a node may serve reads after its membership was last confirmed. */
+  /**
+   * The lease duration for new replication chains. A node may serve reads for this long after it
+   * last confirmed that it still belongs to the chain.
+   */
   readonly leaseMs: number;
 }
 

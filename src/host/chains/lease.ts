@@ -20,8 +20,9 @@ export class Lease {
   readonly #catalog: Pick<Replica, 'read'>;
   readonly #onRenewed: () => void;
   /**
-   * The lease renewal in progress, or null. It completes when this node has applied the catalog up
-   * to `index`, which is null until the catalog's leader has answered.
+   * The lease renewal in progress, or null. A renewal asks the leader of the catalog database for
+   * its commit index, and stores the answer in `index`. The renewal completes when this node has
+   * applied the catalog's log up to that index.
    */
   #renewal: { readonly sinceMs: number; index: Index | null } | null = null;
   #followed: Index = 0;

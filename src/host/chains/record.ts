@@ -3,21 +3,21 @@ import type { GroupId, Incarnation } from '../../base/ids.ts';
 import type { Layout } from '../../chain/layout.ts';
 import type { Member } from '../../raft/config.ts';
 
-/** The catalog's record of a chain. */
+/** The stored configuration of one replication chain. */
 export interface ChainRecord {
   readonly policy: ChainPolicy;
-  /** The chain's members and their order. Null until the coordinator has first chosen them. */
+  /** The chain's members and their order, or null if no members have been chosen yet. */
   readonly layout: Layout | null;
-  /** The node that is creating the database from a copy, or null. */
+  /** If the database is being created from existing data, the node doing that. Otherwise null. */
   readonly maker: Incarnation | null;
 }
 
-/** The catalog's chain records, and a function that stores new layouts. */
+/** Reads and updates the stored configuration of every replication chain. */
 export interface ChainCatalog {
   readonly records: ReadonlyMap<GroupId, ChainRecord>;
   /** The catalog's log index. `records` includes every change up to this index. */
   readonly index: number;
-  /** Whether a node is kept out of all chains, whatever their policy. */
+  /** Whether `node` must be left out of every replication chain, whatever the chain's settings. */
   readonly excludes?: (node: Member) => boolean;
   /**
    * Stores new chain layouts. A layout replaces the stored one only if its revision number is

@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import type { GroupId } from '../../base/ids.ts';
 import type { ChainReport } from '../../chain/report.ts';
 
-/** One node's status report for each of its chains. */
+/** One node's status reports, one for each replication chain that the node takes part in. */
 export type Reports = ReadonlyMap<GroupId, ChainReport>;
 
 /**
@@ -22,8 +22,8 @@ const FLAGS = [
 ] as const;
 
 /**
- * The highest chain epoch accepted in a report. The journal stores an epoch in four bytes, and this
- * limit leaves room for the epoch to keep growing.
+ * The highest epoch (version number of a replication chain's membership) accepted in a report. An
+ * epoch is stored on disk in four bytes, and this limit leaves room for further increments.
  */
 const EPOCH_MAX = 2 ** 31;
 

@@ -29,10 +29,10 @@ export function emptyImage(config: Config = EMPTY_CONFIG): Image {
   };
 }
 
-/** The callbacks through which a member reports its effects. */
+/** The callbacks through which a test node reports its actions, such as sending a message. */
 export interface MemberPort {
   send(message: Message): void;
-  /** Called with each batch of effects before they are performed. */
+  /** Called before the member performs a batch of actions that Raft has requested. */
   onEffects(member: Member, effects: Effects): void;
 }
 

@@ -6,7 +6,7 @@ import type { Member } from './member.suite.ts';
 
 const decoder = new TextDecoder();
 
-/** Formats effects, one per line. */
+/** Formats the output of a Raft node, such as messages and disk writes, one item per line. */
 export function printEffects(member: Member, effects: Effects): string[] {
   const lines: string[] = [];
   const { leadership, write, apply } = effects;

@@ -34,8 +34,8 @@ export interface Followed {
 export interface ChangeBatch {
   readonly transactions: readonly ChangedTransaction[];
   /**
-   * The position from which the client can resume after this batch. It is sent if `transactions` is
-   * empty. Null if resuming here is not possible, for example in the middle of a transaction.
+   * The position from which the client can resume after this batch. Null if resuming here is not
+   * possible, for example in the middle of a transaction.
    */
   readonly id: string | null;
   readonly index: number;

@@ -22,7 +22,7 @@ const WAITING_MAX = 1000;
 /** Maximum total size of the updates queued for one client. */
 const WAITING_BYTES_MAX = 33_554_432;
 
-/** The live queries of HTTP clients. These queries have no bound SQL parameters. */
+/** Runs the live queries of HTTP clients. A live query is rerun when a table it reads changes. */
 type Queries = LiveQueries<readonly string[]>;
 
 /** The live queries of each database, shared by all clients of this node. */

@@ -14,7 +14,7 @@ import { liveJson, LiveResult } from './live.ts';
 /** How long a client should wait before it reconnects. */
 const RETRY_MS = 1000;
 
-/** Maximum wait for the first result of a live query. */
+/** Maximum wait for the first result of a live query (a query that streams result updates). */
 const FIRST_MS = 30_000;
 
 /** Dependencies of the change routes. */

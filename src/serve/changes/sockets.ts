@@ -23,7 +23,7 @@ const MESSAGE_BYTES_MAX = 1024;
 const GOING_AWAY = 1001;
 const INTERNAL_ERROR = 1011;
 
-/** The server components that change subscriptions use. */
+/** The server components needed to serve subscriptions to row changes. */
 export interface ChangeSocketsOptions {
   readonly databases: Databases;
   readonly gate: Gate;

@@ -16,17 +16,17 @@ import { silentLogger } from '../../base/logger.ts';
 import { statusOf } from './status.ts';
 
 /**
- * Matches the gRPC methods that have a lower limit on request size. Health checks and reflection
- * have it because they require no login. `Changes` has it because the call runs indefinitely, and
- * its request stays in memory all that time.
+ * Matches the gRPC methods whose requests are limited to `SMALL_BYTES_MAX`. Health checks and
+ * reflection are limited because anyone can call them without a login. `Changes` is limited because
+ * the call runs indefinitely, and its request stays in memory all that time.
  */
 const SMALL_METHODS = /^\/grpc\.|\/Changes$/;
 const SMALL_BYTES_MAX = 32_768;
 const SMALL_WAITING_MAX = 100;
 
 /**
- * The maximum number of 32-bit integers that the decoder may read from one protobuf message. This
- * limits the number of fields in the message, because the decoder reads one or two per field.
+ * Limits the number of fields in one protobuf message. Fields are not counted directly. Instead,
+ * the limit applies to the 32-bit integers that the decoder reads, which is one or two per field.
  */
 const NUMBERS_MAX = 1_000_000;
 

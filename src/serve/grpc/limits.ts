@@ -61,8 +61,8 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
     const request: ArrivingBody = new ArrivingBody(() => {
       stream.removeAllListeners('data');
       arriving.release(request);
-      // Close the stream to free its memory. The `overloaded` error promises the client that the
-      // call had no effect, so send that error only if the call has not started.
+      // The memory budget is used up, so close this stream. `refuse` tells the client that the call
+      // had no effect, so use it only if the call has not started.
       if (hasBegun) stream.destroy();
       else {
         refuse('too many large messages are arriving at once');
@@ -70,7 +70,8 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
       }
     });
     const response = reservationOf(stream, unread);
-    // A streaming handler keeps its latest request in memory while it waits for the next one.
+    // Accounts for the memory of the latest request in a stream. The call's handler keeps that
+    // request in memory while it waits for the next one.
     const latest = reservationOf(stream, arriving);
     const begin = (): void => {
       const { bytes } = request;
@@ -120,9 +121,9 @@ export function limitCalls({ callsMax, arriving, unread }: CallLimits): ServerIn
 }
 
 /**
- * Creates a reservation that tracks how much of `budget` the stream uses. The reservation is
- * released when the stream closes. If the budget takes the memory back for another client, the
- * stream is destroyed.
+ * Creates a reservation that tracks how much of the shared memory `budget` the stream uses. The
+ * reservation is released when the stream closes. If the reservation is revoked to make room for
+ * another client, the stream is destroyed.
  */
 function reservationOf(stream: ServerHttp2Stream, budget: BodyBudget): ArrivingBody {
   const reservation: ArrivingBody = new ArrivingBody(() => {

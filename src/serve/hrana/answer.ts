@@ -15,7 +15,7 @@ export type Json = readonly (string | Uint8Array)[];
 /** Response parts larger than this stay separate chunks, to avoid copying them. */
 const COPIED_BYTES_MAX = 16_384;
 
-/** The stream and the stored SQL that a Hrana request uses. */
+/** The client's session (a "stream" in libSQL's Hrana protocol) and the SQL that it has stored. */
 export interface Context {
   readonly stream: Stream;
   /** The stored SQL texts that the request can refer to by id. */

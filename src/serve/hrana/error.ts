@@ -1,4 +1,4 @@
-/** An error that fails one request without closing its stream. */
+/** An error in one request of Hrana, libSQL's client protocol. The session stays open. */
 export class HranaError extends Error {
   override readonly name = 'HranaError';
   /** The error code. It matches libSQL's where libSQL has an equivalent. */

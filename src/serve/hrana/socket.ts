@@ -70,8 +70,8 @@ export class HranaSocket {
   /** The number of pending requests, plus the responses not yet written to the socket. */
   #backlog = 0;
   /**
-   * A large message waits before it is parsed. Each message chains its wait onto this promise, so
-   * that a small message cannot overtake a large one.
+   * Resolves when the newest message may be parsed. Parsing a large message is delayed to let other
+   * work run. Later messages wait for this promise, so that they are parsed in order of arrival.
    */
   #readyToParse: Promise<void | null> = Promise.resolve();
   #isGone = false;

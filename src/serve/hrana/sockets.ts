@@ -82,15 +82,16 @@ export class HranaSockets {
     }
     const name = parameters.database ?? (namespace || MAIN);
     try {
-      // Permissions are checked per request, because many clients log in after the upgrade.
+      // Many clients log in only after the WebSocket is open, so their permissions are checked
+      // later, on each request.
       const access = await gate.admit(senderOf(request), false);
       if (access.isPending === true) checkPermissions(access, ['query'], name);
       const isMain = name === MAIN;
       const database = isMain
         ? databases.main
         : await findDatabase(databases, name, access).catch((cause: unknown) => {
-            // Report the error only after login, so that unauthorized clients cannot learn which
-            // databases exist.
+            // Unauthorized clients must not learn which databases exist. For such a client, keep
+            // the lookup error and report it only after the client has logged in.
             if (mayAsk(access, name)) throw cause;
             return QuorliteError.from(cause, 'not-ready');
           });
@@ -141,8 +142,8 @@ export class HranaSockets {
           authorization = `Bearer ${token}`;
           known = accessOf([]);
           const access = gate.admit({ ...sender, authorization }, false);
-          // Await only a real promise. Any `await` would let the client's next request run before
-          // `known` holds the new permissions.
+          // Skip `await` if the result is already available. Even on a plain value, `await` yields,
+          // so the client's next request could run before its new permissions are stored.
           known = access instanceof Promise ? await access : access;
         },
         checkAccess: () => {

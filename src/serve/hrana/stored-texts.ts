@@ -8,8 +8,8 @@ import { type JsonObject, numberOf, textOf } from './json.ts';
 const TEXTS_MAX = 128;
 
 /**
- * Maximum total length of stored SQL. It is small because, over HTTP, all stored SQL is part of the
- * stream token (the baton) that the client sends with every request.
+ * Maximum total length of stored SQL. Over HTTP, the stored SQL is encoded in a session token that
+ * the client sends with every request, so the limit must be small.
  */
 const LENGTH_MAX = 262_144;
 

@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream';
 
 /**
- * The subset of Node's `ServerResponse` that `Answers` uses to write a response. `PlainAnswer` also
- * implements it.
+ * The subset of Node's `ServerResponse` that is needed to write a response. Our own faster response
+ * class, which writes directly to the socket, also implements this interface.
  */
 export interface AnswerPort {
   /** Set to false before `writeHead` to close the connection after this response. */
@@ -23,7 +23,7 @@ export interface AnswerPort {
   writeHead(status: number, fields: string[]): unknown;
   /** Writes a chunk of the body. Strings must be ASCII. Chunks are buffered until `uncork`. */
   write(piece: string | Uint8Array): unknown;
-  /** Writes the rest of the body and ends the response. latin1 passes bytes through unchanged. */
+  /** Writes the rest of the body and ends the response. Each character is sent as one byte. */
   end(rest: string, encoding: 'latin1'): unknown;
   cork(): void;
   uncork(): void;
@@ -40,8 +40,8 @@ export interface AnswerPort {
 }
 
 /**
- * A response that can stream its body. Routes marked `usesFastPath` must not call `stream`, because
- * the fast path that serves them does not support it.
+ * A response that can stream its body. Routes marked `usesFastPath` must not call `stream`. They
+ * bypass Node's HTTP server, and their responses do not support streaming.
  */
 export interface StreamPort extends AnswerPort {
   /**

@@ -159,7 +159,10 @@ function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handl
   };
 }
 
-/** Handles `?redirect` on a node that is not the leader. Returns true if it sent a response. */
+/**
+ * If the request has the `redirect` parameter and this node is not the leader, redirects the client
+ * to the leader. Sends an error if no leader is known. Returns true if it responded.
+ */
 export function redirects(answers: Answers, exchange: Admitted): boolean {
   const { response, parameters, database } = exchange;
   if (!parameters.redirect) return false;

@@ -154,14 +154,17 @@ export class DataRoutes {
   }
 }
 
-/** Returns whether `node` has a client address. An embedded node may have none. */
+/**
+ * Returns whether clients can connect to `node`. A node that runs as a library inside an
+ * application may have no address for clients.
+ */
 export function isReachable(node: NodeView | null): node is NodeView {
   return node !== null && node.clientAddress !== '';
 }
 
 /**
- * Returns the URL of this request on the node at `clientAddress`, for a redirect. If the client
- * named the database in the path or in a header, the URL names it with `db=` instead.
+ * Returns the URL for redirecting this request to the node at `clientAddress`. A database name that
+ * the client gave in the path or in a header is moved to the query parameter `db`.
  */
 export function locationOn(
   clientAddress: string,

@@ -32,7 +32,10 @@ const before =
   (message: string): string =>
     `${text}: ${message}`;
 
-/** Defines an error that the SQL routes send in a 200 response. Other routes use `status`. */
+/**
+ * Defines an error that the routes for executing SQL report in the body of an HTTP 200 response, as
+ * rqlite does. All other routes respond with the HTTP status `status`.
+ */
 function inside(status: number, text: (message: string) => string): Wording {
   return { inResults: true, status, text };
 }

@@ -37,7 +37,7 @@ export interface Exchange {
   readonly namespace: string;
   /** The `Last-Event-ID` header, sent to resume an event stream, or empty if absent. */
   readonly lastEventId: string;
-  /** The `Accept-Encoding` header. Available only if Node's HTTP server parsed the request. */
+  /** The `Accept-Encoding` header. Not set for requests that our own fast HTTP parser reads. */
   readonly acceptEncoding?: string;
   /** The request's trace context, or null. */
   readonly trace: TraceFields | null;

@@ -48,7 +48,10 @@ for (const [name, more] of readdirSync(TESTDATA).flatMap((file) => [
   });
 }
 
-/** Replays one request from a golden file and returns the block with the actual response. */
+/**
+ * Sends the request in `block`, which is one test case of a golden file. Returns the text of the
+ * test case with the actual response in place of the expected one.
+ */
 async function converse(
   { client, database, more }: { client: RawClient; database: FakeDatabase; more: string },
   block: string,
@@ -106,7 +109,10 @@ function script(database: FakeDatabase, words: string): void {
   }
 }
 
-/** Expands `␞` to the separator between Hrana results, and `⏎` to a newline. */
+/**
+ * Expands the placeholders in test data. `␞` becomes the ASCII record separator, which separates
+ * statement results. `⏎` becomes a newline.
+ */
 function markedOf(text: string): string {
   return text.replaceAll('␞', '\u001e').replaceAll('⏎', '\n');
 }

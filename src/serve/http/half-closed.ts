@@ -4,9 +4,9 @@ import type { Socket } from 'node:net';
 const BEGINNING = 'HTTP/1.1 ';
 
 /**
- * The interval between probes of the connection. Each probe sends one of the nine bytes of
- * `BEGINNING`. A closed connection is detected only after a round trip, so nine intervals must be
- * longer than a round trip on a slow network.
+ * To find out whether a client is still connected, the server sends it the nine bytes of
+ * `BEGINNING` one at a time, at this interval. A write fails only after the client has rejected an
+ * earlier byte. The nine writes must therefore span more than a round trip on a slow network.
  */
 const BYTE_MS = 250;
 
@@ -18,7 +18,7 @@ const BYTE_MS = 250;
 export function sendAhead(socket: Socket, isAnswering: () => boolean): void {
   const write = socket.write.bind(socket);
   let sent = 0;
-  /** Writes the response, skipping the bytes that were already sent as probes. */
+  /** Writes the response, except for its first `sent` bytes, which the timer below already sent. */
   const writeRest = (head: string, ...rest: [BufferEncoding]): boolean => {
     socket.write = write;
     const text = head.slice(sent);

@@ -91,8 +91,8 @@ async function queryProblem(database: Database, timeoutMs: number): Promise<stri
       timeoutMs,
       ...NO_BOUNDS,
       statementTimeoutMs: timeoutMs,
-      // With level `none`, the query goes to another node only if this node has no copy of the
-      // data.
+      // Allow forwarding to another node. At consistency level `none`, that happens only if this
+      // node has no copy of the data.
       forward: true,
     });
     const text = Buffer.from(body).toString('utf8');

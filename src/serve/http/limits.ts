@@ -2,7 +2,10 @@
 export interface HttpLimits {
   /** Maximum size of one request body. */
   readonly bodyBytesMax: number;
-  /** Maximum total size of bodies being received and parsed, excluding the first 64 KiB of each. */
+  /**
+   * Maximum total size of all request bodies that are being received or parsed. The first 64 KiB of
+   * each body do not count toward this limit.
+   */
   readonly bodyBytesTotalMax: number;
   /** Maximum open connections. At the limit, a new one replaces the one idle for longest. */
   readonly connectionsMax: number;
@@ -23,8 +26,8 @@ export interface HttpLimits {
 }
 
 /**
- * Minimum transfer rate in bytes per millisecond. Slower clients are disconnected when the memory
- * for large bodies or responses runs out.
+ * The minimum transfer rate expected of a client, in bytes per millisecond. If the server runs out
+ * of buffer memory for requests or responses, it disconnects clients that are slower.
  */
 export const CLIENT_RATE_MIN = 1_024;
 

@@ -33,9 +33,9 @@ export interface Parameters {
   readonly linearizableTimeoutMs: number | null;
   readonly bounds: ReadBounds;
   /**
-   * quorlite extension: holds the parameter `acknowledge=head` if it was given, and is empty
-   * otherwise. With chain replication, this parameter confirms a write as soon as the first node of
-   * the chain has the write.
+   * quorlite extension: `{ acknowledge: 'head' }` if the query string has `acknowledge=head`,
+   * otherwise `{}`. With this parameter, the server reports success as soon as the first node of
+   * the replication chain has the write.
    */
   readonly promise: Pick<WriteRequest, 'acknowledge'>;
   /** quorlite extension: the database name, or null if not specified. */

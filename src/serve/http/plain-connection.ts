@@ -23,7 +23,10 @@ interface Gathering {
   readonly body: ArrivingBody;
 }
 
-/** Idle time allowed beyond the announced keep-alive timeout, so that the client closes first. */
+/**
+ * An idle connection stays open this much longer than the keep-alive timeout that was announced to
+ * the client. This lets the client close the connection before the server does.
+ */
 const KEEP_ALIVE_GRACE_MS = 1_000;
 
 /**
@@ -254,7 +257,7 @@ export class PlainConnection {
   #leave(): void {
     if (this.#gone) return;
     this.#gone = true;
-    // The 'error' listener is not removed. It does nothing, so it does not affect other listeners.
+    // Leave our 'error' listener on the socket. That is harmless, as it is an empty function.
     this.#socket.off('data', this.#onData);
     this.#socket.off('end', this.#onEnd);
     this.#socket.off('close', this.#onClose);
@@ -266,5 +269,5 @@ export class PlainConnection {
 
 /** Ignores a socket error. The 'close' event follows and cleans up. */
 function ignore(): void {
-  // The connection is broken, so no response can be sent.
+  // Intentionally empty. The connection is broken, so the error cannot be sent to the client.
 }

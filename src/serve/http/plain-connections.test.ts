@@ -33,12 +33,15 @@ function holdOne(database: FakeDatabase): {
 /** The start of a request, up to the name of its `Expect` header. */
 const EXPECT = 'POST /db/execute HTTP/1.1\r\nHost: a\r\nExpect';
 
-/** Removes the `Date` header, so that responses of the fast path and of Node can be compared. */
+/** Removes the `Date` header, so that responses sent at different times can be compared. */
 function comparable(answer: string): string {
   return answer.replace(/\r\nDate: [^\r]*/, '');
 }
 
-/** A header that has no effect except to move the request from the fast path to Node's server. */
+/**
+ * A header that our fast HTTP parser does not support. Its only effect is that Node's HTTP server
+ * handles the request instead.
+ */
 const NOT_PLAIN = 'TE: trailers\r\n';
 
 const FIELDS = fc.constantFrom(
@@ -266,7 +269,8 @@ test('PlainConnections pauses requests while the client is not reading', async (
   client.socket.pause();
   for (let times = 0; times < 3; times++) {
     client.write(post('["a"]'));
-    // A round trip on another connection ensures that each request arrives separately.
+    // Wait for a response on a second connection. This gives the server time to receive the request
+    // above before the next one is sent.
     const other = await setup.connect();
     other.write('GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n');
     await other.answer();

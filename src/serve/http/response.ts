@@ -68,7 +68,7 @@ const TEXT_TYPE = 'text/plain; charset=utf-8';
 /** Writes HTTP responses, using as few socket writes as possible. */
 export class Answers {
   readonly #open: readonly string[];
-  /** The common headers when authentication is enabled. */
+  /** The headers included in every response when authentication is enabled. */
   readonly #closed: readonly string[];
   readonly #asksUsers: () => boolean;
   readonly #unread: UnreadResponses;

@@ -7,7 +7,7 @@ export interface WriteResult {
 
 /** Returns each statement's error or null. The list may be empty if no statement failed. */
 export function errorsIn(body: Uint8Array): readonly (string | null)[] {
-  // Most replies contain no error, so skip parsing them.
+  // Avoid parsing the JSON if it contains no error, which is the usual case.
   if (!Buffer.from(body.buffer, body.byteOffset, body.length).includes('"error":')) return [];
   return resultsIn(body).map((result) => result?.error ?? null);
 }

@@ -62,8 +62,8 @@ export class Router {
     const { target, namespace } = namespaceOf(exchange);
     const route = this.find(decodePath(target.path));
     const { response } = exchange;
-    // Look for `no_challenge` in the raw query string, because authentication can fail before the
-    // parameters are parsed.
+    // The `no_challenge` parameter omits the WWW-Authenticate header from the response. Look for it
+    // in the raw query string, because authentication can fail before the parameters are parsed.
     if (/(?:^|&)no_challenge(?:[=&]|$)/.test(target.query)) response.omitsChallenge = true;
     const go = (access: Access): void => {
       this.#admit(exchange, { access, route, target, namespace, since });
@@ -114,7 +114,7 @@ export class Router {
       return;
     }
     const admitted = { ...exchange, target, parameters, access, since };
-    // Public routes ignore the database name.
+    // A route that requires no permissions ignores the database name in the request.
     if (name === null || route.permissions.length === 0)
       this.#run(route, handler, { ...admitted, database: databases.main, name: MAIN });
     else void this.#runOn(route, handler, { ...admitted, name });

@@ -135,7 +135,8 @@ test('parseStatements() rejects JSON that is slow to parse, and names the limit'
     refusal(`[["a",${values}]]`),
     'too-large: more than 2000000 parameters in one request',
   );
-  // The limits do not count the elements of a blob's byte array, or brackets inside a string.
+  // The bytes in a blob's array do not count toward the limit on parameters. Brackets inside a
+  // string do not count as arrays.
   const text = JSON.stringify(many('["a"]', 400_000));
   assert.equal(refusal(`[["a",[${values}],${text}]]`), 'none');
 });
@@ -148,7 +149,8 @@ test('parseStatements() takes as long for numbers with a fraction as for others'
     return performance.now() - startedMs;
   };
   const usualMs = timed(`[["x",[${many}1],1]]`, 'none');
-  // Regression check: parsing each body below once took 4 to 15 s, while `usualMs` was under 0.5 s.
+  // An earlier parser needed 4 to 15 s for each of the two request bodies below, compared with
+  // under 0.5 s for the ordinary body above.
   assert(timed(`[["x",[${many}1],1.0]]`, 'none') < 5 * usualMs + 500);
   assert(timed(`[["x",${'7'.repeat(16_000_000)}]]`, 'too-large') < 5 * usualMs + 500);
 });

@@ -90,8 +90,8 @@ function toStatement(element: unknown): Statement {
     if (typeof item === 'object' && item !== null && !Array.isArray(item)) {
       named ??= [];
       for (const [name, value] of Object.entries(item)) {
-        // Reject a number used as a key, as in `{1.5:2}`. That is invalid JSON, but `JSON.parse`
-        // accepted it because `markNumbers` had turned the number into a string beforehand.
+        // Reject an unquoted number used as a key, as in `{1.5:2}`, which is invalid JSON.
+        // `JSON.parse` misses this error if we have quoted the number to preserve its digits.
         if (sourceOf(name) !== null) throw refusal('invalid JSON body');
         named.push([name, toValue(value)]);
       }

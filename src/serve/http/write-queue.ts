@@ -64,7 +64,10 @@ const FINAL: ReadonlySet<ErrorCode> = new Set([
   'forgotten',
 ]);
 
-/** Follows a request that may leave a transaction open, to protect the rest of the batch. */
+/**
+ * The queue appends this statement to any request that might leave a transaction open. Otherwise,
+ * later requests in the same batch would run inside that transaction.
+ */
 const ROLLBACK: Statement = {
   sql: 'ROLLBACK',
   positional: [],

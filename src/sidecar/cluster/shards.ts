@@ -12,7 +12,9 @@ export interface ShardRequest {
 }
 
 /**
- * Access to the shards, which are the replicated databases through which sidecars exchange rows.
+ * Access to the shards. A sidecar is a process that replicates an application's own SQLite file.
+ * Sidecars exchange changed rows through replicated databases, called shards.
+ *
  * All arguments and results can be sent between threads. No method waits forever. The methods throw
  * the same errors as those of `Database`.
  */

@@ -61,13 +61,19 @@ export interface FileState {
   readonly version: number;
   /** The hybrid logical clock, in decimal digits. */
   readonly clock: string;
-  /** The ids of the shards with which the file was last used. */
+  /** The ids of the shards (cluster databases) to which this file's rows were last replicated. */
   readonly shards: readonly string[];
-  /** The applied index of each shard; 0 or missing if the shard has not been read yet. */
+  /**
+   * For each shard, the index of the last log entry that was applied to this file. It is 0 or
+   * missing if the shard has not been read yet.
+   */
   readonly applied: readonly number[];
   /** The cluster-wide ids of the tables whose rows must still be copied from the cluster. */
   readonly incomplete: readonly number[];
-  /** Pending `quorlite sidecar-resume` requests, keyed by the local id of the table to resume. */
+  /**
+   * Pending requests from `quorlite sidecar-resume` to restart the replication of a table. Each key
+   * is the id that the table has in this file.
+   */
   readonly resume: Readonly<Record<number, Keep>>;
 }
 
@@ -82,8 +88,9 @@ export const INITIAL_STATE: FileState = {
 };
 
 /**
- * Returns the name that Marmot gives to a table's change log. The sidecar has one log for all
- * tables, and creates a view with this name for compatibility.
+ * Returns the name of a table's change log in Marmot, the replication tool that the sidecar
+ * imitates. The sidecar has one log for all tables, and creates a view with this name for
+ * compatibility.
  */
 export function logNameOf(table: string): string {
   return `${PREFIX}${table}_change_log`;

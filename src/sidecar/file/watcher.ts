@@ -47,7 +47,7 @@ export class FileWatcher implements Disposable {
     try {
       if (performance.now() - this.#activeAt >= WATCH_AFTER_MS) this.#watcher ??= this.#watch();
     } catch {
-      // The watch limit is reached, or the file system cannot be watched. Polling continues.
+      // The OS allows no more file watchers, or cannot watch this file system. Rely on polling.
     }
     try {
       const version = this.#file.number('PRAGMA data_version');

@@ -51,7 +51,7 @@ export function writeCell(writer: ByteWriter, cell: Cell): ByteWriter {
   }
 }
 
-/** Reads what `writeCell` wrote. A blob is a view of the reader's bytes. */
+/** Decodes a value written by `writeCell`. A returned blob shares memory with `reader`. */
 export function readCell(reader: ByteReader): Cell {
   switch (reader.u8()) {
     case TAG.null:

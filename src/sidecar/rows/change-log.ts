@@ -26,8 +26,8 @@ export class ChangeLog {
   /** The ids of log entries that are known to be the last of a transaction, in ascending order. */
   #ends: number[] = [];
   /**
-   * The next read starts after this id. Entries up to this id remain in the log only if replication
-   * of their table is stopped.
+   * The next read starts after this id. Entries up to this id were either read and deleted, or
+   * skipped because replication of their table is stopped.
    */
   #after = 0;
   #sizes = '0';
@@ -47,8 +47,8 @@ export class ChangeLog {
   /** Records the current end of the log and returns whether entries are pending. Needs no lock. */
   observe(): boolean {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
-    // `#ends` lists the ids at which transactions end. About one id per `BATCH.rows` entries is
-    // enough, so drop the newest id if the ids would be closer together than that.
+    // `#ends` lists ids at which a transaction ends, so a batch may end there too. To keep the list
+    // short, replace its newest id with `last` if `last` is less than one batch past the id before.
     if (last - (this.#ends.at(-2) ?? -Infinity) < BATCH.rows) this.#ends.pop();
     if (last > (this.#ends.at(-1) ?? this.#after)) this.#ends.push(last);
     return last > this.#after;

@@ -9,9 +9,9 @@ const writer = new ByteWriter(4096);
 
 /**
  * Encodes and decodes rows for one version of a table's schema. An encoded row is a list of (column
- * id, value) pairs. A pair is omitted if the value equals the column's original default. Adding or
- * renaming a column therefore does not change any encoded row, and rows written under any version
- * of the schema can be decoded.
+ * id, value) pairs. A pair is omitted if the value equals the default that the column had when it
+ * was created. Adding or renaming a column therefore does not change any encoded row, and rows
+ * written under any version of the schema can be decoded.
  */
 export class RowCodec {
   /** The value of each column when an encoded row omits it. */

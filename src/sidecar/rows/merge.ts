@@ -112,7 +112,10 @@ export class Merge {
     }
   }
 
-  /** If two rows have the same unique value, keeps the newer. All nodes reach the same result. */
+  /**
+   * Inserts a received row. If it conflicts with another row on a UNIQUE constraint, the older of
+   * the two is deleted. All nodes choose the same row.
+   */
   #resolve(table: Table, row: Row): void {
     if (row.data === null || !isCurrent(table, row)) return;
     const cells = table.codec.decode(row.data);
@@ -187,9 +190,9 @@ function isCurrent(table: Table, row: Row): boolean {
 }
 
 /**
- * Detects a conflict that involves data written before replication began. Returns the local row
- * that has the same key as the received row. Returns null if there is no such row, if the two rows
- * are equal, or if both were written after replication began.
+ * Returns the local row that a received row would overwrite, so that the conflict can be reported.
+ * This applies only if the rows differ and at least one of them was written before replication
+ * began. Otherwise returns null.
  */
 function ownRow(table: Table, { key, time, data }: Row): readonly Cell[] | null {
   const cells = table.read(key);

@@ -11,8 +11,8 @@ import type { Table } from './table.ts';
 import { UNKNOWN_TIME } from './version.ts';
 
 /**
- * The progress of a table scan. A scan looks for deleted rows first, so that other nodes free their
- * UNIQUE values before they receive rows that reuse those values.
+ * The progress of a table scan. Deleted rows are found and replicated first. Otherwise another node
+ * could receive a new row while it still has a deleted row with the same UNIQUE value.
  */
 export interface ScanPosition {
   readonly phase: 'deleted' | 'present';
@@ -65,9 +65,11 @@ export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition
 }
 
 /**
- * Checks the rows in `keys` again, and replicates those that differ from their last recorded
- * version. The caller must have processed the whole change log first. Stops and returns false if a
- * row has vanished from the table and the operator has not confirmed its deletion.
+ * Rereads the rows in `keys`, and replicates those that differ from their last recorded version.
+ * The caller must first process all changes that the triggers have logged.
+ *
+ * If a row is missing but no deletion was logged, the operator must confirm the deletion. Without
+ * that confirmation, this function stops and returns false.
  */
 export function correct(file: AppFile, table: Table, keys: readonly Key[], merge: Merge): boolean {
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;

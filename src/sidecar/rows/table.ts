@@ -40,12 +40,15 @@ export class Table {
     this.#sql = statementsOf(file, revision);
   }
 
-  /** Throws when the table needs a function or a collation that only the application has. */
+  /**
+   * Checks that this process can prepare its statements for the table. Throws if the table uses an
+   * SQL function or collation that is defined only in the application's own process.
+   */
   check(): void {
     for (const sql of Object.values(this.#sql)) this.#file.prepare(sql);
   }
 
-  /** Builds a version of a row. `cells` is null for a deleted row. */
+  /** Builds the record of a row as written at `time`. `cells` is null if the row was deleted. */
   rowOf(key: Key, cells: readonly Cell[] | null, time: bigint): Row {
     const { object, number: revision } = this.revision;
     const data = cells === null ? null : this.codec.encode(cells);
@@ -120,8 +123,9 @@ function statementsOf(file: AppFile, { name, columns, sql }: Revision) {
   const order = key.map((one) => `${quoted(one.name)} COLLATE ${quoted(one.collation)}`).join();
   const keyNames = key.map((one) => quoted(one.name));
   const bound = key.map((one, at) => `${cellParameter(at)} COLLATE ${quoted(one.collation)}`);
-  // OR ABORT overrides the table's own ON CONFLICT clauses. Use it only if the table may have such
-  // a clause, because it also overrides the conflict handling of statements in triggers.
+  // OR ABORT overrides ON CONFLICT clauses in the table definition. As an unwanted side effect, it
+  // also overrides the conflict handling of statements in triggers. So add OR ABORT only if the
+  // table definition contains the word "conflict".
   const policy = /\bconflict\b/i.test(sql ?? '') ? 'OR ABORT' : '';
   const insert = `INSERT ${policy} INTO ${table} AS target (${names.join()})
     VALUES (${names.map((_, at) => cellParameter(at)).join()})`;

@@ -27,7 +27,8 @@ export function followSchema(file: AppFile, patterns: TablePatterns): readonly n
   const changed = pairs
     .filter(([one, now]) => now.kind === 'table' && one.capture !== before(now))
     .map(([one]) => ({ one, names: presentColumns(file, one.object.name) }));
-  // Drop all old triggers first, because tables may have swapped names.
+  // Drop all old triggers before creating new ones. A trigger is named after its table, so old and
+  // new trigger names would collide if two tables have swapped names.
   for (const { one } of changed) if (one.capture !== '') dropCapture(file, one.object.name);
   for (const [one, now] of pairs) one.object = now;
   for (const { one, names } of changed) {

@@ -25,10 +25,12 @@ export interface Match {
 }
 
 /**
- * Pairs each schema object (such as a table) in the local file with the history of its definition
- * in the cluster. If the file already has a newer definition from that history, the definition is
- * recorded as applied. Objects that exist only in the cluster are returned with `sql: null`. The
- * caller must hold the file's write lock.
+ * Pairs each schema object (such as a table) in the local file with its revisions, the successive
+ * definitions that the cluster has stored for it. If the application has already changed the object
+ * to match a pending revision, that revision is marked as applied.
+ *
+ * Objects that exist only in the cluster are returned with `sql: null`. The caller must hold the
+ * file's write lock.
  */
 export function match(
   file: AppFile,
@@ -71,10 +73,11 @@ export function match(
 }
 
 /**
- * Records that a local schema object matches the cluster's definition `revision`. Each local column
- * gets the id of the column with the same name in `revision`. `by` selects which local name to use:
- * the current one, or the one that the column had when this node sent its definition to the
- * cluster.
+ * Records that a local schema object, such as a table, matches the cluster's definition `revision`.
+ * Columns are matched by name, and each local column gets the id of its match.
+ *
+ * If `by` is 'name', the current column names are used. If it is 'proposedAs', the names are those
+ * that the columns had when this node sent the object's definition to the cluster.
  */
 export function bind(tracked: Tracked, revision: Revision, by: 'name' | 'proposedAs'): void {
   const ids = new Map(revision.columns.map(({ name, id }) => [foldName(name), id]));
@@ -86,7 +89,7 @@ export function bind(tracked: Tracked, revision: Revision, by: 'name' | 'propose
   tracked.proposed = null;
 }
 
-/** Marks an object as unknown to the cluster. */
+/** Marks a local schema object, such as a table, as having no definition in the cluster. */
 export function unbind(tracked: Tracked): Tracked {
   tracked.revision = 0;
   tracked.scanFrom = 0;

@@ -10,7 +10,7 @@ import { dropSql, type SchemaObject } from './objects.ts';
 import type { Revision } from './revision.ts';
 import type { Tracked } from './tracked.ts';
 
-/** Creates a schema object. Does nothing if its definition says that it was dropped. */
+/** Creates a schema object. Does nothing if `sql` is null, which marks a dropped object. */
 export function create(file: AppFile, { sql }: SchemaObject): void {
   if (sql !== null) file.run(sql);
 }
@@ -57,7 +57,10 @@ export function reshape(file: AppFile, target: Revision): void {
   if (!isSameSql(present(), sql)) rebuild(file, target, 'ABORT');
 }
 
-/** Recreates a table as `target` and copies its rows. `IGNORE` skips rows that are now invalid. */
+/**
+ * Recreates a table with the definition in `target`, and copies its rows. If a row violates a new
+ * constraint, the policy `IGNORE` skips the row, and `ABORT` throws.
+ */
 export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNORE'): void {
   const table = quoted(target.name);
   const attached = file.all<[string]>(

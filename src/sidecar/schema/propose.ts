@@ -8,7 +8,7 @@ import { saveTracked, type Tracked } from './tracked.ts';
 /** A local change of the schema. */
 export interface LocalChange {
   readonly tracked: Tracked;
-  /** The object's revisions in the cluster; empty if the object is new. */
+  /** The versions of this schema object that the cluster stores. Empty if the object is new. */
   readonly history: readonly Revision[];
 }
 

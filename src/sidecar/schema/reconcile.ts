@@ -194,8 +194,8 @@ export class Reconciliation {
     const hasOtherKey = isForced && keyOf(before.columns) !== keyOf(target.columns);
     if (exists && target.sql !== null && target.kind === 'table' && !hasOtherKey) {
       rename(file, before, target);
-      // Record the renames before a rebuild drops the table's change-recording triggers. SQLite
-      // writes the new names into the SQL of those triggers, which is how renames are detected.
+      // Renames are detected by reading the SQL of the table's change-recording triggers, which
+      // SQLite updates on a rename. Detect them now, as rebuilding the table drops the triggers.
       this.#follow();
       if (isForced) rebuild(file, target, 'IGNORE');
       else reshape(file, target);
@@ -205,8 +205,8 @@ export class Reconciliation {
       create(file, target);
       const { kind, name, table, sql } = target;
       saveTracked(file, { ...this.#tracked(slot), object: { kind, name, table, sql } });
-      // A table that is new to this database needs no further migration. The next schema comparison
-      // records which of the cluster's definitions the table matches.
+      // Revision 0 means that the table is new to this database, so creating it is enough. Its
+      // revision number is recorded when the local and cluster schemas are next compared.
       if (before.revision === 0 && !isForced) return;
     }
     this.#follow();
@@ -231,7 +231,10 @@ function byKind(a: Match, b: Match): number {
   return KINDS.indexOf(a.tracked.object.kind) - KINDS.indexOf(b.tracked.object.kind);
 }
 
-/** Returns the tables that the application dropped, or that both it and the cluster altered. */
+/**
+ * Returns the names of the tables whose replication must stop. These are the tables that were
+ * dropped locally, and those that were altered both locally and in the cluster.
+ */
 function stoppedTables(matches: readonly Match[]): Set<string> {
   const stopped = matches.filter(
     ({ tracked: { object }, isChanged, newer }) =>

@@ -29,19 +29,21 @@ export interface Tracked {
   /** A hash of the table's schema and of the triggers that record changes to its rows. */
   capture: string;
   /**
-   * The cluster numbers the successive definitions of each object. This is the number of the last
-   * definition that the local database shared with the cluster, or 0 if there was none.
+   * The cluster numbers all schema changes (revisions). This is the last revision at which the
+   * object had the same definition locally and in the cluster, or 0 if there was none.
    */
   revision: number;
   /**
    * The object's definition as this node last proposed it to the cluster, or null if there is no
-   * proposal. `after` is how many definitions of the object the cluster had recorded at that time.
+   * proposal. `after` is the number of the newest schema revision that this node knew at the time.
    */
   proposed: { readonly sql: string | null; readonly after: number } | null;
   /**
-   * A revision number of the table's schema. A scan for unlogged changes does not send a modified
-   * row if the row's last recorded write was under an older revision. A schema migration is assumed
-   * to have modified that row, and the node that first ran the migration sends it.
+   * A schema revision number that keeps every node from sending the rows that a migration changed.
+   *
+   * The sidecar scans the table for changes that its triggers missed. A changed row is skipped if
+   * its last recorded write used a schema older than `scanFrom`. Such a change is assumed to come
+   * from the migration, so only the node that first ran the migration sends the row.
    */
   scanFrom: number;
   /**
@@ -76,7 +78,10 @@ export function saveTracked(file: AppFile, tracked: Tracked): void {
   file.run(sql, tracked.slot, JSON.stringify(tracked));
 }
 
-/** Begins to track an object that has no triggers yet. */
+/**
+ * Creates and saves the sidecar's initial state for a schema object. The triggers that record row
+ * changes are not created here.
+ */
 export function track(file: AppFile, object: SchemaObject): Tracked {
   const tracked: Tracked = {
     slot: file.number(`SELECT max(slot) FROM ${OBJECTS}`) + 1,
@@ -95,7 +100,10 @@ export function track(file: AppFile, object: SchemaObject): Tracked {
   return tracked;
 }
 
-/** Deletes the stored row versions of a table, and its received rows that await a retry. */
+/**
+ * Deletes the sidecar's version record for each row of a table. Also deletes the table's rows that
+ * were received from the cluster but could not be applied yet.
+ */
 export function forgetVersions(file: AppFile, slot: number): void {
   for (const table of [VERSIONS, WAITING]) file.run(`DELETE FROM ${table} WHERE slot = ?`, slot);
 }

@@ -20,7 +20,7 @@ export interface Captured {
   readonly columns: readonly Column[];
 }
 
-/** The statements that create the triggers of a table, and the view of its change log. */
+/** Returns SQL that creates triggers to log a table's changes, and a view to read that log. */
 export function captureSql(file: AppFile, table: Captured): readonly string[] {
   const { slot, name, columns } = table;
   const key = keyColumns(columns);
@@ -65,7 +65,10 @@ export function presentTables(file: AppFile): (name: string) => string {
   return (name) => tables.get(`${logNameOf(name)}_on_insert`) ?? name;
 }
 
-/** The current column names of a captured table, in lower case; empty if its triggers are gone. */
+/**
+ * Returns a table's current column names in lower case, as found in the trigger that logs its
+ * inserts. Returns an empty array if that trigger no longer exists.
+ */
 export function presentColumns(file: AppFile, name: string): readonly string[] {
   const select = `SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?`;
   const [row] = file.all<[string]>(select, `${logNameOf(name)}_on_insert`);
@@ -74,7 +77,10 @@ export function presentColumns(file: AppFile, name: string): readonly string[] {
     .map(wordOf);
 }
 
-/** Builds a SQL condition that compares each primary key column with its `valueOf` expression. */
+/**
+ * Builds a SQL condition that finds a row by its primary key. For each key column, `valueOf`
+ * returns the SQL expression that the column must match.
+ */
 export function matchesKey<T extends Column>(
   key: readonly T[],
   valueOf: (column: T, at: number) => string,
@@ -111,7 +117,7 @@ function replacedRows(file: AppFile, table: Captured): { create: string[]; log: 
   const noted = replacedTable(name);
   const keys = key.map((_, at) => `key_${at}`).join(', ');
   const note = (filter: string): string[] => [
-    // `WHERE 1` disables SQLite's truncate optimization, which writes even to an empty table.
+    // Without a WHERE clause, DELETE writes to the file even if the table is already empty.
     `DELETE FROM ${noted} WHERE 1;`,
     ...conditions.map((condition) => {
       const words = new Set(tokensIn(condition).map(wordOf));
