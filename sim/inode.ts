@@ -71,8 +71,9 @@ export class Inode {
   }
 
   /**
-   * Writes to the page cache. `when.now` is the simulation's current time. `when.at` is the time on
-   * the writing process's clock, which runs ahead after a blocking call.
+   * Writes to the page cache. `when.now` is the simulation's current time. `when.at` is the time at
+   * which the write takes effect. That can be in the future, because a simulated blocking call
+   * returns at once and only adds its duration to the clock of its process.
    */
   write(
     bytes: Uint8Array,

@@ -4,8 +4,9 @@
  * every node evicts the same inactive clients at the same log index.
  *
  * If no replies are stored for a client, the client is either new or was evicted. To tell which,
- * each request carries a log index from just before its client was created. If no evicted client
- * wrote after that index, the client must be new.
+ * each request carries a log index from just before its client was created. All of that client's
+ * writes come after this index. So if no writes after the index were evicted, the client is new.
+ * Otherwise it may have been evicted, and its request is rejected.
  */
 
 import type { ByteReader } from '../base/bytes.ts';

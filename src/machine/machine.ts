@@ -262,7 +262,7 @@ export class DatabaseMachine implements Machine {
       const { results, rest, settings, transaction } = written;
       if (settings !== null) this.#settings = settings;
       const result = rest === null ? results : null;
-      // Save the result for retries. If statements remain to run, save null, so that a retry fails.
+      // Record that the request ran, so that a retry does not repeat its writes.
       if (key !== null && transaction === 'none') this.#replies.add(key, result);
       done({ entries: this.#makeAll(written), result, transaction });
     });

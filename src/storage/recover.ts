@@ -56,8 +56,8 @@ export interface Recovered {
   readonly durableSeq: number;
   readonly findings: readonly Finding[];
   /**
-   * A description of damage that may have destroyed acknowledged frames of any group. Null if no
-   * such damage was found.
+   * Describes damage that may have destroyed synced data, if it is unknown which groups are
+   * affected. Null if no such damage was found.
    */
   readonly lossy: string | null;
 }

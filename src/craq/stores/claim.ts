@@ -30,7 +30,7 @@ export function claim(store: Store, incarnation: string, { disk, directory }: St
     replaceFile(disk, path, owner);
   } else if (!equalBytes(disk.readAll(path), owner) || (store.isDurable && found === null)) {
     refuse(
-      'this data directory was used with another store before. ' +
+      'this node kept its keys and values in another store before. ' +
         'Use that store, or start a new node with an empty directory and an empty store',
     );
   }

@@ -66,7 +66,7 @@ function mark(source: string): string {
   return `"${MARK}${source}"`;
 }
 
-/** Returns the source text of a marked number, or null for an ordinary string. */
+/** If the string holds a JSON number (it starts with `MARK`), returns the number's text. */
 export function sourceOf(text: string): string | null {
   return text.charCodeAt(0) === 0x7f && text.startsWith(MARK) ? text.slice(MARK.length) : null;
 }

@@ -5,7 +5,7 @@ export interface Column {
   readonly name: string;
   /** The position in the primary key, starting at 1; 0 if the column is not in the key. */
   readonly keyPlace: number;
-  /** The column's collation in the primary key, in upper case. */
+  /** For a primary key column, the collation that the key's index uses, such as `NOCASE`. */
   readonly collation: string;
   /** The column's type affinity. INTEGER counts as `numeric`, since both store values alike. */
   readonly affinity: 'numeric' | 'real' | 'text' | 'none';
