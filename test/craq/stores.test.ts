@@ -109,7 +109,7 @@ test('a node joins from a snapshot under load, and stops serving once removed', 
   await kv(FIRST).remove(address(3));
   await kv(FIRST).increment('count');
   const client = new CraqClient({ node: address(3), timeoutMs: 300 });
-  await assert.rejects(client.read('count'), /not in (the|a) chain|not removed/);
+  await assert.rejects(client.read('count'), /not in the replication chain|not removed/);
   client.close();
   assert.match(String(await running.get(3)?.stopped), /was removed/);
 });

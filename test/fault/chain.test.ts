@@ -46,7 +46,8 @@ test('a chain of real processes', async (t) => {
       }),
     );
     for (const at of [0, 1]) cluster.signal(at, 'SIGCONT');
-    for (const text of answers) assert.match(text, /may have been removed|not a member|stale read/);
+    for (const text of answers)
+      assert.match(text, /may have been removed|not in the replication chain|stale read/);
     await whole();
     assert.equal(numberIn(await read(cluster.url(2), 'weak', COUNT)), 3);
   });
