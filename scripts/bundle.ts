@@ -5,6 +5,7 @@ import { build } from 'rolldown';
 
 import { PROGRAMS } from '../src/package/files.ts';
 import { ROOT } from './root.ts';
+import { type Manifest, exportedSources } from './tidy/manifest.ts';
 
 /**
  * Writes the package's JavaScript to `dist`. Modules that are always loaded together are merged
@@ -12,15 +13,11 @@ import { ROOT } from './root.ts';
  * worker thread. Dependencies are not bundled.
  */
 export async function bundle(): Promise<void> {
-  const manifest = readFileSync(join(ROOT, 'package.json'), 'utf8');
-  const { exports, dependencies, peerDependencies } = JSON.parse(manifest) as {
-    readonly dependencies: object;
-    readonly peerDependencies: object;
-    readonly exports: Readonly<Record<string, string | { readonly default: string }>>;
-  };
-  const exported = Object.values(exports)
-    .filter((target) => typeof target !== 'string')
-    .map((target) => target.default.slice('./dist/'.length, -'.js'.length));
+  const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
+  const { dependencies, peerDependencies } = manifest;
+  const exported = exportedSources(manifest).flatMap(
+    ({ source }) => /^src\/(.*)\.ts$/.exec(source)?.[1] ?? [],
+  );
   await build({
     cwd: ROOT,
     input: Object.fromEntries([...exported, ...PROGRAMS].map((name) => [name, `./src/${name}.ts`])),

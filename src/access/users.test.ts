@@ -71,15 +71,16 @@ test('isPassword() takes equally long for a plain, hashed or missing password', 
   assert.ok(await isPassword('é:x', 'é:x'));
   for (const kept of [hash, 'é:x', null]) assert.ok(!(await isPassword('e:x', kept)));
   const took = async (kept: string | null): Promise<number> => {
-    const times: number[] = [];
-    for (let round = 0; round < 5; round++) {
-      const before = performance.now();
-      await isPassword('wrong', kept);
-      times.push(performance.now() - before);
-    }
-    return Math.min(...times);
+    const before = process.cpuUsage();
+    await isPassword('wrong', kept);
+    return process.cpuUsage(before).user;
   };
-  const [hashed, plain, nobody] = [await took(hash), await took('x'), await took(null)];
+  let [hashed, plain, nobody] = [Infinity, Infinity, Infinity];
+  for (let round = 0; round < 3; round++) {
+    hashed = Math.min(hashed, await took(hash));
+    plain = Math.min(plain, await took('x'));
+    nobody = Math.min(nobody, await took(null));
+  }
   // All three cases must take about equally long, so that timing reveals nothing about a user. A
   // tolerance of 10x is enough, because skipping the password hash would be over 100x faster.
   for (const time of [plain, nobody]) assert.ok(time > hashed / 10 && time < hashed * 10);

@@ -186,10 +186,10 @@ test('a query ends when its database is dropped', async (t) => {
 test('a result with many identical rows is processed in linear time', async (t) => {
   const scene = new Scene(t);
   scene.values = Array.from({ length: 10_000 }, () => 1);
-  const before = process.cpuUsage();
+  const before = process.threadCpuUsage();
   scene.add();
   await scene.until(() => scene.told[0]?.added.length === 10_000);
-  assert.ok(process.cpuUsage(before).user < 1_000_000);
+  assert.ok(process.threadCpuUsage(before).user < 1_000_000);
 });
 
 test('NULL and the infinities are different values', async (t) => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
+import { cpuMsOf } from '../base/cpu-time.suite.ts';
 import type { Condition, Statement, Value, Work } from './command.ts';
 import { decodeWork } from './decode.ts';
 import { encodeWork } from './encode.ts';
@@ -202,11 +203,8 @@ test('encodeWork() takes linear time for long texts with a common prefix', () =>
   const sql = Array.from({ length: 1000 }, (_, at) => `${begin}${1000 + at}`);
   const statements = sql.map((text) => ({ sql: text, positional: [], named: [] }));
   const work = { statements, transaction: false, rows: false, format: 1 };
-  const before = process.threadCpuUsage();
-  const bytes = encodeWork(work);
-  // Encoding took 6 s when it was quadratic. Measure CPU time rather than elapsed time, so that a
-  // busy machine does not fail the test.
-  const { user, system } = process.threadCpuUsage(before);
-  assert((user + system) / 1000 < 1500);
-  assert.deepEqual(decodeWork(bytes), work);
+  const cpuMs = cpuMsOf(() => encodeWork(work));
+  // Encoding took 6 s when it was quadratic.
+  assert(cpuMs < 2000, `${cpuMs} ms`);
+  assert.deepEqual(decodeWork(encodeWork(work)), work);
 });

@@ -124,15 +124,12 @@ test('run() reports the duration of each SQL text when timings are requested', (
   ]);
 });
 
-test('run() takes linear time for 16,000 results in one request', (t) => {
+test('run() does not copy earlier results again for each of 16,000 statements', (t) => {
   const client = new Client();
   const statements = Array.from({ length: 16_000 }, () => 'SELECT 1 AS a');
   const typedArray = Object.getPrototypeOf(Uint8Array.prototype) as Uint8Array;
   const { mock } = t.mock.method(typedArray, 'set');
-  const startedAt = performance.now();
   const outcome = client.try(statements, { mode: 'read' });
-  // This takes about 20 ms. An earlier, quadratic implementation took 19 s.
-  assert.ok(performance.now() - startedAt < 5_000);
   const copied = mock.calls.reduce((sum, { arguments: [from] }) => sum + from.length, 0);
   assert.ok(copied < 2 * outcome.results.length, `${copied} bytes were copied`);
 });

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 
 import { QuorliteError } from '../base/errors.ts';
 import type { DiskFile } from '../storage/disk.ts';
+import { isOutOfFiles } from '../storage/out-of-files.ts';
 import type { BaseFile } from './base-file.ts';
 import type { SharedMainFile } from './main-file.ts';
 import { PageSums } from './page-sums.ts';
@@ -62,8 +63,7 @@ function openForReading(path: string): number {
   try {
     return fs.openSync(path, 'r');
   } catch (cause) {
-    const { code } = cause as NodeJS.ErrnoException;
-    if (code !== 'EMFILE' && code !== 'ENFILE') throw cause;
+    if (!isOutOfFiles({ cause })) throw cause;
     const text = 'Cannot read the database: too many files are open. Raise the limit (ulimit -n)';
     throw new QuorliteError('overloaded', text, { cause });
   }

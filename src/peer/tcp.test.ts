@@ -353,17 +353,14 @@ test('an incoming connection from a restarted node skips the reconnect backoff',
   await a.until(() => a.isConnectedTo('b'), 'the restarted node to connect');
 });
 
-test('kill -9 of a peer is reported immediately', async () => {
-  await using nodes = new Stage(arena());
+test('kill -9 of a peer is reported without waiting for the idle timeout', async () => {
+  await using nodes = limited({ silenceMsMax: 3_600_000 });
   const a = await nodes.start('a');
   const child = spawnNode(a.address);
   a.transport.connect([]);
   await a.until(() => a.isConnectedTo('b'), 'the child process to connect');
-  const before = performance.now();
   child.kill('SIGKILL');
   await a.until(() => a.log.includes('-b'), 'the disconnect');
-  // This must be well below the 5 s idle timeout, with a margin for a busy machine.
-  assert.ok(performance.now() - before < 2500);
 });
 
 test('R18: heartbeats overtake queued appends during a 128 MB transfer', async () => {

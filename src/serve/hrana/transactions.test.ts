@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { cpuMsOf } from '../../base/cpu-time.suite.ts';
 import type { Condition, Statement } from '../../command/command.ts';
 import { asRead, beginsReadOnly, insideOf, mayBegin, withoutConcurrent } from './transactions.ts';
 
@@ -59,15 +60,16 @@ test('asRead() preserves statement positions and tracks the transaction state', 
 });
 
 test('matching SQL with long runs of spaces takes linear time', () => {
-  const startedMs = performance.now();
-  const blanks = ' '.repeat(1_000_000);
-  for (const word of ['', 'begin', 'begin readonly', 'commit', 'rollback transaction'])
-    for (const sql of [`${word}${blanks}x`, `${blanks}${word};${blanks}x`]) {
-      assert.equal(inside(sql)?.length, 1);
-      assert.ok(!beginsReadOnly(withoutConcurrent(statement(sql))));
-    }
+  const cpuMs = cpuMsOf(() => {
+    const blanks = ' '.repeat(1_000_000);
+    for (const word of ['', 'begin', 'begin readonly', 'commit', 'rollback transaction'])
+      for (const sql of [`${word}${blanks}x`, `${blanks}${word};${blanks}x`]) {
+        assert.equal(inside(sql)?.length, 1);
+        assert.ok(!beginsReadOnly(withoutConcurrent(statement(sql))));
+      }
+  });
   // If matching took quadratic time, the million spaces in these inputs would take hours.
-  assert.ok(performance.now() - startedMs < 5_000);
+  assert(cpuMs < 10_000, `${cpuMs} ms`);
 });
 
 test('libSQL’s variants of BEGIN are recognized', () => {

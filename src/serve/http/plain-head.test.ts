@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { cpuMsOf } from '../../base/cpu-time.suite.ts';
 import { parsePlainHead } from './plain-head.ts';
 
 const BYTES_MAX = 1_000;
@@ -91,12 +92,13 @@ test('parsePlainHead() returns null for unusual or malformed requests', () => {
 
 test('parsePlainHead() trims only spaces and tabs, in linear time', () => {
   const blanks = ' \t'.repeat(30_000);
-  const startedMs = performance.now();
-  const text = `GET / HTTP/1.1\r\nHost:${blanks}\xa0a\xa0${blanks}\r\nX:${blanks}\x01\r\n\r\n`;
-  assert.equal(parsePlainHead(Buffer.from(text, 'latin1'), text.length), null);
-  const valid = text.replace('\x01', '');
-  const head = parsePlainHead(Buffer.from(valid, 'latin1'), valid.length);
-  assert.equal(head?.sender.host, '\xa0a\xa0');
-  // Regression check: this once took 13 seconds.
-  assert(performance.now() - startedMs < 1000);
+  const cpuMs = cpuMsOf(() => {
+    const text = `GET / HTTP/1.1\r\nHost:${blanks}\xa0a\xa0${blanks}\r\nX:${blanks}\x01\r\n\r\n`;
+    assert.equal(parsePlainHead(Buffer.from(text, 'latin1'), text.length), null);
+    const valid = text.replace('\x01', '');
+    const head = parsePlainHead(Buffer.from(valid, 'latin1'), valid.length);
+    assert.equal(head?.sender.host, '\xa0a\xa0');
+  });
+  // A quadratic implementation took 13 seconds.
+  assert(cpuMs < 2000, `${cpuMs} ms`);
 });

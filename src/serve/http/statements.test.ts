@@ -141,16 +141,15 @@ test('parseStatements() rejects JSON that is slow to parse, and names the limit'
   assert.equal(refusal(`[["a",[${values}],${text}]]`), 'none');
 });
 
-test('parseStatements() takes as long for numbers with a fraction as for others', () => {
-  const many = '12,'.repeat(700_000);
-  const timed = (body: string, expected: string): number => {
-    const startedMs = performance.now();
-    assert.equal(refusal(body).slice(0, expected.length), expected);
-    return performance.now() - startedMs;
-  };
-  const usualMs = timed(`[["x",[${many}1],1]]`, 'none');
-  // An earlier parser needed 4 to 15 s for each of the two request bodies below, compared with
-  // under 0.5 s for the ordinary body above.
-  assert(timed(`[["x",[${many}1],1.0]]`, 'none') < 5 * usualMs + 500);
-  assert(timed(`[["x",${'7'.repeat(16_000_000)}]]`, 'too-large') < 5 * usualMs + 500);
+test('parseStatements() does not use a reviver, which makes JSON.parse eight times slower', (t) => {
+  const { mock } = t.mock.method(JSON, 'parse');
+  assert.deepEqual(values('[12,13],1.0'), [Uint8Array.of(12, 13), 1]);
+  assert.deepEqual(new Set(mock.calls.map((call) => call.arguments.length)), new Set([1]));
+});
+
+test('parseStatements() rejects a huge integer before the slow conversion to a bigint', (t) => {
+  const { mock } = t.mock.method(globalThis, 'BigInt');
+  const body = `[["x",${'7'.repeat(16_000_000)}]]`;
+  assert.equal(refusal(body), 'too-large: a number has more than 1000 digits');
+  assert.equal(mock.callCount(), 0);
 });
