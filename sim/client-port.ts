@@ -42,6 +42,8 @@ export interface Request {
    * no limit.
    */
   readonly freshnessMs: number;
+  /** If true, the data that the read returns must also be no older than `freshnessMs`. */
+  readonly isFreshnessStrict: boolean;
 }
 
 /** How an operation ended. */
@@ -101,7 +103,7 @@ export function makeClientPort(parts: Parts): ClientPort {
     verify: (request, settle) => {
       verification.verify(replica.core.config.members, request, settle);
     },
-    ask: ({ op, level, timeoutMs, freshnessMs, key }, done) => {
+    ask: ({ op, level, timeoutMs, key, ...freshness }, done) => {
       const work = workOfOp(op);
       const settle = <T>(answer: (reply: T) => Answer): Settle<T> => ({
         resolve: (reply) => {
@@ -113,7 +115,7 @@ export function makeClientPort(parts: Parts): ClientPort {
       });
       if (level !== 'write') {
         reading.read(
-          { ...NO_BOUNDS, work, level, timeoutMs, freshnessMs, forward: true },
+          { ...NO_BOUNDS, ...freshness, work, level, timeoutMs, forward: true },
           settle(({ body, servedBy }) => {
             const { result, version } = decodeLocalRead(body);
             return { ok: true, result, index: version, serial: 0, here: servedBy === null };

@@ -11,6 +11,11 @@ export interface Record {
   /** The node that received the request. */
   readonly node: number;
   readonly calledAt: number;
+  /**
+   * The operation must see every write that was acknowledged before this time. It is -Infinity for
+   * a read that may return data of any age.
+   */
+  seesWritesBefore: number;
   /** When the response arrived. Infinity if the outcome is pending or unknown. */
   returnedAt: number;
   outcome: 'pending' | 'ok' | 'failed' | 'unknown';
@@ -31,8 +36,10 @@ export class History {
   readonly counts = { ok: 0, failed: 0, unknown: 0 };
 
   call(record: Pick<Record, 'client' | 'op' | 'level' | 'node' | 'calledAt'>): Record {
+    const mayBeStale = record.level === 'none' || record.level === 'weak';
     const full: Record = {
       ...record,
+      seesWritesBefore: mayBeStale ? -Infinity : record.calledAt,
       returnedAt: Infinity,
       outcome: 'pending',
       result: null,

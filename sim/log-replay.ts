@@ -62,17 +62,19 @@ function requireResult(record: Record, index: Index, expected: OpResult): void {
 
 /**
  * Checks real-time order: if operation A returned before operation B started, then B must not come
- * before A in the log.
+ * before A in the log. A read with a limit on the age of its data may miss only recent operations.
  */
 function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
   const strong = answered.filter(({ level }) => level !== 'none' && level !== 'weak');
-  const calls = [...strong].sort((left, right) => left.calledAt - right.calledAt);
+  const calls = answered
+    .filter(({ seesWritesBefore }) => seesWritesBefore > -Infinity)
+    .sort((left, right) => left.seesWritesBefore - right.seesWritesBefore);
   const returns = [...strong].sort((left, right) => left.returnedAt - right.returnedAt);
   let highest: Record | null = null;
   let at = 0;
   for (const record of calls) {
     let next = returns[at];
-    while (next !== undefined && next.returnedAt < record.calledAt) {
+    while (next !== undefined && next.returnedAt < record.seesWritesBefore) {
       if (highest === null || next.index > highest.index) highest = next;
       next = returns[++at];
     }

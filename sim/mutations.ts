@@ -10,6 +10,7 @@ import type { Raft } from '../src/raft/raft.ts';
 import type { Machine } from '../src/replica/machine.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import type { Disk } from '../src/storage/disk.ts';
+import type { ClientPort } from './client-port.ts';
 import type { MachineDisk } from './disk.ts';
 import type { MachineRule } from './model-machine.ts';
 import { chainMutations } from './mutations/chain.ts';
@@ -62,6 +63,7 @@ export interface Mutation {
   replica?(replica: Replica, mutated: MutatedNode): void;
   /** Like `replica`, but patches a database's group instead of the cluster membership group. */
   second?(replica: Replica, mutated: MutatedNode): void;
+  client?(port: ClientPort): void;
   host?(host: NodeHost, mutated: MutatedNode): void;
 }
 

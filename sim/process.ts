@@ -324,6 +324,7 @@ export class NodeProcess {
       random,
       kind,
     });
+    this.#environment.mutation?.client?.(port);
     this.#awake.set(id, port);
     participant.client ??= port;
     for (const go of this.#waiting.splice(0)) go();

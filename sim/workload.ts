@@ -92,6 +92,10 @@ export class Workload {
       node: participant.number,
       calledAt: events.now,
     });
+    const isFreshnessStrict = round % 2 === 0;
+    // The slowest simulated clock runs at half speed, which doubles the age that a node accepts.
+    if (level === 'none' && freshnessMs > 0 && (isFreshnessStrict || this.group.chain !== null))
+      record.seesWritesBefore = events.now - 2 * freshnessMs;
     this.#waiting++;
     const isRepeatable = setup.machine === 'sqlite' && level === 'write' && client % 2 === 0;
     const name = { client: `c${client}`, number: round, received: round, since: 0, digest: '' };
@@ -99,7 +103,7 @@ export class Workload {
     this.#ask(
       record,
       participant,
-      { request: { op, level, timeoutMs, freshnessMs, key }, left: TRIES - 1 },
+      { request: { op, level, timeoutMs, freshnessMs, isFreshnessStrict, key }, left: TRIES - 1 },
       () => {
         this.#waiting--;
         this.#think(client, draw, round);

@@ -37,6 +37,18 @@ export const executionMutations: readonly Mutation[] = [
     },
   },
   {
+    name: 'freshness-never-strict',
+    what: 'a node ignores the limit that a client set on the age of the data',
+    seeds: 100,
+    setup: { nodes: 3, clients: 8, thinkMs: 20 },
+    client: (port) => {
+      const ask = port.ask.bind(port);
+      port.ask = (request, done) => {
+        ask({ ...request, isFreshnessStrict: false }, done);
+      };
+    },
+  },
+  {
     name: 'witness-leads',
     what: 'a witness, which has no data, acts as a normal leader',
     seeds: 5,
