@@ -182,3 +182,11 @@ test('a queued request cannot end the transaction of other requests', async () =
   await Promise.all(added.map(({ written }) => written));
   assert.deepEqual(batches, [['a', "b 'begin'"], ['ROLLBACK'], ['c']]);
 });
+
+test('a queued statement whose result was lost is not reported as successful', async () => {
+  const database = new FakeDatabase();
+  database.onData = () => Promise.reject(new QuorliteError('already-done', 'reply not kept'));
+  const queue = queueOf(database, { batchSize: 1 });
+  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingReader());
+  assert.equal(await written, 'reply not kept');
+});

@@ -266,9 +266,6 @@ export class WriteQueue {
         return { errors, isRolledBack: work.transaction && errors.some((one) => one !== null) };
       } catch (cause) {
         const error = QuorliteError.from(cause, 'sql');
-        // `already-done` means that an earlier attempt ran the batch, but its results are lost.
-        // Report success, unless the batch was a transaction, which may have been rolled back.
-        if (error.code === 'already-done' && !work.transaction) return outcomeForAll(work, null);
         if (FINAL.has(error.code)) return outcomeForAll(work, messageOf(error));
         this.#logger.warn?.('Queued writes failed; retrying', { reason: messageOf(error) });
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
