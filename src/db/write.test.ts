@@ -146,3 +146,31 @@ test('write() reports that a request was executed before only if that execution 
   }
   assert.deepEqual(ended, ['already-done', 'unknown-outcome', 'unknown-outcome']);
 });
+
+test('write() reports an unknown outcome if only a part of a request may be superseded', () => {
+  const ended: string[] = [];
+  const propose = ({ run, done }: Pending): void => {
+    run?.();
+    done({ kind: 'superseded' });
+  };
+  const statements = ['quick', 'slow'].map((sql) => ({ sql, positional: [], named: [] }));
+  // A null result means that a worker thread finishes the request.
+  for (const [result, transaction] of [
+    [null, false],
+    [null, true],
+    [NO_BYTES, false],
+  ] as const) {
+    const work = { ...WRITE.work, statements, transaction };
+    new Writes({
+      ...NODE,
+      replica: { isLeader: true, propose } as unknown as Replica,
+      rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
+      clock: new ManualClock(),
+      execute: () => result,
+    }).write(
+      { ...WRITE, work, forward: true, transaction: null, key: null },
+      { resolve: () => assert.fail(), reject: ({ code }) => void ended.push(code) },
+    );
+  }
+  assert.deepEqual(ended, ['unknown-outcome', 'superseded', 'superseded']);
+});

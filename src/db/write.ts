@@ -7,6 +7,7 @@ import { type Reader, WaitingReader } from '../base/reader.ts';
 import type { Settle } from '../base/settle.ts';
 import type { Work } from '../command/command.ts';
 import type { RequestKey } from '../command/request-key.ts';
+import { mayCommitParts } from '../machine/long-work.ts';
 import type { ExecutionOptions } from '../machine/machine.ts';
 import { ROLLBACK } from '../machine/rollback.ts';
 import type { ProposalOutcome } from '../replica/outcome.ts';
@@ -149,7 +150,13 @@ export class Writes {
           settle.resolve(replyOf(outcome, token));
         } else {
           if (transaction !== null) this.#rollBack(transaction);
-          if (isLeaderChanging(outcome) && write.forward) this.#wait(write, settle);
+          // If a request moved to a worker thread, the changes of its first statements can be in an
+          // earlier log entry. That entry may be committed although the last one was superseded.
+          const mayBeSplit = !command.isDone && write.key === null && mayCommitParts(write.work);
+          if (outcome.kind === 'superseded' && mayBeSplit) {
+            const reason = 'the leader changed, and the first statements may have been committed';
+            settle.reject(unknownOutcome(reason));
+          } else if (isLeaderChanging(outcome) && write.forward) this.#wait(write, settle);
           else this.#fail(write, errorOf(outcome), settle);
         }
       },
