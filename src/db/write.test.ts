@@ -31,6 +31,7 @@ function forward(
   answers: readonly RpcOutcome[],
   {
     waiting = 0,
+    isClosed = false,
     mayForward = true,
     key = null as RequestKey | null,
     transaction = null as string | null,
@@ -47,6 +48,7 @@ function forward(
       leadership: { leader: 'n1' },
       whenLeaderChanges: () => () => {},
       waiting,
+      isClosed,
     } as unknown as Replica,
     rpc: {
       ask: (_question, done) => {
@@ -173,4 +175,10 @@ test('write() reports an unknown outcome if only a part of a request may be supe
     );
   }
   assert.deepEqual(ended, ['unknown-outcome', 'superseded', 'superseded']);
+});
+
+test('write() does not retry after its node has stopped', () => {
+  const given = { key: KEY, isClosed: true };
+  assert.deepEqual(forward([LOST, LOST], given), { ended: ['unknown-outcome'], sent: 1 });
+  assert.deepEqual(forward([NOT_SENT], given), { ended: ['stopping'], sent: 0 });
 });

@@ -339,6 +339,10 @@ export class Writes {
 
   /** Retries the write shortly, or rejects it if one of its deadlines has passed. */
   #wait(write: OutgoingWrite, settle: Settle<WrittenReply>, reason?: QuorliteError): void {
+    if (this.#replica.isClosed) {
+      settle.reject(errorOf({ kind: 'refused', reason: 'stopping', leader: null }));
+      return;
+    }
     const now = this.#clock.now();
     if (now >= write.deadline || now >= write.leaderDeadline) {
       settle.reject(reason ?? new QuorliteError('no-leader', 'leader not found'));

@@ -44,7 +44,8 @@ export class Replica {
   /** Whether the database is damaged. If so, it is neither read nor updated until replaced. */
   #damaged = false;
   #installed: { ticket: number | null; readonly done: (accepted: boolean) => void } | null = null;
-  #closed = false;
+  /** Set by `close`. */
+  isClosed = false;
 
   constructor(options: ReplicaOptions) {
     const { core, machine, clock, port, measures } = options;
@@ -200,7 +201,7 @@ export class Replica {
 
   /** Calls `done` once `index` is applied here. Returns a cancel function. */
   whenApplied(index: Index, done: () => void): () => void {
-    if (index > this.applied && !this.#closed) return this.#appliedWaits.add(index, done);
+    if (index > this.applied && !this.isClosed) return this.#appliedWaits.add(index, done);
     this.#options.clock.defer(done);
     return () => {};
   }
@@ -248,7 +249,7 @@ export class Replica {
 
   /** Handles a consensus message from another member. */
   onMessage(message: CoreMessage): void {
-    if (this.#closed) return;
+    if (this.isClosed) return;
     deliver(this.core, message, this.#options.clock.now());
     this.#port.schedule();
   }
@@ -265,7 +266,7 @@ export class Replica {
 
   /** Runs the consensus timers, expires overdue requests, and compacts the log when it is due. */
   tick(now: number): void {
-    if (this.#closed) return;
+    if (this.isClosed) return;
     this.core.tick(now);
     if (now >= this.#sweepAt) {
       this.#sweepAt = now + SWEEP_MS;
@@ -283,7 +284,7 @@ export class Replica {
 
   /** Executes queued commands, starts queued reads and performs the consensus core's I/O. */
   drain(): void {
-    if (this.#closed) return;
+    if (this.isClosed) return;
     this.#updateFitness();
     this.#execution.turn();
     if (this.isOutside) this.#reads.close('outside');
@@ -360,7 +361,7 @@ export class Replica {
     this.#applier.pause();
     this.#compaction.paused = true;
     this.#options.machine.restore(path, (applied) => {
-      if (this.#closed) return;
+      if (this.isClosed) return;
       this.#damaged = false;
       this.#compaction.paused = false;
       this.#updateFitness();
@@ -380,8 +381,8 @@ export class Replica {
 
   /** Ends all pending requests. Does not close the state machine; its owner does that. */
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.#applier.pause();
     this.#compaction.paused = true;
     this.#execution.close();
@@ -391,7 +392,7 @@ export class Replica {
 
   /** Schedules processing of the queued requests, or fails them if the replica is closed. */
   #wake(): void {
-    if (!this.#closed) this.#port.schedule();
+    if (!this.isClosed) this.#port.schedule();
     else this.#options.clock.defer(() => this.#endWaits());
   }
 
@@ -402,7 +403,7 @@ export class Replica {
 
   /** Stops using the damaged database, and requests a snapshot to replace it. */
   #onDamaged(): void {
-    if (this.#damaged || this.#closed) return;
+    if (this.#damaged || this.isClosed) return;
     // A single-node group has no other copy to repair from. Keep running, because only the
     // statements that need the damaged page will fail.
     if (this.core.config.members.length === 1) return;
