@@ -1,6 +1,8 @@
 /** A timer that can be cancelled. */
 export interface Timer {
   cancel(): void;
+  /** Lets the process exit before the timer fires. Simulated timers do not have this method. */
+  unref?(): void;
 }
 
 /** The source of time and scheduling. The simulator provides a virtual implementation. */

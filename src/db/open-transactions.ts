@@ -87,6 +87,8 @@ export class OpenTransactions<State> {
       held.timer = clock.after(Math.max(0, Math.min(limits.idleMs, leftMs)), () => {
         this.#abandon(held, reason);
       });
+      // If the node stops, this timer must not delay the exit of the process.
+      held.timer.unref?.();
     }
     return this.#tokenOf(held);
   }

@@ -19,6 +19,9 @@ export class SystemClock implements Clock {
       cancel: () => {
         clearTimeout(timer);
       },
+      unref: () => {
+        timer.unref();
+      },
     };
   }
 
