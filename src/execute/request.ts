@@ -51,6 +51,7 @@ interface ResumePoint {
   /** Length of the results written so far. */
   readonly length: number;
   readonly numbers: Counters;
+  readonly pragmas: readonly string[];
 }
 
 /** A request being executed. */
@@ -125,11 +126,12 @@ export class Request {
   }
 
   #giveUp(): Unfinished {
-    const { length, numbers, place } = must(
+    const { length, numbers, place, pragmas } = must(
       this.#resumePoint,
       () => 'Cannot suspend the request: no position was saved from which to resume it',
     );
     this.#session.rollback();
+    this.#session.restorePragmas(pragmas);
     this.#writer.rewind(length);
     const results = this.#writer.finish().slice();
     const unsuccessful = this.#outcomes.before(place.text);
@@ -142,6 +144,7 @@ export class Request {
       place: { text: this.#text, from: this.#from, used: this.#used },
       length: this.#length,
       numbers: this.#session.numbers,
+      pragmas: this.#session.pragmas,
     };
   }
 

@@ -56,7 +56,10 @@ export class Runner {
   run(work: Work, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
     this.#session.enter(limits.budget, work.rights ?? null);
     const outcome = new Request(this.#session, work, limits, from).run();
-    if (outcome.kind === 'unfinished' || !outcome.isOpen) this.#session.leave();
+    // Without a budget, an unfinished request resumes on this connection. It still needs its
+    // temporary tables and PRAGMAs.
+    const continuesHere = outcome.kind === 'unfinished' ? limits.budget === null : outcome.isOpen;
+    if (!continuesHere) this.#session.leave();
     return outcome;
   }
 

@@ -11,6 +11,8 @@ import { type Budget, type Limits, NO_CHANGES, type Counters, type Settings } fr
 /** SQLITE_LIMIT_LENGTH, the ID of SQLite's limit on the size of a text, blob or row. */
 const LIMIT_LENGTH = 0;
 
+const NO_PRAGMAS: readonly string[] = [];
+
 /**
  * A connection and its state. Clients share it, so their temporary tables and per-request PRAGMAs
  * are reset when each request ends.
@@ -36,7 +38,7 @@ export class Session {
   readonly #commit: Statement | null;
   #hasTemporary = false;
   /** PRAGMAs that are on until the request ends. */
-  readonly #pragmas = new Set<string>();
+  #pragmas = NO_PRAGMAS;
 
   constructor(connection: Connection, now: () => number, recorder: ChangeRecorder | null) {
     this.connection = connection;
@@ -126,17 +128,27 @@ export class Session {
   /** Sets a PRAGMA until the end of the current request. */
   setForRequest(name: string, isOn: boolean): void {
     this.#pragma(name, isOn);
-    this.#pragmas.add(name);
+    const others = this.#pragmas.filter((other) => other !== name);
+    this.#pragmas = isOn ? [...others, name] : others;
+  }
+
+  /** The names of the PRAGMAs that the current request has turned on. */
+  get pragmas(): readonly string[] {
+    return this.#pragmas;
+  }
+
+  /** Turns the PRAGMAs in `names` on, and the request's other PRAGMAs off. */
+  restorePragmas(names: readonly string[]): void {
+    for (const name of this.#pragmas) this.#pragma(name, false);
+    for (const name of names) this.#pragma(name, true);
+    this.#pragmas = names;
   }
 
   /** Cleans up after a request and its transaction, so that the next request is unaffected. */
   leave(): void {
     if (this.guard.isStale) this.statements.clear();
     this.guard.isStale = false;
-    if (this.#pragmas.size > 0) {
-      for (const name of this.#pragmas) this.#pragma(name, false);
-      this.#pragmas.clear();
-    }
+    this.restorePragmas(NO_PRAGMAS);
     if (!this.#hasTemporary) return;
     this.#hasTemporary = false;
     // SQLite drops all temporary objects when `temp_store` changes, so change it and restore it.
@@ -160,10 +172,10 @@ export class Session {
   restoreCounters(numbers: Counters): void {
     this.numbers = numbers;
     this.connection.exec(`
-      CREATE TEMP TABLE counted(n);
-      INSERT INTO counted WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c)
+      CREATE TEMP TABLE quorlite_counted(n);
+      INSERT INTO quorlite_counted WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c)
         SELECT n FROM c LIMIT ${numbers.changes};
-      DROP TABLE counted`);
+      DROP TABLE quorlite_counted`);
     this.connection.lastInsertRowid = numbers.lastInsertRowid;
   }
 

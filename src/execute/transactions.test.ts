@@ -197,3 +197,20 @@ test('run() moves a transaction that stays open to a dedicated connection', () =
     client.run(['ROLLBACK', 'DELETE FROM t']);
   }
 });
+
+test('run() keeps temporary tables and PRAGMAs from before a BEGIN that stays open', () => {
+  const client = withTable("INSERT INTO t(a) VALUES ('a')");
+  const statements = [
+    "CREATE TEMP TABLE t AS SELECT 'a' AS a UNION SELECT 'A'",
+    'CREATE TEMP TABLE counted(n)',
+    'PRAGMA case_sensitive_like = ON',
+    'BEGIN',
+    "DELETE FROM t WHERE a LIKE 'a'",
+    'PRAGMA case_sensitive_like = OFF',
+  ];
+  const outcome = client.try(statements, { mayStayOpen: true });
+  assert.equal(outcome.kind, 'unfinished');
+  assert.equal(isOpenAfter(client, statements, outcome), true);
+  client.run(['INSERT INTO main.t(a) SELECT a FROM t', 'COMMIT']);
+  assert.deepEqual(client.rows('SELECT a FROM t ORDER BY id'), [['a'], ['A']]);
+});

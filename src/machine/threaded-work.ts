@@ -91,7 +91,8 @@ export class ThreadedWork implements LongWork {
     // needs one thread more than STREAMS_MAX.
     const streams = { countMax: STREAMS_MAX + 1, waitMsMax: STREAM_WAIT_MS, areLong: true };
     this.#streams = new Threads({ ...common, ...streams, finishesCancelled: false });
-    const keeps = ({ transaction }: Written): boolean => transaction === 'open';
+    const keeps = ({ transaction, rest }: Written): boolean =>
+      transaction === 'open' || rest !== null;
     this.#writer = new Threads({ ...common, countMax: 1, finishesCancelled: false, keeps });
   }
 
