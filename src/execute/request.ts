@@ -317,6 +317,7 @@ export class Request {
     if (isAborted) return;
     this.#writer.rewind(length);
     this.#writer.error(LEFT_OPEN, false);
-    for (let next = text + 1; next < this.#text; next++) this.#writer.error(WAS_OPEN, false);
+    for (let next = Math.max(0, text) + 1; next < this.#text; next++)
+      this.#writer.error(WAS_OPEN, false);
   }
 }

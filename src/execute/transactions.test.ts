@@ -214,3 +214,10 @@ test('run() keeps temporary tables and PRAGMAs from before a BEGIN that stays op
   client.run(['INSERT INTO main.t(a) SELECT a FROM t', 'COMMIT']);
   assert.deepEqual(client.rows('SELECT a FROM t ORDER BY id'), [['a'], ['A']]);
 });
+
+test('run() returns one result per statement when it rolls back an earlier transaction', () => {
+  const client = withTable();
+  client.run(['BEGIN'], { mayStayOpen: true });
+  const results = client.run(['INSERT INTO t(a) VALUES (1)', 'INSERT INTO t(a) VALUES (2)']);
+  assert.equal(results.length, 2);
+});
