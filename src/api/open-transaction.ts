@@ -1,5 +1,6 @@
 import { QuorliteError } from '../base/errors.ts';
 import type { Statement } from '../command/command.ts';
+import { splitScript } from '../sql/splitter.ts';
 import { type Defaults, sqlRequestOf, type ReadOptions } from './options.ts';
 import type { SqlResponse, Port, SqlRequest } from './port.ts';
 import { doneOf } from './result.ts';
@@ -12,6 +13,9 @@ export const COMMIT: Statement = new Sql('COMMIT');
 
 /** Errors that reject a request before it runs, and so leave the transaction unchanged. */
 const REJECTED_BEFORE_RUNNING: ReadonlySet<string> = new Set(['invalid-request', 'too-large']);
+
+/** Errors after which a COMMIT in the request may have succeeded. */
+const MAY_HAVE_RUN: ReadonlySet<string> = new Set(['unknown-outcome', 'already-done']);
 
 /**
  * The client's side of a transaction that spans several requests. The first request begins the
@@ -26,6 +30,8 @@ export class OpenTransaction {
   readonly #defaults: Defaults;
   #state: 'new' | 'open' | 'ended' = 'new';
   #token: string | null = null;
+  /** The error of a request that may have committed the transaction, or null. */
+  #commitError: QuorliteError | null = null;
   /** Resolves when the latest request has settled. Never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
@@ -66,6 +72,7 @@ export class OpenTransaction {
   async commit(): Promise<void> {
     await this.#last;
     if (this.lost !== null) throw this.lost;
+    if (this.#commitError !== null) throw this.#commitError;
     // There is no token if the transaction never began or a statement has already ended it.
     if (this.#token === null || this.isReadOnly) this.abandon();
     else doneOf((await this.#send(this.#question([COMMIT], {}, false))).outcomes);
@@ -102,7 +109,6 @@ export class OpenTransaction {
   }
 
   async #send(question: SqlRequest): Promise<SqlResponse> {
-    const isCommit = !question.mayStayOpen;
     try {
       const answer = await (this.isReadOnly
         ? this.#port.query(question)
@@ -114,7 +120,10 @@ export class OpenTransaction {
       const error = QuorliteError.from(cause, 'transaction-ended');
       if (REJECTED_BEFORE_RUNNING.has(error.code)) throw error;
       this.abandon();
-      if (isCommit && error.code === 'unknown-outcome') throw error;
+      if (MAY_HAVE_RUN.has(error.code) && question.statements.some(hasCommit)) {
+        this.#commitError = error;
+        throw error;
+      }
       this.lost = ended(error.message, error);
       throw this.lost;
     }
@@ -126,6 +135,10 @@ export function untilError(statements: readonly Statement[]): readonly Statement
   return statements.map((statement, at) =>
     at === 0 ? statement : { ...statement, condition: { kind: 'ok', step: at - 1 } },
   );
+}
+
+function hasCommit({ sql }: Statement): boolean {
+  return splitScript(sql).some(({ text }) => /^(?:commit|end)\b/i.test(text));
 }
 
 function ended(why: string, cause: QuorliteError): QuorliteError {

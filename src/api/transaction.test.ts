@@ -238,3 +238,22 @@ test('a signal aborts the transaction, even while a statement is running', async
   await assert.rejects(result, reason);
   assert.deepEqual(await names(), []);
 });
+
+test('a transaction is not retried if a COMMIT in its callback may have succeeded', async () => {
+  for (const [sql, code, expected] of [
+    ['COMMIT', 'unknown-outcome', 1],
+    ['SELECT 1; /* done */ end', 'already-done', 1],
+    ["SELECT CASE WHEN 1 THEN '; commit' END", 'unknown-outcome', 2],
+  ] as const) {
+    const { db, port } = await open();
+    port.failures.push(new QuorliteError(code, 'no reply'));
+    let runs = 0;
+    const run = async (tx: Transaction): Promise<void> => {
+      runs++;
+      await tx.execute(sql).catch(() => {});
+    };
+    const result = db.transaction(run, { retries: 1 });
+    await (expected === 1 ? assert.rejects(result, { code }) : result);
+    assert.equal(runs, expected);
+  }
+});
