@@ -83,3 +83,13 @@ test('libSQL’s variants of BEGIN are recognized', () => {
   assert.ok(mayBegin(statement('savepoint a')));
   assert.ok(!mayBegin(statement('COMMIT')));
 });
+
+test('insideOf() does not strip a transaction that its conditions may leave open', () => {
+  const begun = [statement('BEGIN'), statement('SELECT 1')];
+  const rollbackUnless = (step: number): Statement =>
+    statement('ROLLBACK', { kind: 'not', condition: { kind: 'ok', step } });
+  const commit = statement('COMMIT', { kind: 'ok', step: 1 });
+  assert.equal(insideOf([...begun, rollbackUnless(1)]), null);
+  assert.equal(insideOf([...begun, commit]), null);
+  assert.equal(insideOf([...begun, commit, rollbackUnless(2)])?.length, 1);
+});

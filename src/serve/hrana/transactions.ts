@@ -47,8 +47,7 @@ export function insideOf(statements: readonly Statement[]): readonly Statement[]
   const { length } = statements;
   if (inside.length === length) return inside;
   const begins = statements.filter(({ sql }) => BEGIN.test(sql)).length;
-  const isWhole =
-    begins === 1 && BEGIN.test(statements[0]?.sql ?? '') && inside.length < length - 1;
+  const isWhole = begins === 1 && BEGIN.test(statements[0]?.sql ?? '') && alwaysEnds(statements);
   return isWhole ? inside : null;
 }
 
@@ -74,6 +73,20 @@ export function asRead(
     return { ...statement, sql: '' };
   });
   return { statements: read, isOpen: open };
+}
+
+/**
+ * Returns whether a COMMIT or ROLLBACK is certain to run. It must have no condition, or run
+ * whenever another one did not succeed, as in the batches of libSQL's clients.
+ */
+function alwaysEnds(statements: readonly Statement[]): boolean {
+  const ends = statements.map(({ sql }) => END.test(sql));
+  return statements.some(({ condition }, at) => {
+    if (ends[at] !== true) return false;
+    if (condition === undefined) return true;
+    const negated = condition.kind === 'not' ? condition.condition : null;
+    return negated?.kind === 'ok' && ends[negated.step] === true;
+  });
 }
 
 /**
