@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -175,4 +176,15 @@ test('accessFor() rejects a header with many spaces in linear time', () => {
   const users = new Users([parseUser({ username: 'ann', password: 'secret' })]);
   // If parsing took quadratic time, this header would take many minutes.
   assert.throws(() => users.accessFor(`a${' '.repeat(2_000_000)}b c`), /Basic or Bearer/);
+});
+
+test('Users caches one login for all spellings of the same credentials', async () => {
+  const tokens = [{ name: 'a', hash: createHash('sha256').update('t').digest('hex') }];
+  const users = new Users([parseUser({ username: 'ann', password: 'a', tokens })]);
+  const access = await users.accessFor(basic('ann:a'));
+  // If each spelling had its own entry, these would fill the cache and evict the first login.
+  for (let spaces = 0; spaces < 5000; spaces++)
+    await users.accessFor(`Bearer t${' '.repeat(spaces)}`);
+  assert.equal(users.accessFor(basic('ann:a')), access);
+  assert.equal(users.accessFor(basic('ann:a').replace('Basic ', 'bASIC  !!')), access);
 });

@@ -24,7 +24,10 @@ export class Users {
   readonly #own: readonly User[];
   #shared: readonly User[] = [];
   #byName = new Map<string, User>();
-  /** Cached logins, by `Authorization` header. */
+  /**
+   * Cached logins, by `Authorization` header in its canonical form. Otherwise one user could fill
+   * the cache, and the memory, with headers that differ only in padding.
+   */
   readonly #known = new Map<string, Login>();
   /** Password checks in progress, by `Authorization` header. Concurrent requests share one. */
   readonly #checking = new Map<string, Promise<Access>>();
@@ -91,9 +94,12 @@ export class Users {
     const [, scheme = '', credentials = ''] = /^(\w+) +(\S+) *$/.exec(authorization) ?? [];
     switch (scheme.toLowerCase()) {
       case 'bearer':
-        return this.#remember(authorization, this.#userOfToken(credentials));
-      case 'basic':
-        return this.#checkOnce(authorization, Buffer.from(credentials, 'base64').toString());
+        return this.#remember(`Bearer ${credentials}`, this.#userOfToken(credentials));
+      case 'basic': {
+        const decoded = Buffer.from(credentials, 'base64').toString();
+        const canonical = `Basic ${Buffer.from(decoded).toString('base64')}`;
+        return this.#known.get(canonical)?.access ?? this.#checkOnce(canonical, decoded);
+      }
       default:
         throw wrong('the Authorization header must be Basic or Bearer');
     }
