@@ -227,6 +227,13 @@ test('HranaSocket rejects a large message from an unauthorized client', async ()
   assert.equal(code, 1006);
 });
 
+test('HranaSocket rejects a token that is longer than the limit for headers', async () => {
+  await using setup = await setUp({ headerBytesMax: 1000 });
+  await using client = await Client.connect(setup);
+  client.socket.send(JSON.stringify({ type: 'hello', jwt: 'x'.repeat(1001) }));
+  assert.match(JSON.stringify(await client.hear(1)), /hello_error.*token is too long/);
+});
+
 test('HranaSocket rejects a cross-origin connection', async () => {
   await using setup = await setUp();
   const url = `ws://${setup.server.address}`;

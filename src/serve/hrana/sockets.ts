@@ -139,8 +139,8 @@ export class HranaSockets {
             client.terminate();
           }),
         logIn: async (token) => {
-          authorization = `Bearer ${token}`;
           known = accessOf([]);
+          authorization = bearerOf(token, limits);
           const access = gate.admit({ ...sender, authorization }, false);
           // Skip `await` if the result is already available. Even on a plain value, `await` yields,
           // so the client's next request could run before its new permissions are stored.
@@ -227,4 +227,15 @@ export class HranaSockets {
 /** Returns whether the client may read or write the database `name`. */
 function mayAsk(access: Access, name: string): boolean {
   return access.permits('query', name) || access.permits('execute', name);
+}
+
+/**
+ * Returns the `Authorization` header for a token. The limit for headers applies, because the
+ * connection keeps the token outside of any memory budget.
+ *
+ * @throws {QuorliteError} `unauthorized`
+ */
+function bearerOf(token: string, { headerBytesMax }: HttpLimits): string {
+  if (token.length <= headerBytesMax) return `Bearer ${token}`;
+  throw new QuorliteError('unauthorized', 'the token is too long');
 }
