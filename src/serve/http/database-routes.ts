@@ -2,7 +2,7 @@ import { QuorliteError } from '../../base/errors.ts';
 import { checkSettings } from '../../command/database-settings.ts';
 import type { Databases } from '../../db/databases.ts';
 import { parseObject } from './body-json.ts';
-import { type Admitted, bodyOf, type Handler, type Route } from './exchange.ts';
+import { type Admitted, bodyOf, type Handler, type Route, uploadOf } from './exchange.ts';
 import type { Answers } from './response.ts';
 
 /** `/databases` (quorlite extension): manages the databases of the cluster. */
@@ -58,7 +58,7 @@ export function databaseRoutes(
         return;
       }
       case 'load':
-        answers.json(response, await databases.load(name, exchange.pieces(), response), pretty);
+        answers.json(response, await databases.load(name, uploadOf(exchange), response), pretty);
         return;
       default: {
         const text =

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { bodyOf } from './exchange.ts';
+import { receiveBody } from './exchange.ts';
 import { DEFAULT_HTTP_LIMITS } from './limits.ts';
 
 test('concurrent large bodies are returned in separate event loop iterations', async () => {
@@ -13,7 +13,7 @@ test('concurrent large bodies are returned in separate event loop iterations', a
   let counting = setImmediate(count);
   const read = async (length: number): Promise<number> => {
     const bytes = Buffer.alloc(length);
-    const body = await bodyOf({
+    const body = await receiveBody({
       readBody: (then) => {
         then({ kind: 'body', bytes });
       },
@@ -31,7 +31,7 @@ test('concurrent large bodies are returned in separate event loop iterations', a
 test('large bodies waiting to be parsed use bounded memory', async () => {
   const bytes = Buffer.alloc(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax / 4);
   const read = (): Promise<Buffer> =>
-    bodyOf({
+    receiveBody({
       readBody: (then) => {
         then({ kind: 'body', bytes });
       },

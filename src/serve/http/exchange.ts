@@ -51,7 +51,15 @@ export interface Exchange {
 /** An authorized request that matched a route and a method. */
 export interface Admitted extends Exchange {
   readonly parameters: Parameters;
-  readonly access: Access;
+  /** The client's permissions. `bodyOf` updates them when the body has arrived. */
+  access: Access;
+  /**
+   * Repeats the checks of credentials and permissions. Without this, a client could delay its body
+   * and act long after its access was revoked.
+   *
+   * @throws {QuorliteError} `unauthorized`, `overloaded`
+   */
+  readonly admitAgain: () => Promise<Access>;
   /** The requested database, `main` by default. */
   readonly database: Database;
   readonly name: string;
@@ -119,13 +127,34 @@ let readyToParse: Promise<void> = Promise.resolve();
 let waitingBytes = 0;
 
 /**
+ * Reads the whole request body, and then updates `exchange.access`.
+ *
+ * @throws {QuorliteError} `too-large`, `overloaded`, `unauthorized`
+ */
+export async function bodyOf(exchange: Admitted): Promise<Buffer> {
+  const bytes = await receiveBody(exchange);
+  exchange.access = await exchange.admitAgain();
+  return bytes;
+}
+
+/**
+ * Streams the request body without a size limit.
+ *
+ * @throws {QuorliteError} `unauthorized` at the end of the body, if access was revoked meanwhile
+ */
+export async function* uploadOf({ pieces, admitAgain }: Admitted): AsyncGenerator<Uint8Array> {
+  yield* pieces();
+  await admitAgain();
+}
+
+/**
  * Reads the whole request body. Parsing a large body blocks the event loop, so at most one large
  * body is returned per event loop iteration. In between, the node can send heartbeats and serve
  * small requests.
  *
  * @throws {QuorliteError} `too-large`, `overloaded`
  */
-export async function bodyOf({ readBody }: Pick<Exchange, 'readBody'>): Promise<Buffer> {
+export async function receiveBody({ readBody }: Pick<Exchange, 'readBody'>): Promise<Buffer> {
   const bytes = await new Promise<Buffer>((resolve, reject) => {
     readBody((outcome) => {
       if (outcome.kind === 'body') resolve(outcome.bytes);

@@ -1,5 +1,5 @@
 import type { Databases } from '../../db/databases.ts';
-import type { Admitted, Handler, Route } from './exchange.ts';
+import { type Admitted, type Handler, type Route, uploadOf } from './exchange.ts';
 import type { Answers } from './response.ts';
 import { runScript } from './run-script.ts';
 
@@ -26,7 +26,7 @@ export function loadRoutes(
     answers.json(response, { results: [result] }, parameters.pretty);
   };
   const boot: Handler = async (exchange) => {
-    await databases.load(exchange.name, exchange.pieces(), exchange.response);
+    await databases.load(exchange.name, uploadOf(exchange), exchange.response);
     answers.empty(exchange.response, 200);
   };
   const route = (handler: Handler): Route => {
@@ -36,11 +36,11 @@ export function loadRoutes(
 }
 
 /** Peeks at the body. Returns its first bytes and an iterable over the whole body. */
-async function begin({ pieces }: Admitted): Promise<{
+async function begin(exchange: Admitted): Promise<{
   readonly head: Buffer;
   readonly pieces: AsyncIterable<Uint8Array>;
 }> {
-  const iterator = pieces()[Symbol.asyncIterator]();
+  const iterator = uploadOf(exchange);
   let head = Buffer.alloc(0);
   while (head.length < MAGIC.length) {
     const next = await iterator.next();

@@ -93,7 +93,7 @@ export class Router {
       readonly since: number;
     },
   ): void {
-    const { answers, databases } = this.#options;
+    const { answers, databases, gate } = this.#options;
     const { method, response } = exchange;
     if (method === 'OPTIONS') {
       answers.empty(response, 200);
@@ -113,7 +113,12 @@ export class Router {
       answers.empty(response, route === undefined ? 404 : 405);
       return;
     }
-    const admitted = { ...exchange, target, parameters, access, since };
+    const admitAgain = async (): Promise<Access> => {
+      const current = await gate.admit(exchange.sender, route.permissions.length === 0);
+      checkPermissions(current, route.permissions, name ?? MAIN);
+      return current;
+    };
+    const admitted = { ...exchange, target, parameters, access, admitAgain, since };
     // A route that requires no permissions ignores the database name in the request.
     if (name === null || route.permissions.length === 0)
       this.#run(route, handler, { ...admitted, database: databases.main, name: MAIN });
