@@ -68,7 +68,10 @@ function accept(socket: Socket, stream: TunnelStream): void {
     // Ignore errors here, so that a rejected or reset call does not bring down the connection.
     call.on('error', () => undefined);
     if (isTaken || call.closed || call.destroyed) call.close(constants.NGHTTP2_REFUSED_STREAM);
-    else if (headers[':path'] === METHOD.path) {
+    else if (headers.origin !== undefined) {
+      // Reject browsers. Without a cluster secret, one POST could contain the whole handshake.
+      call.respond({ ':status': 403 }, { endStream: true });
+    } else if (headers[':path'] === METHOD.path) {
       isTaken = true;
       call.respond(CONTENT);
       attach(call, stream);

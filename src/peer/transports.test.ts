@@ -129,6 +129,17 @@ test('websocket: plain requests, browsers and oversized messages are rejected', 
   await closed(stranger);
 });
 
+test('grpc: a request from a browser is rejected', async (context) => {
+  await using nodes = stage('grpc', LONG_TIMEOUT);
+  const session = connectHttp2(`http://${(await nodes.start('a')).address}`).on('error', () => {});
+  context.after(() => session.destroy());
+  const call = session
+    .request({ ':method': 'POST', ':path': EXCHANGE, origin: 'https://example.com' })
+    .on('error', () => {});
+  const [headers] = (await once(call, 'response')) as [Record<string, unknown>];
+  assert.equal(headers[':status'], 403);
+});
+
 test('grpc: a long, compressed or malformed message closes the connection', async () => {
   await using nodes = stage('grpc', LONG_TIMEOUT);
   const { address } = await nodes.start('a');
