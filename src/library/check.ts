@@ -70,7 +70,10 @@ export function authenticatesPeers({ clusterSecret, tls }: NodeSettings): boolea
 function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: OptionNames): void {
   needVerifyClient(server.tls, names.httpVerifyClient);
   needAdvertise(server.listen, server.advertise, names.httpAdvertise);
-  const authenticates = auth !== null || server.tls?.verifyClient === true;
+  const { tls } = server;
+  // Without a CA or a common name, anybody can get an accepted certificate from a public CA.
+  const knowsClients = tls?.verifyClient === true && (tls.ca ?? tls.verifyCommonName) !== null;
+  const authenticates = auth !== null || knowsClients;
   if (isLoopback(server.listen) || authenticates || server.allowAnonymous) return;
   throw configurationError(
     `Cannot listen for clients on ${server.listen}: any client could read and change ` +

@@ -77,6 +77,13 @@ test('serve requires users when remote clients can connect', () => {
   check({ http: '10.0.0.1:4001', allowAnonymous: 'true' });
 });
 
+test('serve requires users if any certificate from a public CA is accepted', () => {
+  const tls = { httpCert: 'a.crt', httpKey: 'a.key', httpVerifyClient: 'true' };
+  refuses({ http: '10.0.0.1:4001', ...tls }, /Set --auth to a file with users/);
+  check({ http: '10.0.0.1:4001', ...tls, httpCa: 'ca.crt' });
+  check({ http: '10.0.0.1:4001', ...tls, httpVerifyCommonName: 'app.example.com' });
+});
+
 test('serve accepts --discovery instead of --join', () => {
   check({ discovery: 'dns', bootstrapExpect: '3' });
   check({ discovery: 'consul-kv' });
