@@ -92,8 +92,10 @@ export class ControlPane {
     if (key === '' || !timingSafeEqual(digest(key), digest(request.headers.authorization ?? '')))
       return [401, 'The Authorization header must equal the environment variable AUTH_KEY'];
     // Prevent cross-site request forgery. Once a user has logged in, the browser also attaches the
-    // Authorization header to requests that other sites trigger.
-    if (/^(?:cross|same)-site$/.test(request.headers['sec-fetch-site'] ?? ''))
+    // Authorization header to requests that other sites trigger. Over plain HTTP, browsers send
+    // Sec-Fetch-Site only to loopback addresses, but they send Origin with every POST.
+    const { origin, 'sec-fetch-site': site = '' } = request.headers;
+    if (origin !== undefined || /^(?:cross|same)-site$/.test(site))
       return [403, 'Requests from other web pages are refused'];
     const databases = this.#databases;
     if (databases === null) return [503, 'This node is still starting'];
