@@ -39,8 +39,17 @@ export const executionMutations: readonly Mutation[] = [
   {
     name: 'freshness-never-strict',
     what: 'a node ignores the limit that a client set on the age of the data',
-    seeds: 100,
+    seeds: 20,
     setup: { nodes: 3, clients: 8, thinkMs: 20 },
+    // Node 2 keeps receiving heartbeats, but all messages reach it late.
+    faults: [0, 1].map((from) => ({
+      kind: 'slow-link',
+      at: 1000,
+      forMs: 6000,
+      from,
+      to: 2,
+      extraMs: 400,
+    })),
     client: (port) => {
       const ask = port.ask.bind(port);
       port.ask = (request, done) => {
