@@ -201,3 +201,18 @@ test('a leader with an outdated list of cluster members does not remove newer me
   cluster.clock.advance(1000);
   assert.equal(raft.status().configIndex, 1);
 });
+
+test('a group that goes to sleep during a checkpoint is not damaged when it wakes', ({ mock }) => {
+  const cluster = withSecond();
+  cluster.settled(SECOND);
+  for (const node of cluster.all()) {
+    // This checkpoint is still running when the state machine is closed.
+    mock.method(node.machine(SECOND), 'persist', () => {}, { times: 1 });
+    node.replica(SECOND).compact(0, () => {});
+  }
+  cluster.until(() => areAsleep(cluster));
+  cluster.node('a').host.groups.wake(SECOND);
+  assert.equal(cluster.leaderOf(SECOND).count(SECOND, 'x'), '2');
+  cluster.settled(SECOND);
+  for (const { host } of cluster.all()) assert.equal(host.measures.copiesInstalled, 0);
+});

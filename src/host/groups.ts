@@ -15,6 +15,7 @@ import { Alignment } from './alignment.ts';
 import { foundedGroup, foundingWrite } from './founding.ts';
 import type { Group } from './group.ts';
 import {
+  durableAfterClose,
   type GroupPlan,
   hasOthers,
   isBehind,
@@ -114,9 +115,7 @@ export class Groups {
       settle: (group, done) => {
         this.#settleFor(group, done);
       },
-      sleep: (sleeping) => {
-        this.#sleepAt(sleeping);
-      },
+      sleep: (sleeping) => this.#sleepAt(sleeping),
     });
   }
 
@@ -483,7 +482,7 @@ export class Groups {
     hosted.stage = 'leaving';
     hosted.open = null;
     hosted.log = hosted.isRemoved ? null : logOf(group.replica);
-    hosted.durable = machine.durable;
+    hosted.durable = durableAfterClose(hosted.log, machine);
     const { isUsed } = hosted;
     if (isUsed) this.#port.onAsleep(group.id);
     hosted.isUsed = false;

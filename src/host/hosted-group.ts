@@ -40,7 +40,7 @@ export interface HostedGroup {
   } | null;
   /**
    * The last log index saved in the database file when this process closed the database. Null if
-   * this process has not closed it yet.
+   * this process has not closed it yet, or does not know the index.
    */
   durable: Index | null;
   /** Packets that arrived before the group was ready. */
@@ -61,6 +61,18 @@ export interface HostedGroup {
 export function isBehind({ open, isUsed }: HostedGroup): boolean {
   const replica = open?.group.replica;
   return !isUsed && replica !== undefined && hasCommands(replica, replica.applied);
+}
+
+/**
+ * Returns the index at which a state machine will reopen after it is closed. Returns null if `log`
+ * has commands that are not in a checkpoint yet, because closing may or may not save them.
+ */
+export function durableAfterClose(
+  log: RestoredGroup | null,
+  { durable }: LateMachine,
+): Index | null {
+  const lastCommand = log?.entries.findLast(({ kind }) => kind === 'normal')?.index ?? 0;
+  return durable !== null && durable >= lastCommand ? durable : null;
 }
 
 /** Returns the index just before the first log entry. The group must be open. */
