@@ -5,6 +5,7 @@ import type { GroupId } from '../base/ids.ts';
 import { silentLogger } from '../base/logger.ts';
 import { ManualClock } from '../base/manual-clock.ts';
 import { below, Sfc32 } from '../base/prng.ts';
+import type { MemberRole } from '../base/role.ts';
 import { helloOf } from '../peer/transport.suite.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import { memberOf } from '../raft/testing/cluster.suite.ts';
@@ -62,12 +63,12 @@ async function recover(disk: MemoryDisk, applied = 0): Promise<void> {
 }
 
 /** Returns the disk of one member of a three-node cluster, with possibly uncommitted entries. */
-function diskOfMember(): MemoryDisk {
+function diskOfMember(role: MemberRole = 'voter'): MemoryDisk {
   const disk = new MemoryDisk();
   const { storage } = openDisk(disk);
   const { directory, journal } = storage;
   const members = ['a', 'b', 'c'].map((id) =>
-    memberOf(id, id === 'a' ? directory.incarnation : id),
+    id === 'a' ? { ...memberOf(id, directory.incarnation), role } : memberOf(id, id),
   );
   directory.setCluster(OLD_CLUSTER);
   journal.setCluster(OLD_CLUSTER);
@@ -202,4 +203,11 @@ test('a recovered node becomes leader, accepts new members and rejects old ones'
   const { host } = cluster.start('b', join, cluster.node('b').disk);
   const hello = { ...helloOf('b'), ...host.self, cluster: host.cluster };
   assert.match(nodes[0]?.host.admit(hello) ?? '', /^wrong-cluster/);
+});
+
+test('makeClusterAlone() cancels an unfinished removal of this node', async () => {
+  const disk = diskOfMember('leaving');
+  await recover(disk);
+  const { storage } = openDisk(disk);
+  for (const group of GROUPS) assert.equal(membersIn(storage.restored(group))[0]?.role, 'voter');
 });

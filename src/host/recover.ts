@@ -86,7 +86,8 @@ function memberOf(storage: NodeStorage): Member {
   const known = members.find((member) => member.incarnation === incarnation);
   const self = known ?? { id, incarnation, peerAddress: '', clientAddress: '', ...PLAIN_ROLE };
   // A witness stores only logs. Make it a regular voter, so that it builds the databases from them.
-  return self.role === 'witness' ? { ...self, role: 'voter' } : self;
+  // Do the same for a node that was leaving, or it would leave as soon as another node joins.
+  return self.role === 'witness' || self.role === 'leaving' ? { ...self, role: 'voter' } : self;
 }
 
 /** Returns two writes: one appends a single-node configuration, the next commits it. */
