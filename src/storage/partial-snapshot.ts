@@ -16,7 +16,8 @@ export interface SnapshotChunk {
 
 /** A snapshot that is being received. After a restart, the transfer resumes at the file's end. */
 export class PartialSnapshot {
-  readonly offer: SnapshotOffer;
+  /** The most recent offer of this file. */
+  offer: SnapshotOffer;
   readonly path: string;
   readonly #disk: Disk;
   #file: DiskFile | null;

@@ -372,3 +372,14 @@ test('a transfer starts again from the beginning after a failed sync', () => {
     assert.equal(receive(store, offer).offset, 0);
   }
 });
+
+test('accept() stores a snapshot in the right group if two groups receive equal files', () => {
+  const fixture = new Fixture();
+  const store = fixture.open();
+  const bytes = STATE.subarray(0, 100);
+  receive(store, offerFor(bytes, 1));
+  const partial = receive(store, offerFor(bytes, 2));
+  partial.append(chunkAt(bytes, 0, bytes.length));
+  assert.equal(fixture.accept(store, partial), null);
+  assert.deepEqual(store.groups, [2]);
+});

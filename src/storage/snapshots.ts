@@ -148,6 +148,9 @@ export class SnapshotStore {
     if (have !== null && have.id === offer.id) return { have };
     const known = this.#partials.get(offer.id);
     if (known !== undefined) {
+      // Forks of one database can have equal snapshots, and then share the partial file. The
+      // snapshot belongs to the group that receives the last chunk.
+      known.offer = offer;
       if (known.failure === null) return { have: null, partial: known };
       // An earlier sync of the partly received file failed. Delete the file and throw that error.
       // The sender's next attempt then starts from the beginning.
