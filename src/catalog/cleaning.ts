@@ -31,10 +31,7 @@ export class Cleaning {
     if (this.#isStopped || this.#parts.followed.unfinished.length === 0) return;
     this.#timer ??= setTimeout(() => {
       this.#clean()
-        .catch((error: unknown) => {
-          const reason = messageOf(error);
-          this.#logger.warn?.('Cannot remove databases whose creation was interrupted', { reason });
-        })
+        .catch((error: unknown) => this.#warn(error))
         .finally(() => {
           this.#timer = null;
           this.look();
@@ -54,6 +51,14 @@ export class Cleaning {
       return maker === node.incarnation ? !making.has(id) : !node.isConnected(maker ?? '');
     });
     this.#abandoned = new Set(abandoned.map(({ id }) => id));
-    for (const record of abandoned) if (before.has(record.id)) await giveUp(this.#parts, record);
+    for (const record of abandoned.filter(({ id }) => before.has(id))) {
+      // Continue after a failure. The database to reopen may have no leader for a long time.
+      await giveUp(this.#parts, record).catch((error: unknown) => this.#warn(error));
+    }
+  }
+
+  #warn(error: unknown): void {
+    const reason = messageOf(error);
+    this.#logger.warn?.('Cannot remove databases whose creation was interrupted', { reason });
   }
 }
