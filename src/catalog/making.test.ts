@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { QuorliteError } from '../base/errors.ts';
 import { silentLogger } from '../base/logger.ts';
 import { WaitingReader } from '../base/reader.ts';
-import { makeDatabase, type MakingParts, type Source } from './making.ts';
+import { dropDatabase, makeDatabase, type MakingParts, type Source } from './making.ts';
 
 const NEW_ID = 3;
 const RENAME: Source = {
@@ -39,6 +39,7 @@ class Fixture {
   readonly parts = {
     node: {
       incarnation: 'a',
+      members: [{ id: 'a' }],
       found: () => Promise.resolve(),
       lacksNodes: () => false,
       replicated: (): number => (this.#polls++ < 10 ? 0 : assert.fail('the wait does not end')),
@@ -100,4 +101,14 @@ test('makeDatabase() reports the original error if the cleanup fails too', async
   fixture.parts.node.lacksNodes = () => true;
   fixture.loseLeader();
   await assert.rejects(fixture.make(), { code: 'unavailable' });
+});
+
+test('dropDatabase() needs no leader of the database if the cluster has one node', async () => {
+  const { parts } = new Fixture();
+  const drop = (): Promise<void> => dropDatabase(parts as unknown as MakingParts, 2);
+  const error = new QuorliteError('no-leader', 'leader not found');
+  parts.followed.get().group.close = () => Promise.reject(error);
+  await drop();
+  parts.node.members.push({ id: 'b' });
+  await assert.rejects(drop(), error);
 });
