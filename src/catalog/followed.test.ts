@@ -5,6 +5,7 @@ import { Users } from '../access/users.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import type { GroupDatabase } from '../db/group-database.ts';
 import type { DatabaseNode } from '../db/open.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
@@ -12,6 +13,7 @@ import type { DatabaseStatus, Reply } from '../db/request.ts';
 import { SystemClock, SystemRandom } from '../host/system.ts';
 import { TypedWriter } from '../result/typed-writer.ts';
 import { NodeDatabases } from './databases.ts';
+import { Departures } from './departures.ts';
 import { FollowedDatabases } from './followed.ts';
 import { CatalogTable, type DatabaseRecord, INITIAL_DATABASE, type Records } from './records.ts';
 
@@ -129,4 +131,29 @@ test('a node retries the checkpoint of changed users until it succeeds', async (
   }
   databases.leave(new QuorliteError('stopping', 'the test has ended'));
   assert.equal(attempts, 3);
+});
+
+test('a node cannot leave the cluster until the leader has every database', async ({ mock }) => {
+  const ports = { logger: silentLogger, random: new SystemRandom(), clock: new ManualClock() };
+  const databases = new NodeDatabases({ ...ports, users: new Users([]) });
+  mock.method(Departures.prototype, 'isNoted', () => true);
+  mock.method(CatalogTable.prototype, 'readPairs', () => Promise.resolve(new Map()));
+  mock.method(CatalogTable.prototype, 'persist', () => Promise.resolve(true));
+  mock.method(CatalogTable.prototype, 'read', () => Promise.resolve(recordsOf({ 1: 'main' }, 1)));
+  const catalog: Partial<ReplicatedDatabase> = {
+    status: () => ({ appliedIndex: 5 }) as DatabaseStatus,
+    whenNewer: () => () => {},
+    caughtUp: () => Promise.resolve(),
+  };
+  const { node } = nodeOf([]);
+  node.followChains = () => {};
+  const keep = mock.method(node, 'keepMembersUntil');
+  databases.enter(node, catalog as ReplicatedDatabase);
+  await new Promise<void>((resolve) => databases.main.whenReady(resolve));
+  const mayLeave = keep.mock.calls[0]?.arguments[0] ?? assert.fail();
+  for (const isJoining of [true, false]) {
+    node.isJoining = () => isJoining;
+    assert.equal(mayLeave('x'), !isJoining);
+  }
+  databases.leave(new QuorliteError('stopping', 'the test has ended'));
 });

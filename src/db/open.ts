@@ -205,6 +205,11 @@ export class DatabaseNode {
     this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
   }
 
+  /** Whether this node has not yet received a Raft group's log up to the entry that adds it. */
+  isJoining(group: GroupId): boolean {
+    return this.#node.host.groups.isJoining(group);
+  }
+
   /** The groups that have files on this node, including groups that it is not a member of. */
   get stored(): readonly GroupId[] {
     return this.#node.groupsStored();

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { GroupId, NodeId } from '../base/ids.ts';
+import type { Machine } from '../replica/machine.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from './cluster.suite.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 
@@ -215,4 +216,22 @@ test('a group that goes to sleep during a checkpoint is not damaged when it wake
   assert.equal(cluster.leaderOf(SECOND).count(SECOND, 'x'), '2');
   cluster.settled(SECOND);
   for (const { host } of cluster.all()) assert.equal(host.measures.copiesInstalled, 0);
+});
+
+test('isJoining() is true until a new node has received the snapshot of a group', ({ mock }) => {
+  const cluster = new TestCluster();
+  const leader = cluster.openSecond('a');
+  leader.replica(SECOND).compact(0, () => {});
+  cluster.clock.settle();
+  const fail: Machine['snapshot'] = (_path, done) => {
+    cluster.clock.after(100, () => done({ ok: false, reason: 'the disk is full' }));
+  };
+  const snapshot = mock.method(leader.machine(SECOND), 'snapshot', fail);
+  const joining = cluster.start('d', { join: ['a:1'], bootstrapExpect: 0 });
+  cluster.until(() => joining.replicas.has(CLUSTER_GROUP));
+  joining.open(SECOND, []);
+  cluster.until(() => snapshot.mock.callCount() > 0);
+  assert.equal(joining.host.groups.isJoining(SECOND), true);
+  snapshot.mock.restore();
+  cluster.until(() => !joining.host.groups.isJoining(SECOND));
 });

@@ -19,8 +19,9 @@ import {
   type GroupPlan,
   hasOthers,
   isBehind,
+  isJoining,
   logStartOf,
-  membersOf,
+  settledMembersOf,
   type HostedGroup,
 } from './hosted-group.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
@@ -112,9 +113,7 @@ export class Groups {
   constructor(port: GroupsPort) {
     this.#port = port;
     this.#agreement = new SleepAgreement(port.calls, port.channel, {
-      settle: (group, done) => {
-        this.#settleFor(group, done);
-      },
+      settle: (group, done) => this.#settleFor(group, done),
       sleep: (sleeping) => this.#sleepAt(sleeping),
     });
   }
@@ -257,11 +256,13 @@ export class Groups {
 
   /** Whether node `id` is in the committed configuration of any group known to this node. */
   hasMember(id: NodeId): boolean {
-    return [...this.#groups.values()].some((hosted) => {
-      const core = hosted.open?.group.replica.core;
-      const settled = core?.protocol === 'raft' ? core.settledConfig?.members : undefined;
-      return (settled ?? membersOf(hosted)).some((member) => member.id === id);
-    });
+    return [...this.#groups.values()].flatMap(settledMembersOf).some((one) => one.id === id);
+  }
+
+  /** Whether this node has not yet received a Raft group's log up to the entry that adds it. */
+  isJoining(group: GroupId): boolean {
+    const hosted = this.#groups.get(group);
+    return hosted === undefined || isJoining(hosted, this.#port.incarnation);
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 import { must } from '../base/assert.ts';
-import type { GroupId, NodeId } from '../base/ids.ts';
+import type { GroupId, Incarnation, NodeId } from '../base/ids.ts';
 import type { Packet } from '../peer/transport.ts';
 import { decodeConfig } from '../raft/config-codec.ts';
 import type { Member } from '../raft/config.ts';
@@ -89,6 +89,22 @@ export function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
   const core = open?.group.replica.core;
   if (core !== undefined) return core.protocol === 'raft' ? core.config.members : [];
   return log === null ? plan.founders : membersIn(log);
+}
+
+/** Like `membersOf`, but prefers the committed configuration of an open group. */
+export function settledMembersOf(hosted: HostedGroup): readonly Member[] {
+  const core = hosted.open?.group.replica.core;
+  const settled = core?.protocol === 'raft' ? core.settledConfig?.members : undefined;
+  return settled ?? membersOf(hosted);
+}
+
+/**
+ * Whether this node, `self`, is missing from its own copy of a Raft group's member list. A node
+ * that has lost the group's log is not joining: after `quorlite recover`, no other node has it.
+ */
+export function isJoining(hosted: HostedGroup, self: Incarnation): boolean {
+  if (hosted.open?.group.replica.core.status().recovering === true) return false;
+  return settledMembersOf(hosted).every(({ incarnation }) => incarnation !== self);
 }
 
 /** Whether a group has a member that is not one of `members`. */
