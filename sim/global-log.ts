@@ -116,15 +116,20 @@ export class GlobalLog {
   requireDigest(index: Index, digest: string, where: string): void {
     // Find the latest digest at or before `index`. Some entries, such as configuration changes, do
     // not change the database and have no digest of their own.
-    let at = index;
-    while (at > 0 && !this.#digests.has(at)) at--;
-    const known = this.#digests.get(at);
+    const known = this.#digests.get(this.lastChange(index));
     if (known === undefined || known === digest) return;
     throw new Violation(
       'I5',
       `State Machine Safety: ${where} has digest ${digest} at index ${index}, but other ` +
         `nodes have ${known}`,
     );
+  }
+
+  /** Returns the last index, up to `index`, of an entry that changed the database; 0 if none. */
+  lastChange(index: Index): Index {
+    let at = index;
+    while (at > 0 && !this.#digests.has(at)) at--;
+    return at;
   }
 
   /** Records the state digest after the entry at `index`. */

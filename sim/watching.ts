@@ -223,7 +223,7 @@ export class Watch {
     this.requireCorrectState(node);
     if (!damaged) return;
     this.count('damagesRepaired');
-    if (applied >= before) return;
+    if (applied >= this.#world.globalLog.lastChange(before)) return;
     throw new Violation(
       'I15',
       `${node.id} is repaired by a snapshot at index ${applied}, below its applied index ${before}`,

@@ -15,7 +15,7 @@ export interface IntakePort {
   commit(): Index;
   /** Whether the local database is damaged and needs a snapshot even if the log is complete. */
   repairing(): boolean;
-  /** Returns the index of the last applied entry. */
+  /** Returns the index of the last applied entry that may have changed the state. */
   applied(): Index;
   /** Requests a newer snapshot, because the offered one is older than the local state. */
   tooOld(): void;

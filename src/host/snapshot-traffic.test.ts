@@ -54,6 +54,10 @@ class Fixture {
     core: {
       commit: MARK.index,
       first: 1,
+      entries: (_after: number, through: number) => [
+        { kind: 'normal', index: MARK.index },
+        ...(through > MARK.index ? [{ kind: 'noop', index: through }] : []),
+      ],
       config: MARK.config,
       markAt: (index: number) => ({ ...MARK, index }),
     },
@@ -266,4 +270,14 @@ test('send() replaces a stored snapshot after a failed transfer only if it is da
     }
     assert.equal(fixture.copies, damage === 'none' ? 0 : 1, damage);
   }
+});
+
+test('repair() accepts a snapshot of the last write if only an election has followed it', () => {
+  const fixture = new Fixture();
+  const { questions, replica, traffic } = fixture;
+  Object.assign(replica, { damaged: true, isLeader: false, applied: MARK.index + 1 });
+  replica.core.commit = replica.applied;
+  traffic.repair();
+  assert.equal(fixture.receive(MARK.index), 'installed');
+  assert.equal(new ByteReader(questions[0]?.body ?? assert.fail()).u53(), MARK.index);
 });

@@ -148,15 +148,26 @@ export class SnapshotTraffic {
   }
 
   /**
-   * Asks the leader for a snapshot that includes every entry this node has applied. With an older
+   * Asks the leader for a snapshot that includes every write this node has applied. With an older
    * snapshot, clients could read older data than they have already seen.
    */
   #askForCopy(): void {
     const { leader } = this.#replica.leadership;
     if (leader === null || this.#replica.isLeader) return;
-    const body = new ByteWriter(8).u53(this.#replica.applied).copy();
+    const body = new ByteWriter(8).u53(this.#lastCommand()).copy();
     const question = { group: this.#group, topic: TOPIC.copy, body, timeoutMs: ASK_MS };
     this.#calls.call(leader, question, () => {});
+  }
+
+  /**
+   * Returns the applied index, not counting no-op and configuration entries at the end. They do not
+   * advance the index of a database's snapshot, so an idle leader has no snapshot that covers them.
+   */
+  #lastCommand(): Index {
+    const { applied, core } = this.#replica;
+    const start = core.first - 1;
+    if (applied <= start || applied > core.commit) return applied;
+    return core.entries(start, applied).findLast(({ kind }) => kind === 'normal')?.index ?? start;
   }
 
   #onCopyAsked(from: NodeId, body: Uint8Array, answer: Answer): void {
@@ -266,7 +277,7 @@ export class SnapshotTraffic {
       port: {
         commit: () => this.#replica.core.commit,
         repairing: () => this.#replica.damaged,
-        applied: () => this.#replica.applied,
+        applied: () => this.#lastCommand(),
         tooOld: () => {
           // The leader offered a snapshot that is older than this node's database. The leader
           // cannot detect that, because it tracks only this node's log. Ask for a newer snapshot,
