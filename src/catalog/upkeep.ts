@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
+import { BUILT_IN } from '../execute/schema.ts';
 import type { Index } from '../raft/entry.ts';
 import { ask, run } from './ask.ts';
 import type { Followed } from './followed.ts';
@@ -32,14 +33,16 @@ const OPTIMIZE = 'PRAGMA optimize(0x10002)';
  * data, and every rewritten page must be replicated.
  */
 const VACUUM_BYTES_MAX = 268_435_456;
-const FREE_SPACE = `SELECT CASE
+
+/** A query that tells whether VACUUM is worthwhile: 'little', 'much' or 'too large'. */
+export const FREE_SPACE: string = `SELECT CASE
     WHEN free * 10 < pages THEN 'little'
     WHEN (pages - free) * size > ${VACUUM_BYTES_MAX} THEN 'too large'
     ELSE 'much'
   END
-  FROM (SELECT (SELECT freelist_count FROM pragma_freelist_count) AS free,
-    (SELECT page_count FROM pragma_page_count) AS pages,
-    (SELECT page_size FROM pragma_page_size) AS size)`;
+  FROM (SELECT (SELECT freelist_count FROM ${BUILT_IN}.pragma_freelist_count) AS free,
+    (SELECT page_count FROM ${BUILT_IN}.pragma_page_count) AS pages,
+    (SELECT page_size FROM ${BUILT_IN}.pragma_page_size) AS size)`;
 
 type Column = 'optimized' | 'vacuumed';
 
