@@ -17,9 +17,11 @@ import { type Counts, NO_COUNTS, addCounts, closingLines } from './testing/count
 import { planTests } from './testing/plan.ts';
 import { type Job, jobsOf, runJobs } from './testing/schedule.ts';
 
+const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
+
 const FLAGS = {
-  units: ['--test-isolation=none', '--test-timeout=60000'],
-  simulated: ['--test-isolation=none'],
+  units: [FIXED_SEED, '--test-isolation=none', '--test-timeout=60000'],
+  simulated: [FIXED_SEED, '--test-isolation=none'],
   integration: ['--test-timeout=300000'],
 } as const;
 
