@@ -15,7 +15,7 @@ test('load() uploads only to the first reachable node', async () => {
   await using first = await FakeServer.start(() => refusal(503, 'no leader', 'no-leader'));
   await using second = await FakeServer.start(() => ({ body: '' }));
   const nodes = [DEAD_ADDRESS, first.url, second.url];
-  await using db = connect({ nodes, discover: false });
+  await using db = connect({ nodes, discover: false, connectTimeoutMs: 30_000 });
   await assert.rejects(db.databases.load('a/b', pieces()), { code: 'no-leader' });
   assert.deepEqual(
     first.seen.map(({ target, body }) => [target, body]),

@@ -133,14 +133,22 @@ test('a long write fails at its time limit and is rolled back', async (t) => {
 });
 
 test('a long write has one time limit, and statements that finish in time succeed', async (t) => {
-  const endless = `CREATE TABLE t AS ${ENDLESS} SELECT x FROM n`;
+  // This module replaces the worker's clock with one that advances only when SQL calls tick().
+  const url = `data:text/javascript,
+    let nowMs = 0;
+    performance.now = () => nowMs;
+    export const tick = () => (nowMs += 0.1);`;
+  const declarations = [
+    { name: 'tick', kind: 'scalar', arity: 0, isDeterministic: false, isDirectOnly: false },
+  ] as const;
+  const endless = `CREATE TABLE t AS ${ENDLESS} SELECT tick() FROM n`;
   const texts = [
     `CREATE TABLE d AS ${ENDLESS} SELECT x FROM n LIMIT 9999`,
     endless,
     endless,
     endless,
   ];
-  const node = threadedNode(t, { writeTimeoutMs: 1000 });
+  const node = threadedNode(t, { functions: { url, declarations }, writeTimeoutMs: 1000 });
   const { result } = await execute(node, texts, 60_000);
   assert.match(result, /^\{\},\{"error":"[^"]*timeout: /);
   // Three statements are endless. The last two always fail with the request's timeout error. The

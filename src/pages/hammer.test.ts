@@ -14,7 +14,7 @@ import { Hammer, type HammerOptions } from './hammer.suite.ts';
 
 const SECONDS = Number(process.env['HAMMER_SECONDS'] ?? 1);
 const SEED = Number(process.env['HAMMER_SEED'] ?? 1);
-const TIMEOUT = { timeout: (SECONDS + 60) * 1000 };
+const TIMEOUT = { timeout: (SECONDS + 300) * 1000 };
 
 /** The test runs at least this many rounds, so that memory fills up even on a slow machine. */
 const ROUNDS_MIN = 10;

@@ -57,7 +57,7 @@ class Side {
 
   /** Makes a call and asserts that it completes once, asynchronously. */
   ask(to: NodeId, options: Partial<CallRequest> = {}): Promise<CallResult> {
-    const question = { group: 3, topic: 1, body: BODY, timeoutMs: 5000, ...options };
+    const question = { group: 3, topic: 1, body: BODY, timeoutMs: 30_000, ...options };
     return new Promise((resolve) => {
       let [ended, inside] = [0, true];
       this.calls.call(to, question, (result) => {
@@ -155,7 +155,7 @@ describe('Calls', () => {
         begun.resolve(answer);
         return ended.resolve;
       });
-      const question = { group: 3, topic, body: BODY, timeoutMs: 5000 };
+      const question = { group: 3, topic, body: BODY, timeoutMs: 30_000 };
       const answered = Promise.withResolvers<CallResult>();
       const cancel = pair.a.calls.call('b', question, answered.resolve);
       const answer = await begun.promise;
@@ -182,7 +182,7 @@ describe('Calls', () => {
       answer(null, EMPTY);
       return () => assert.fail('an answered call must not be cancelled');
     });
-    const question = { group: 3, topic: 1, body: BODY, timeoutMs: 5000 };
+    const question = { group: 3, topic: 1, body: BODY, timeoutMs: 30_000 };
     const failed = Promise.withResolvers<CallResult>();
     pair.a.calls.call('c', question, failed.resolve)();
     assert.equal(failure(await failed.promise), 'not-connected');

@@ -7,7 +7,7 @@ import { TcpTransport } from './tcp.ts';
 import { helloOf, loopbackArena, numbered, Stage } from './transport.suite.ts';
 
 function stage(): Stage {
-  const limits = { refusedBackoffMsMin: 10, handshakeTimeoutMs: 60_000 };
+  const limits = { refusedBackoffMsMin: 10 };
   return new Stage(loopbackArena((options) => new TcpTransport(options), { limits }));
 }
 

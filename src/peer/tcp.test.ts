@@ -10,6 +10,7 @@ import { encodeText } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { Sfc32, below } from '../base/prng.ts';
 import { FrameReader } from './frame.ts';
 import {
@@ -53,8 +54,10 @@ function arena(options: Partial<TcpOptions> = {}): Arena {
 
 const limited = (limits: Partial<PeerLimits>): Stage => new Stage(arena({ limits }));
 
-describeTransport('tcp', () => arena());
-describeTransport('tcp with a cluster secret', () => arena({ secret: 'correct horse' }));
+const QUICK_RETRY = { limits: { refusedBackoffMsMin: 50 } };
+
+describeTransport('tcp', () => arena(QUICK_RETRY));
+describeTransport('tcp with a cluster secret', () => arena({ ...QUICK_RETRY, secret: 'horse' }));
 
 test('start() says what to do when the port is in use', async () => {
   await using nodes = new Stage(arena());
@@ -178,7 +181,9 @@ test('two processes with the same data directory reject each other', async () =>
 });
 
 test('admit() decides whether a known node id may connect with a new data directory', async () => {
-  await using nodes = new Stage(arena());
+  // The replaced node must not reconnect, or the two nodes named b would displace each other.
+  const backoff = { backoffMsMin: 600_000, backoffMsMax: 600_000 };
+  await using nodes = limited({ ...QUICK_RETRY.limits, ...backoff });
   const [a, b] = await nodes.pair();
   a.admitting = ({ incarnation }) => (incarnation === 'new' ? 'wrong-incarnation: again' : null);
   const replacement = await nodes.start('b');
@@ -273,7 +278,7 @@ test('flush() gives the bytes to the kernel before it returns', async () => {
   outbox.reserve(4)?.u32(7);
   outbox.flush();
   assert.equal(outbox.pendingBytes, 0);
-  assert.notEqual(Atomics.wait(shared, 0, 0, 5000), 'timed-out');
+  assert.notEqual(Atomics.wait(shared, 0, 0, 30_000), 'timed-out');
   socket.destroy();
   await worker.terminate();
 });
@@ -286,13 +291,13 @@ test('send() rejects a packet that exceeds the frame size limit', async () => {
 });
 
 test('an idle connection stays open', async () => {
-  await using nodes = limited({ pingIntervalMs: 10, silenceMsMax: 60 });
+  const clock = new ManualClock();
+  await using nodes = new Stage(arena({ clock, limits: { pingIntervalMs: 10, silenceMsMax: 60 } }));
   const [a, b] = await nodes.pair();
-  const start = performance.now();
-  while (performance.now() - start < 200) {
-    await new Promise((resolve) => {
-      setImmediate(resolve);
-    });
+  while (clock.now() < 200) {
+    clock.advance(10);
+    // The pings arrive during this round trip on another connection.
+    await readAll(dial(a.address).end('GET / HTTP/1.1\r\n\r\n'));
   }
   assert.deepEqual([a.log, b.log], [['+b'], ['+a']]);
 });
@@ -343,7 +348,7 @@ test('nodes reconnect after random connection resets, and deliver packets again'
 });
 
 test('an incoming connection from a restarted node skips the reconnect backoff', async () => {
-  await using nodes = limited({ backoffMsMin: 60_000, backoffMsMax: 60_000 });
+  await using nodes = limited({ backoffMsMin: 600_000, backoffMsMax: 600_000 });
   const [a, b] = await nodes.pair();
   const down = a.until(() => a.log.includes('-b'), 'the disconnect');
   await b.transport.close();

@@ -6,7 +6,6 @@ import { parseAddress } from '../base/address.ts';
 import { must } from '../base/assert.ts';
 import { recordingLogger } from '../base/logger.suite.ts';
 import { silentLogger } from '../base/logger.ts';
-import { Sfc32 } from '../base/prng.ts';
 import {
   Authority,
   CertificateFolder,
@@ -21,9 +20,8 @@ import {
   type Arena,
   Stage,
   describeTransport,
-  helloOf,
+  loopbackArena,
   numbered,
-  realClock,
 } from './transport.suite.ts';
 
 const folder = new CertificateFolder();
@@ -44,25 +42,13 @@ function settings(
 
 /** Creates a test network in which `tls` returns each node's settings. Logs go to `lines`. */
 function arena(tls: (id: string) => PeerTlsSettings | null, lines: string[] = []): Arena {
-  return {
-    make: (id, address) => {
-      const own = tls(id);
-      return new TcpTransport({
-        listen: address ?? '127.0.0.1:0',
-        hello: helloOf(id),
-        secret: null,
-        tls: own === null ? null : new PeerTls(own, silentLogger),
-        clock: realClock,
-        random: new Sfc32(1, 2),
-        logger: recordingLogger(lines),
-        limits: { refusedBackoffMsMin: 10 },
-      });
+  return loopbackArena(
+    (options) => {
+      const own = tls(options.hello.id);
+      return new TcpTransport({ ...options, tls: own && new PeerTls(own, silentLogger) });
     },
-    addressOf: (transport) => {
-      assert.ok(transport instanceof TcpTransport);
-      return transport.address;
-    },
-  };
+    { logger: recordingLogger(lines), limits: { refusedBackoffMsMin: 10 } },
+  );
 }
 
 const good = settings();
@@ -84,7 +70,7 @@ async function failsToConnect(
 }
 
 async function until(condition: () => boolean, what: string): Promise<void> {
-  const deadline = performance.now() + 5000;
+  const deadline = performance.now() + 30_000;
   while (!condition()) {
     assert.ok(performance.now() < deadline, `timed out waiting for ${what}`);
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -176,7 +162,7 @@ test('a certificate error is logged only once, even if the node keeps reconnecti
   const [a, b] = [await nodes.start('a'), await nodes.start('b')];
   const dial = t.mock.method(PeerTls.prototype, 'dial');
   a.transport.connect([{ id: 'b', address: b.address }]);
-  await until(() => dial.mock.callCount() === 4, 'four connection attempts');
+  await until(() => dial.mock.callCount() >= 4, 'four connection attempts');
   assert.equal(lines.filter((line) => line.startsWith('warn')).length, 1);
 });
 

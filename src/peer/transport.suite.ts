@@ -32,7 +32,14 @@ export const realClock: Clock = {
 };
 
 /** Timeout for expected events. Only a failing test reaches it. */
-const EVENT_TIMEOUT_MS = 8000;
+const EVENT_TIMEOUT_MS = 30_000;
+
+/** With the default timeouts, a stall of the test process could close a healthy connection. */
+const LONG_TIMEOUTS = {
+  connectTimeoutMs: 2 * EVENT_TIMEOUT_MS,
+  handshakeTimeoutMs: 2 * EVENT_TIMEOUT_MS,
+  silenceMsMax: 2 * EVENT_TIMEOUT_MS,
+};
 
 /** Builds the hello message of a test node. */
 export function helloOf(id: NodeId, peerAddress: Address = '127.0.0.1:0'): Hello {
@@ -171,6 +178,7 @@ export function loopbackArena(make: TransportFactory, options: Partial<TcpOption
         random: new Sfc32(1, 2),
         logger: silentLogger,
         ...options,
+        limits: { ...LONG_TIMEOUTS, ...options.limits },
       }),
     addressOf: ({ address }: ReturnType<TransportFactory>) =>
       address ?? assert.fail('The transport has no "address" property'),

@@ -9,6 +9,7 @@ import { WebSocket } from 'ws';
 
 import { parseAddress } from '../base/address.ts';
 import { silentLogger } from '../base/logger.ts';
+import { ManualClock } from '../base/manual-clock.ts';
 import { Authority, CertificateFolder } from '../tls/certificates.suite.ts';
 import { PeerTls } from '../tls/peers.ts';
 import { completeTls } from '../tls/settings.ts';
@@ -109,12 +110,13 @@ for (const name of TRANSPORT_NAMES) {
   });
 
   test(`${name}: both sides close a connection on which no data arrives`, async () => {
-    await using nodes = limited({ pingIntervalMs: 20, silenceMsMax: 120 });
+    const clock = new ManualClock();
+    await using nodes = stage(name, { clock, limits: { pingIntervalMs: 20, silenceMsMax: 120 } });
     const [a, b, proxy] = await proxied(nodes);
     await using _ = proxy;
     proxy.clog();
-    await a.until(() => a.log.includes('-b'), 'the disconnect');
-    await b.until(() => b.log.includes('-a'), 'the disconnect');
+    clock.advance(20 + 120);
+    assert.deepEqual([...a.log, ...b.log], ['+b', '-b', '+a', '-a']);
   });
 }
 

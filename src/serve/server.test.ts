@@ -222,6 +222,8 @@ for (const [way, fields] of [
   ['node', 'TE: trailers\r\n'],
 ] as const) {
   test(`HttpServer evicts a stalled upload to free memory for others, ${way}`, async (t) => {
+    let nowMs = 0;
+    t.mock.method(performance, 'now', () => nowMs);
     await using setup = await setUp({ bodyBytesTotalMax: 100 });
     const slow = await setup.connect();
     const other = await setup.connect();
@@ -231,8 +233,7 @@ for (const [way, fields] of [
       other.write(large);
       status = (await other.answer()).slice('HTTP/1.1 '.length, 12);
     }
-    const now = performance.now.bind(performance);
-    t.mock.method(performance, 'now', () => now() + 5_000);
+    nowMs += 5_000;
     other.write(large);
     assert.match(await other.answer(), /^HTTP\/1.1 200/);
     assert.match(await slow.answer(), /^HTTP\/1.1 408/);
@@ -240,7 +241,9 @@ for (const [way, fields] of [
   });
 }
 
-test('HttpServer limits the total size of incoming bodies', async () => {
+test('HttpServer limits the total size of incoming bodies', async (t) => {
+  // Stop the clock, so that the server never evicts the upload for being slow.
+  t.mock.method(performance, 'now', () => 0);
   await using setup = await setUp({ bodyBytesTotalMax: 100 });
   const slow = await setup.connect();
   const other = await setup.connect();
@@ -398,11 +401,17 @@ test('HttpServer does not pretty-print large responses', async () => {
   assert.match(await ask(1_048_576), /\r\n\r\n\{"results":\[1/);
 });
 
-test('HttpServer reports the time a request took when asked', async () => {
+test('HttpServer reports the time a request took when asked', async (t) => {
+  let nowMs = 1_000;
+  t.mock.method(performance, 'now', () => nowMs);
   await using setup = await setUp();
+  setup.database.onData = () => {
+    nowMs += 250;
+    return Promise.resolve(replyOf('{}'));
+  };
   const client = await setup.connect();
   client.write(post('["a"]', '', '/db/execute?timings'));
-  assert.match(await client.answer(), /\{"results":\[\{\}\],"time":0\.\d+\}$/);
+  assert.match(await client.answer(), /\{"results":\[\{\}\],"time":0\.25\}$/);
   const [call] = setup.database.calls;
   assert.equal(call?.kind === 'execute' && call.request.work.format, 257);
 });

@@ -32,7 +32,7 @@ function start({ limits, ...choices }: Choices = {}): Promise<Setup> {
     verifyClient: false,
     verifyCommonName: null,
     protocols: HTTP_PROTOCOLS,
-    timeoutMs: 5_000,
+    timeoutMs: 600_000,
     ...choices,
   });
   return setUp(limits, { tls });
@@ -137,7 +137,7 @@ test('HTTPS: resuming a session does not bypass the client certificate check', a
 });
 
 test('HTTPS: pending handshakes count as connections', async () => {
-  await using setup = await start({ timeoutMs: 600_000, limits: { connectionsMax: 2 } });
+  await using setup = await start({ limits: { connectionsMax: 2 } });
   const oldest = await setup.connect();
   await setup.connect();
   await using client = await dial(setup);

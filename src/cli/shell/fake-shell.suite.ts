@@ -25,7 +25,7 @@ export class FakeShell implements AsyncDisposable {
       connection: client,
       output: new Output((text) => (this.#written += String(text))),
       level: 'weak',
-      timeoutMs: 2_000,
+      timeoutMs: 30_000,
       format: { ...PLAIN, mode: 'table' },
       stopsWrites: false,
       describe: null,

@@ -5,13 +5,15 @@ import { type Socket, connect } from 'node:net';
 export class RawClient implements AsyncDisposable {
   readonly socket: Socket;
   #received = Buffer.alloc(0);
+  /** The unused memory that directly follows `#received`. */
+  #spareBytes = 0;
   #ended = false;
   #wake: () => void = () => undefined;
 
   constructor(socket: Socket) {
     this.socket = socket;
     socket.on('data', (chunk: Buffer) => {
-      this.#received = Buffer.concat([this.#received, chunk]);
+      this.#append(chunk);
       this.#wake();
     });
     socket.on('error', () => undefined);
@@ -59,6 +61,19 @@ export class RawClient implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     this.socket.destroy();
     return Promise.resolve();
+  }
+
+  /** Doubles the buffer when it is full, so that a large response is received in linear time. */
+  #append(chunk: Buffer): void {
+    const length = this.#received.length + chunk.length;
+    if (chunk.length > this.#spareBytes) {
+      this.#received = Buffer.concat([this.#received, chunk], 2 * length).subarray(0, length);
+      this.#spareBytes = length;
+      return;
+    }
+    this.#received = Buffer.from(this.#received.buffer, this.#received.byteOffset, length);
+    this.#received.set(chunk, length - chunk.length);
+    this.#spareBytes -= chunk.length;
   }
 
   #endOfAnswer(headOnly: boolean): number | null {

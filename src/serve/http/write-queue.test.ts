@@ -23,7 +23,8 @@ function queueOf(database: FakeDatabase, changes: Partial<WriteQueueOptions>): W
   return new WriteQueue({ database, options, rights: undefined, logger: recordingLogger([]) });
 }
 
-test('queued writes are acknowledged immediately and written once, in a batch', async () => {
+test('queued writes are acknowledged immediately and written once, in a batch', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
   const writeQueue = { ...DEFAULT_WRITE_QUEUE, batchSize: 3, timeoutMs: 60_000 };
   await using setup = await setUp({}, { writeQueue });
   const requests: WriteRequest[] = [];
@@ -44,8 +45,13 @@ test('queued writes are acknowledged immediately and written once, in a batch', 
   assert.ok((numbers[1] ?? 0n) > (numbers[0] ?? 0n));
   assert.equal(requests.length, 0);
   client.write(post('[]', '', '/db/execute?queue&wait&timeout=1ms'));
+  await setup.arrived();
+  t.mock.timers.tick(1);
   assert.match(await client.answer(), /^HTTP\/1.1 408 [^]*\n\r\nqueue wait timeout\n$/);
   client.write(post('["c"]', '', '/db/execute?queue&wait'));
+  await setup.arrived();
+  // The queue retries the failed batch after a second, and then writes the new request too.
+  t.mock.timers.tick(1000);
   assert.match(bodyOf(await client.answer()), /^\{"results":\[\],"sequence_number":\d+\}$/);
   const [first, second] = requests;
   assert.deepEqual(
