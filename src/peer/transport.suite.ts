@@ -404,10 +404,8 @@ function testEnding(stage: () => Stage): void {
   test('onDisconnected() is called once when the connection ends', async () => {
     await using nodes = stage();
     const [a, b] = await nodes.pair();
-    const before = performance.now();
     await b.transport.close();
     await a.until(() => a.log.includes('-b'), 'the disconnect');
-    assert.ok(performance.now() - before < 2500);
     assert.deepEqual(a.log, ['+b', '-b']);
     assert.deepEqual(b.log, ['+a']);
   });

@@ -10,7 +10,7 @@ import { gunzipSync } from 'node:zlib';
 import { heal } from '../../src/cli/demo/killer.ts';
 import { makeLocalCluster, type LocalCluster } from '../../src/cli/local-cluster.ts';
 import { connect } from '../../src/client/index.ts';
-import { until } from './nodes.ts';
+import { ELECTION_ARGS, until } from './nodes.ts';
 import { Program, runProgram } from './program.ts';
 
 const SCHEMA = [
@@ -30,7 +30,7 @@ before(async () => {
   cluster = await makeLocalCluster({
     nodes: 3,
     directory: null,
-    args: ['--log-level', 'error'],
+    args: ['--log-level', 'error', ...ELECTION_ARGS],
     events: { onLine: () => undefined, onExit: () => undefined },
   });
   await heal(cluster.nodes, new AbortController().signal);

@@ -53,7 +53,9 @@ test('catch-up: a follower whose entries were compacted away gets a snapshot', a
   await cluster.leader();
   await writeRows(cluster.node(0).database, 0, 20_000);
   const leader = await cluster.leader();
-  assert.ok(cluster.node(leader).database.status().snapshotIndex > 2, 'the log was not compacted');
+  const isCompacted = (at: number): true | null =>
+    cluster.node(at).database.status().snapshotIndex > 2 || null;
+  await until('the log to be compacted', () => isCompacted(leader));
   await cluster.open(2);
   await until('the follower to catch up', async () => {
     const [row] = await rows(cluster.node(2).database, 'SELECT count(*) FROM t', 'none').catch(
@@ -61,7 +63,7 @@ test('catch-up: a follower whose entries were compacted away gets a snapshot', a
     );
     return row?.[0] === 20_000 ? true : null;
   });
-  assert.ok(cluster.node(2).database.status().snapshotIndex > 2, 'no snapshot was installed');
+  await until('a snapshot to be installed', () => isCompacted(2));
   assert.equal(cluster.node(2).databases.report()?.measures.copiesInstalled, 1);
   assert.ok((cluster.node(leader).databases.report()?.measures.compactions ?? 0) > 0);
   await writeRows(cluster.node(2).database, 20_000, 500);

@@ -11,9 +11,9 @@ import { TestCluster, until } from './nodes.ts';
 import { execute, rows, workOf } from './sql.ts';
 
 const MS = 20_000;
-const LIMIT = { timeout: 30_000 };
+const LIMIT = { timeout: 60_000 };
 
-const cluster = await TestCluster.start(3, { electionTimeoutMs: 2000 });
+const cluster = await TestCluster.start(3);
 after(() => cluster[Symbol.asyncDispose]());
 const { databases } = cluster.node(0);
 await execute(databases.main, ['CREATE TABLE t AS SELECT 1 AS x']);

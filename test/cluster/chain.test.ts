@@ -53,7 +53,7 @@ async function assertEqual(database: Database, count: number): Promise<void> {
 
 describe('a database on a chain', () => {
   before(async () => {
-    cluster = await TestCluster.start(3, { trailingBytes: 0, electionTimeoutMs: 2000 });
+    cluster = await TestCluster.start(3, { trailingBytes: 0 });
   });
   after(() => cluster[Symbol.asyncDispose]());
 

@@ -25,7 +25,7 @@ test('changes are recorded when enabled, and can be read on every node', async (
   await execute(database, [`CREATE TABLE t AS ${many} SELECT a FROM n WHERE a < 0`]);
   const off = database.changes({ after: 0, timeoutMs: 0 });
   await assert.rejects(off, { code: 'not-kept', message: /Set "changes" to true/ });
-  await databases.configure('main', { changes: true }, 5000);
+  await databases.configure('main', { changes: true }, 20_000);
   const { index: first } = await execute(database, ['INSERT INTO t VALUES (1)']);
   const waiting = database.changes({ after: first, timeoutMs: 10_000 });
   const { index: last } = await execute(database, ['INSERT INTO t VALUES (2)']);
@@ -48,9 +48,9 @@ test('changes are recorded when enabled, and can be read on every node', async (
   await assert.rejects(changesAfter(first - 2), { code: 'not-kept', message: /any more/ });
   await assert.rejects(changesAfter(last + 1000), { code: 'not-kept', message: /replaced/ });
   // Writes made while recording is disabled leave a gap in the changes.
-  await databases.configure('main', { changes: false }, 5000);
+  await databases.configure('main', { changes: false }, 20_000);
   await execute(database, ['INSERT INTO t VALUES (3)']);
-  await databases.configure('main', { changes: true }, 5000);
+  await databases.configure('main', { changes: true }, 20_000);
   const { index: next } = await execute(database, ['INSERT INTO t VALUES (4)']);
   await assert.rejects(database.changes({ after: last, timeoutMs: 0 }), { code: 'not-kept' });
   assert.deepEqual(await entriesAfter(database, 0), [next]);

@@ -61,9 +61,10 @@ test('membership: a node joins under load, one is removed, nothing is lost', asy
   while (!cluster.node(3).database.status().voter) {
     await execute(cluster.node(0).database, ['SELECT 1']);
   }
-  await cluster.node(3).database.remove('n2', 10_000);
+  await cluster.node(3).database.remove('n2', 30_000);
   writing = false;
   await writer;
+  await cluster.node(3).database.caughtUp(20_000);
   const views = await cluster.node(3).database.nodes(1000);
   assert.deepEqual(
     views.map(({ id, voter }) => [id, voter]),

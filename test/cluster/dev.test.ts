@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 
+import { chainOf, isReady } from '../../src/cli/ask.ts';
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { until } from './nodes.ts';
 import { isAlive, Program, runProgram } from './program.ts';
@@ -26,10 +27,12 @@ async function startDev(
   return { dev, base };
 }
 
-/** Reads the process ids of the nodes from /status. */
+/** Waits until every node is ready, and reads their process ids from /status. */
 async function nodePids(base: number): Promise<readonly number[]> {
   const statuses = Array.from({ length: NODES }, async (_, node) => {
-    const response = await fetch(`http://127.0.0.1:${base + 2 * node}/status`);
+    const url = `http://127.0.0.1:${base + 2 * node}`;
+    await until('a ready node', async () => (await isReady({ url, timeoutMs: 5000 })) || null);
+    const response = await fetch(`${url}/status`);
     const status = (await response.json()) as { readonly os: { readonly pid: number } };
     return status.os.pid;
   });
@@ -136,7 +139,12 @@ test('demo --protocol chain kills members, and prints the outages by position', 
 });
 
 test('dev --protocol chain puts main on a chain of all nodes', async (t) => {
-  const { dev } = await startDev(await temporary(t), ['--protocol', 'chain']);
+  const { dev, base } = await startDev(await temporary(t), ['--protocol', 'chain']);
   await using program = dev;
-  await program.prints(/The cluster is ready; the chain is n\d -> n\d -> n\d/);
+  await program.prints(/The cluster is ready; the chain is n\d -> n\d/);
+  // A node that stalls is left out of the chain at first.
+  await until('a chain of all nodes', async () => {
+    const chain = await chainOf({ url: `http://127.0.0.1:${base}`, timeoutMs: 5000 });
+    return chain?.order.length === NODES || null;
+  });
 });

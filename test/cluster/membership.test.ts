@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { CatalogTable } from '../../src/catalog/records.ts';
 import { TestCluster, until } from './nodes.ts';
+import { timeoutAfter } from './refused-join.ts';
 import { execute } from './sql.ts';
 
 /** Returns the ids of the voters, as seen by node `at`. */
@@ -201,7 +202,7 @@ test('a leader removes nodes that are unreachable for too long', async () => {
   });
 });
 
-test('a joining node must authenticate as a user when users exist', async () => {
+test('a joining node must authenticate as a user when users exist', async (t) => {
   const asked: (string | null)[] = [];
   await using cluster = await TestCluster.start(1, {
     mayJoin: ({ joinAs }, done) => {
@@ -210,7 +211,7 @@ test('a joining node must authenticate as a user when users exist', async () => 
     },
   });
   const join = [cluster.peerAddress(0)];
-  const stranger = await cluster.open(1, { join, joinTimeoutMs: 1000 });
+  const stranger = await cluster.open(1, { join, ...timeoutAfter(t, /^unauthorized/) });
   assert.match((await stranger.stopped)?.message ?? '', /^Timed out while.*unauthorized: no/);
   await cluster.open(2, { join, joinAs: 'ann:x' });
   await until('the node to become a voter', async () =>

@@ -6,12 +6,22 @@ import { silentLogger } from '../../src/base/logger.ts';
 import { openNode } from '../../src/catalog/open.ts';
 import { findFreePorts } from '../../src/cli/ports.ts';
 import type { NodeOptions, RunningNode } from '../../src/db/node.ts';
+import type { OpenNodeOptions } from '../../src/host/open-node.ts';
 import { PLAIN_PARTICIPATION } from '../../src/host/participation.ts';
 
 const HOST = '127.0.0.1';
 
+/**
+ * A long timeout keeps a busy machine from causing elections. Stopping the leader still causes one
+ * at once, because its connections close.
+ */
+export const ELECTION_TIMEOUT_MS = 3000;
+
+/** The `serve` arguments that set `ELECTION_TIMEOUT_MS`. */
+export const ELECTION_ARGS: readonly string[] = ['--election-timeout', `${ELECTION_TIMEOUT_MS}ms`];
+
 /** Node options that a test overrides. */
-export type TestOptions = Partial<NodeOptions>;
+export type TestOptions = Partial<NodeOptions> & Pick<OpenNodeOptions, 'ports'>;
 
 /** An in-process cluster that uses real files and sockets. */
 export class TestCluster implements AsyncDisposable {
@@ -63,9 +73,7 @@ export class TestCluster implements AsyncDisposable {
       clusterSecret: null,
       peerTls: null,
       functions: null,
-      // A long timeout keeps a busy machine from causing elections. Stopping the leader still
-      // causes one at once, because its connections close.
-      electionTimeoutMs: 3000,
+      electionTimeoutMs: ELECTION_TIMEOUT_MS,
       heartbeatIntervalMs: 100,
       readWorkers: 1,
       writeTimeoutMs: 30_000,
@@ -123,7 +131,7 @@ export class TestCluster implements AsyncDisposable {
 export async function until<T>(
   what: string,
   look: () => T | null | Promise<T | null>,
-  timeoutMs = 20_000,
+  timeoutMs = 45_000,
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, test } from 'node:test';
 
+import { status } from '@grpc/grpc-js';
+
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { ResqliteClient } from '../../src/resqlite/client.ts';
 import { ReflectionClient } from '../grpc/reflection-client.ts';
@@ -21,7 +23,14 @@ const [added = '', ...initialNodes] = (await findFreePorts(4)).map((port) => `lo
 const nodes = new Map<string, Program>();
 const client = new ResqliteClient(initialNodes);
 
-before(() => Promise.all(initialNodes.map(start)));
+before(async () => {
+  await Promise.all(initialNodes.map(start));
+  // The cluster survives the loss of its leader only after both other nodes have joined.
+  await until(
+    'all nodes to join',
+    () => initialNodes.every((one) => /^(leader|follower)$/.test(roleOf(one) ?? '')) || null,
+  );
+});
 after(async () => {
   client.close();
   for (const node of nodes.values()) await node[Symbol.asyncDispose]();
@@ -72,9 +81,12 @@ test("the session of ReSqlite's README works when the leader is killed in the mi
 });
 
 test('a generic gRPC client finds and calls the service on the port that peers share', async () => {
-  using generic = new ReflectionClient(await findLeader());
   const query = 'select name from students where id = 1';
-  const [answer] = await generic.call('proto_raft.Raft/ClientCommand', { query });
+  const [answer] = await until('an answer from the current leader', async () => {
+    using generic = new ReflectionClient(await findLeader());
+    const answers = await generic.call('proto_raft.Raft/ClientCommand', { query });
+    return answers[0]?.['responseStatus'] === status.FAILED_PRECONDITION ? null : answers;
+  });
   assert.equal(answer?.['queryResponse'], 'John\n');
 });
 
@@ -103,7 +115,9 @@ test('2,000 random statements leave equal files, while a node is killed and repl
 
   await until('the new voter', () => roleOf(added) === 'follower' || null);
   await client.send({ command: 'SELECT 1' });
-  for (const [at, node] of [...nodes.values()].entries()) {
+  // Stop the leader first, because only the leader is certain to have applied every command.
+  for (const [at, address] of [...new Set([await findLeader(), ...nodes.keys()])].entries()) {
+    const node = nodes.get(address) ?? assert.fail(address);
     node.signal('SIGTERM');
     assert.equal((await node.ended()).code, 0, node.stderr);
     // Wait for the newly added node to catch up. Only two of the three nodes are still running, so
@@ -142,7 +156,7 @@ function roleOf(address: string): string | undefined {
 }
 
 function findLeader(): Promise<string> {
-  return until('a leader', () => initialNodes.find((one) => roleOf(one) === 'leader') ?? null);
+  return until('a leader', () => [...nodes.keys()].find((one) => roleOf(one) === 'leader') ?? null);
 }
 
 async function killLeader(): Promise<string> {

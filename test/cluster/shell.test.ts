@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 
 import { heal } from '../../src/cli/demo/killer.ts';
 import { makeLocalCluster, type LocalCluster } from '../../src/cli/local-cluster.ts';
+import { ELECTION_ARGS } from './nodes.ts';
 import { runProgram, type Ended } from './program.ts';
 
 const NEVER = new AbortController().signal;
@@ -18,7 +19,7 @@ before(async () => {
   cluster = await makeLocalCluster({
     nodes: 3,
     directory: null,
-    args: ['--log-level', 'error'],
+    args: ['--log-level', 'error', ...ELECTION_ARGS],
     events: { onLine: () => undefined, onExit: () => undefined },
   });
   await heal(cluster.nodes, NEVER);

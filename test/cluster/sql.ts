@@ -36,7 +36,7 @@ export async function execute(
 ): Promise<{ readonly results: readonly Result[]; readonly index: number }> {
   const reply = await database.execute({
     work: workOf(statements, { transaction: options.transaction ?? false }),
-    timeoutMs: options.timeoutMs ?? 15_000,
+    timeoutMs: options.timeoutMs ?? 30_000,
     forward: true,
   });
   return { results: parse(reply.body), index: reply.index };

@@ -37,7 +37,9 @@ const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)
 test('the shell in a terminal: lines, completion, history and .quit', { skip }, async () => {
   await using terminal = await Terminal.start(['shell', url]);
   await terminal.shows('quorlite>');
-  await terminal.type('select na', 'Tab');
+  // Send the tab with the text. If the shell read it together with the next text, it would treat
+  // the tab as pasted, and insert it.
+  await terminal.type('select na\t');
   await terminal.shows('select na');
   await terminal.type('me', 'Enter');
   await terminal.shows('...>');

@@ -12,7 +12,7 @@ import {
   CertificateFolder,
   type CertificateOptions,
 } from '../../src/tls/certificates.suite.ts';
-import { until } from './nodes.ts';
+import { ELECTION_ARGS, until } from './nodes.ts';
 import { Program } from './program.ts';
 
 /** An HTTPS response. */
@@ -111,12 +111,13 @@ test('three nodes form a cluster over mutual TLS and reject untrusted certificat
   const initialNodes = [0, 1, 2];
   const join = initialNodes.map((at) => cluster.address(at, 1)).join();
   for (const at of initialNodes)
-    cluster.start(at, ['--bootstrap-expect', '3', '--join', join, '--election-timeout', '3s']);
+    cluster.start(at, ['--bootstrap-expect', '3', '--join', join, ...ELECTION_ARGS]);
   await Promise.all(cluster.nodes.map((node) => node.prints(/ serves https:\/\/127\.0\.0\.1:/)));
-  await until('a leader', async () => {
-    const { status } = await cluster.ask(0, '/readyz');
-    return status === 200 ? true : null;
-  });
+  for (const at of initialNodes)
+    await until(
+      'a ready node',
+      async () => (await cluster.ask(at, '/readyz')).status === 200 || null,
+    );
   const made = await cluster.ask(1, '/db/execute', '["CREATE TABLE t (x)"]');
   assert.equal(made.text, '{"results":[{}]}');
 

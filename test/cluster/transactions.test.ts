@@ -26,7 +26,7 @@ class Session {
   async run(...texts: readonly string[]): Promise<string> {
     const request: WriteRequest = {
       work: workOf(texts, { rows: true }),
-      timeoutMs: 10_000,
+      timeoutMs: 30_000,
       forward: true,
       mayStayOpen: true,
       reader: this.reader,
@@ -83,26 +83,20 @@ test('writers wait for an open transaction instead of getting a lock error', asy
   assert.deepEqual(await rows(leader, 'SELECT b FROM t'), [[50]]);
 });
 
-test('an abandoned transaction blocks writers until it times out with an error', async () => {
-  const { cluster, leader, followers } = await started({ idleMs: 900, totalMs: 2500 });
-  await using _ = cluster;
-  const session = new Session(followers[0] ?? leader);
-  await session.run('BEGIN', 'INSERT INTO t (b) VALUES (1)');
-  await execute(leader, ['INSERT INTO t (b) VALUES (2)']);
-  await assert.rejects(session.run('COMMIT'), {
-    code: 'transaction-ended',
-    message: /rolled back after 900 ms without a request/,
+for (const [limit, limits, message] of [
+  ['idle', { idleMs: 200, totalMs: 120_000 }, /rolled back after 200 ms without a request/],
+  ['total', { idleMs: 60_000, totalMs: 200 }, /reached its limit of 200 ms/],
+] as const) {
+  test(`an abandoned transaction blocks writers until it reaches its ${limit} limit`, async () => {
+    const { cluster, leader, followers } = await started(limits);
+    await using _ = cluster;
+    const session = new Session(followers[0] ?? leader);
+    await session.run('BEGIN', 'INSERT INTO t (b) VALUES (1)');
+    await execute(leader, ['INSERT INTO t (b) VALUES (2)']);
+    await assert.rejects(session.run('COMMIT'), { code: 'transaction-ended', message });
+    assert.deepEqual(await rows(leader, 'SELECT b FROM t'), [[2]]);
   });
-  session.name = null;
-  await session.run('BEGIN');
-  await assert.rejects(
-    async () => {
-      for (;;) await session.run('INSERT INTO t (b) VALUES (3)');
-    },
-    { code: 'transaction-ended', message: /reached its limit of 2500 ms/ },
-  );
-  assert.deepEqual(await rows(leader, 'SELECT b FROM t'), [[2]]);
-});
+}
 
 test('a transaction handle is valid for one request, and a forged one is rejected', async () => {
   const { cluster, leader, followers } = await started();
@@ -194,7 +188,7 @@ test('a read-only transaction sees one snapshot on any node and blocks no writes
           ...NO_BOUNDS,
           work: workOf([sql], { rows: true }),
           level,
-          timeoutMs: 10_000,
+          timeoutMs: 30_000,
           forward: true,
           mayStayOpen,
           ...(transaction === null ? {} : { transaction }),

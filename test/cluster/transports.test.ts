@@ -11,6 +11,7 @@ import { must } from '../../src/base/assert.ts';
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { open, type Quorlite } from '../../src/index.ts';
 import { loadTransport, TRANSPORT_NAMES } from '../../src/peer/transports.ts';
+import { ELECTION_TIMEOUT_MS } from './nodes.ts';
 
 const DATABASES = ['main', 'chained'];
 
@@ -34,6 +35,7 @@ for (const name of TRANSPORT_NAMES) {
           transport: n === 0 ? own : name,
           secret: 'correct horse battery staple',
           readWorkers: 1,
+          electionTimeoutMs: ELECTION_TIMEOUT_MS,
           timeoutMs: 30_000,
         }),
       );

@@ -13,7 +13,7 @@ import { WebSocket } from 'ws';
 import { heal } from '../../src/cli/demo/killer.ts';
 import { type LocalCluster, makeLocalCluster } from '../../src/cli/local-cluster.ts';
 import { connect } from '../../src/client/index.ts';
-import { until } from './nodes.ts';
+import { ELECTION_ARGS, until } from './nodes.ts';
 import { MAIN, Program, runProgram } from './program.ts';
 import { missingTmux, Terminal } from './terminal.ts';
 
@@ -30,7 +30,7 @@ async function withNode(run: (ask: Ask, base: string) => Promise<void>): Promise
   const free = '127.0.0.1:0';
   const args = ['serve', '--data', directory, '--http', free, '--peer', free];
   try {
-    await using program = new Program(args);
+    await using program = new Program([...args, '--transaction-idle', '50s']);
     const [, base = ''] = await program.prints(/serves (http:\/\/\S+)/);
     await run(async (as, request, body) => {
       const [method = '', path = ''] = request.split(' ');
@@ -251,7 +251,8 @@ async function startCluster(nodes: number, more: readonly string[] = []): Promis
 test('restarted nodes reject unauthorized clients, with or without a quorum', async () => {
   await using cluster = await startCluster(3);
   const [first = ''] = cluster.urls;
-  await using anonymous = connect({ nodes: [first] });
+  // Use only the first node, so that it has stored the new user by the time it is killed.
+  await using anonymous = connect({ nodes: [first], discover: false });
   await anonymous.batch(['CREATE TABLE secret (word TEXT)', "INSERT INTO secret VALUES ('xyzzy')"]);
   assert.equal((await fetch(`${first}/readyz?sync`)).status, 200);
   // A node restarted without its peers can serve only what is in its database file. Take a
@@ -317,7 +318,7 @@ async function askUntilReady(url: string): Promise<Response> {
 }
 
 test('quorlite user: the examples in docs/security.md take effect on all nodes', async () => {
-  await using cluster = await startCluster(3);
+  await using cluster = await startCluster(3, ELECTION_ARGS);
   const [first = '', second = '', third = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });
   await anonymous.databases.create('shop');
@@ -341,6 +342,16 @@ test('quorlite user: the examples in docs/security.md take effect on all nodes',
       '  everywhere: all\n',
   );
   assert.match(stdout, /^root .*\n.*: all\nThis is the first user: from now on, all clients must/);
+  // A node applies all changes to the users before it lists them.
+  for (const url of cluster.urls) {
+    await using root = connect({
+      nodes: [url],
+      discover: false,
+      user: 'root',
+      password: 'correct-horse',
+    });
+    await root.users.list();
+  }
   await assert.rejects(anonymous.query`SELECT 1`, { code: 'unauthorized' });
   await using ann = connect({ nodes: [second], user: 'ann', password: 'correct-horse' });
   await using app = connect({ nodes: [third], token });

@@ -4,8 +4,10 @@ import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/logger.ts';
 import { openSurvivor } from '../../src/catalog/survivor.ts';
-import { TestCluster, type TestOptions, until } from './nodes.ts';
-import { execute, requireEqual, rows } from './sql.ts';
+import { NO_BOUNDS } from '../../src/db/request.ts';
+import { TestCluster, until } from './nodes.ts';
+import { timeoutAfter } from './refused-join.ts';
+import { execute, requireEqual, rows, workOf } from './sql.ts';
 
 const BACKUP = {
   content: { format: 'binary', vacuum: false, compress: false, tables: [] },
@@ -14,8 +16,8 @@ const BACKUP = {
 } as const;
 
 /** Starts two data nodes (0 and 1) and a voting witness (2). */
-async function withWitness(options: TestOptions = {}): Promise<TestCluster> {
-  const cluster = await TestCluster.start(2, options);
+async function withWitness(): Promise<TestCluster> {
+  const cluster = await TestCluster.start(2);
   const join = [0, 1].map((at) => cluster.peerAddress(at));
   const { database, entered } = await cluster.open(2, { join, role: 'witness' });
   await entered;
@@ -73,19 +75,25 @@ test('two data nodes and a witness survive the loss of either data node', async 
 });
 
 test('a witness cannot serve requests without a data node', async () => {
-  await using cluster = await withWitness({ electionTimeoutMs: 1000 });
+  await using cluster = await withWitness();
   await execute(cluster.node(2).database, ['CREATE TABLE t (a)']);
-  await Promise.all([0, 1].map((at) => cluster.stop(at)));
-  const { database } = cluster.node(2);
+  // Stop the leader last, so that no node is left to elect the witness.
+  const leader = await cluster.leader();
+  for (const at of [1 - leader, leader]) await cluster.stop(at);
+  const { database, databases } = cluster.node(2);
+  // A write that is sent on a closing connection would have an unknown outcome.
+  await until('the connections to close', () => databases.report()?.connected === 0 || null);
+  const work = workOf(['SELECT a FROM t'], { rows: true });
+  const read = { ...NO_BOUNDS, work, timeoutMs: 300, forward: true };
   const levels = ['none', 'weak', 'linearizable', 'strong'] as const;
   const requests = [
-    execute(database, ['INSERT INTO t VALUES (1)'], { timeoutMs: 5000 }),
-    ...levels.map((level) => rows(database, 'SELECT a FROM t', level)),
+    execute(database, ['INSERT INTO t VALUES (1)'], { timeoutMs: 300 }),
+    ...levels.map((level) => database.query({ ...read, level })),
   ];
   await Promise.all(requests.map((one) => assert.rejects(one, { code: 'no-leader' })));
 });
 
-test('a witness cannot change its role or bootstrap a cluster', async () => {
+test('a witness cannot change its role or bootstrap a cluster', async (t) => {
   await using cluster = await withWitness();
   await cluster.stop(2);
   const refusal = { code: 'configuration', message: /this node joined as witness/ };
@@ -99,7 +107,7 @@ test('a witness cannot change its role or bootstrap a cluster', async () => {
   const another = await cluster.open(3, {
     join: [cluster.peerAddress(0)],
     role: 'witness',
-    joinTimeoutMs: 1000,
+    ...timeoutAfter(t, /at most one witness/),
   });
   assert.match(
     (await another.stopped)?.message ?? '',

@@ -29,8 +29,11 @@ test('serve registers the leader in Consul, and /status shows the registration',
     return value === undefined ? null : (JSON.parse(value) as Record<string, string>);
   });
   assert.equal(registered, url);
-  const status = await fetch(`${url}/status?key=disco.leader.api_addr`);
-  assert.equal(await status.json(), url);
+  // Consul has the value before the node receives Consul's response.
+  await until('the registration in /status', async () => {
+    const status = await fetch(`${url}/status?key=disco.leader.api_addr`);
+    return (await status.text()).trim() === JSON.stringify(url) || null;
+  });
 });
 
 /** Waits until every node lists all the nodes as members. */

@@ -13,7 +13,6 @@ import { type Message, ReflectionClient } from './reflection-client.ts';
 
 const cluster = await LibraryCluster.start(3, {
   grpc: { listen: '127.0.0.1:0' },
-  electionTimeoutMs: 3000,
   // Use limits longer than the tests' timeouts. A transaction that is not rolled back then blocks
   // the next write and fails the test, instead of expiring unnoticed.
   transactionLimits: { idleMs: 50_000, totalMs: 60_000 },
@@ -25,6 +24,7 @@ const leaderAddress = await addressOf(leaderAt);
 const leader = new ReflectionClient(leaderAddress);
 const follower = new ReflectionClient(await addressOf(followerAt));
 await db.databases.configure('main', { changes: true });
+await cluster.catalogApplied();
 after(async () => {
   leader[Symbol.dispose]();
   follower[Symbol.dispose]();

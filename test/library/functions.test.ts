@@ -8,7 +8,9 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
+import { SystemClock } from '../../src/host/system.ts';
 import { open } from '../../src/index.ts';
+import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const MODULE = `
@@ -46,7 +48,8 @@ before(async () => {
   folder = await mkdtemp(join(tmpdir(), 'quorlite-functions-'));
   functions = join(folder, 'mine.mjs');
   await writeFile(functions, MODULE);
-  cluster = await LibraryCluster.start(3, { functions });
+  // With two workers, a read that stalls for a second would be queued behind an endless read.
+  cluster = await LibraryCluster.start(3, { functions, readWorkers: 3 });
   await cluster.node(0).batch(SCHEMA);
 });
 
@@ -98,7 +101,7 @@ test('checks, maintenance and backups work with functions in the schema', async 
   assert.match(await readFile(dump, 'utf8'), /INSERT INTO "article" VALUES\('Kept'\)/);
 });
 
-test('an endless function blocks neither other reads nor the leader', async () => {
+test('an endless function blocks neither other reads nor the leader', async (t) => {
   const leader = await cluster.leader();
   const db = cluster.node(leader);
   const abort = new AbortController();
@@ -107,10 +110,19 @@ test('an endless function blocks neither other reads nor the leader', async () =
   assert.deepEqual(await db.query`SELECT slug('A B') AS slug`, [{ slug: 'a-b' }]);
   abort.abort(new Error('enough'));
   await assert.rejects(endless, /enough/);
-  await db.databases.configure('main', { statementTimeoutMs: 300 });
-  // This write runs for longer than an election timeout. If it blocked the leader's heartbeats,
-  // another node would become leader.
+  const statementTimeoutMs = 321;
+  await db.databases.configure('main', { statementTimeoutMs });
+  // Hold back the timer that terminates the worker thread, so that the write keeps running.
+  const held: (() => void)[] = [];
+  const schedule = SystemClock.prototype.after.bind(new SystemClock());
+  t.mock.method(SystemClock.prototype, 'after', (delayMs: number, fire: () => void) =>
+    schedule(delayMs, delayMs === statementTimeoutMs ? () => void held.push(fire) : fire),
+  );
   const write = db.execute`UPDATE article SET title = endless()`;
+  const terminate = await until('the write to exceed its limit', () => held[0] ?? null);
+  // This read succeeds only if the leader still sends heartbeats.
+  await cluster.node((leader + 1) % 3).query('SELECT 1', [], { level: 'linearizable' });
+  terminate();
   await assert.rejects(write, {
     message: /did not stop in time, and its worker thread was terminated$/,
   });

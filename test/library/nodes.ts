@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/cli/ports.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
-import { until } from '../cluster/nodes.ts';
+import { ELECTION_TIMEOUT_MS, until } from '../cluster/nodes.ts';
 
 /** An in-process cluster whose nodes are started with the library's `open()`. */
 export class LibraryCluster implements AsyncDisposable {
@@ -39,7 +39,8 @@ export class LibraryCluster implements AsyncDisposable {
     const directory = join(root, `n${at + 1}`);
     const listen = peers[at] ?? '';
     const http = { listen: this.urls[at] ?? '' };
-    return open({ directory, id: `n${at + 1}`, listen, peers, http, ...options });
+    const own = { directory, id: `n${at + 1}`, listen, peers, http };
+    return open({ ...own, electionTimeoutMs: ELECTION_TIMEOUT_MS, ...options });
   }
 
   /** The database on node `at`. */
@@ -60,8 +61,14 @@ export class LibraryCluster implements AsyncDisposable {
     return Number(leader.id.slice(1)) - 1;
   }
 
+  /** Waits until every node has applied all changes to databases, their settings and users. */
+  async catalogApplied(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.databases.list()));
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.close()));
+    // One at a time, so that no leader waits for a successor that is also closing.
+    for (const node of this.nodes) await node.close();
     await rm(this.root, { recursive: true, force: true });
   }
 }

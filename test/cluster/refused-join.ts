@@ -1,0 +1,27 @@
+import type { TestContext } from 'node:test';
+
+import { NodeHost } from '../../src/host/node-host.ts';
+import { SystemClock } from '../../src/host/system.ts';
+import type { Packet } from '../../src/peer/transport.ts';
+import type { TestOptions } from './nodes.ts';
+
+/** If the error never arrives, the clock starts after this time, so that the test ends. */
+const REFUSAL_MS_MAX = 20_000;
+
+/**
+ * Returns options for a node that gives up joining soon after an error that matches `refusal`. The
+ * node's clock stands still until then, so it cannot time out before the error arrives.
+ */
+export function timeoutAfter(t: TestContext, refusal: RegExp): TestOptions {
+  let startMs = performance.now() + REFUSAL_MS_MAX;
+  const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
+  function watch(this: NodeHost, from: string, packet: Packet): void {
+    if (this.cluster === null && packet.kind === 'answer' && refusal.test(packet.error ?? ''))
+      startMs = Math.min(startMs, performance.now());
+    onPacket.call(this, from, packet);
+  }
+  t.mock.method(NodeHost.prototype, 'onPacket', watch);
+  const clock = new SystemClock();
+  clock.now = () => Math.max(0, performance.now() - startMs);
+  return { joinTimeoutMs: 500, ports: { clock } };
+}
