@@ -43,3 +43,21 @@ test('read() says if a node that may have the changes did not answer', async () 
     /not kept any more/,
   );
 });
+
+test('read() waits for a new entry if the last applied entry is not in the history', async () => {
+  const awaited: number[] = [];
+  const changes = new Changes({
+    replica: {
+      applied: 9,
+      whenApplied: (index: number) => {
+        awaited.push(index);
+        return () => {};
+      },
+    },
+    kept: { after: 0, read: () => ({ records: [], through: 8 }) },
+    rpc: { handle: () => {} },
+    clock: { now: () => 0, after: () => ({ cancel: () => {} }) },
+  } as unknown as ChangesOptions);
+  await changes.read({ after: 8, timeoutMs: 1000, reader: { onDisconnect: (left) => left() } });
+  assert.deepEqual(awaited, [10]);
+});

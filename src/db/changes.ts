@@ -16,6 +16,9 @@ import type { Respond, Rpc } from './rpc.ts';
 /** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
 const ASK_MS = 5000;
 
+/** Delay before asking again for changes that another node may not have applied yet. */
+const ASK_AGAIN_MS = 250;
+
 /** Sent in place of a log index to ask another node where its change history starts. */
 const OLDEST: Index = -1;
 
@@ -78,12 +81,20 @@ export class Changes {
       return { records: [], through: kept?.startAfter(replica.applied) ?? replica.applied };
     const deadline = clock.now() + timeoutMs;
     for (let index = after === 0 ? await this.#oldest() : after; ;) {
-      const part = await this.#next(index);
+      const { applied } = replica;
+      const own = this.#readOwn(index);
+      const part = own ?? (await this.#askOthers(index));
       index = Math.max(index, part.through);
       if (part.records.length > 0) return unpackSome({ records: part.records, through: index });
       if (index > replica.applied) await this.#checkExists(index);
-      const isNewer = await this.#wait(index + 1, deadline - clock.now(), reader);
-      if (!isNewer) return { records: [], through: index };
+      // The history ends before `applied` after an election or a membership change, and during a
+      // large transaction. A wait for `index + 1` would then return at once, in a busy loop.
+      const leftMs = deadline - clock.now();
+      const asksAgain = own === null && index < applied && leftMs > ASK_AGAIN_MS;
+      const waitMs = asksAgain ? ASK_AGAIN_MS : leftMs;
+      const end = await this.#wait(Math.max(index, applied) + 1, waitMs, reader);
+      if (end === 'disconnected' || (end === 'timeout' && !asksAgain))
+        return { records: [], through: index };
     }
   }
 
@@ -122,30 +133,33 @@ export class Changes {
     return Number.isFinite(oldest) ? oldest : 0;
   }
 
-  #next(index: Index): Promise<HistoryPart> {
+  #readOwn(index: Index): HistoryPart | null {
     const { kept, replica } = this.#options;
     this.#checkKept();
-    const part = replica.damaged ? null : (kept?.read(index) ?? null);
-    return part === null ? this.#askOthers(index) : Promise.resolve(part);
+    return replica.damaged ? null : (kept?.read(index) ?? null);
   }
 
-  /** Waits for `index` to be applied. Returns false on timeout or client disconnect. */
-  #wait(index: Index, timeoutMs: number, reader: Reader | undefined): Promise<boolean> {
+  /** Waits for `index` to be applied. Returns why the wait ended. */
+  #wait(
+    index: Index,
+    timeoutMs: number,
+    reader: Reader | undefined,
+  ): Promise<'applied' | 'timeout' | 'disconnected'> {
     const { replica, clock } = this.#options;
-    if (timeoutMs <= 0) return Promise.resolve(false);
+    if (timeoutMs <= 0) return Promise.resolve('timeout');
     return new Promise((resolve, reject) => {
       const endWait = replica.whenApplied(index, () => {
         timer.cancel();
-        if (replica.applied >= index) resolve(true);
+        if (replica.applied >= index) resolve('applied');
         else reject(new QuorliteError('stopping', 'Cannot wait for changes: the node is stopping'));
       });
-      const giveUp = (): void => {
+      const giveUp = (reason: 'timeout' | 'disconnected'): void => {
         timer.cancel();
         endWait();
-        resolve(false);
+        resolve(reason);
       };
-      const timer = clock.after(timeoutMs, giveUp);
-      reader?.onDisconnect(giveUp);
+      const timer = clock.after(timeoutMs, () => giveUp('timeout'));
+      reader?.onDisconnect(() => giveUp('disconnected'));
     });
   }
 
