@@ -5,7 +5,7 @@ import { NO_BYTES } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { packBody } from '../machine/entry.ts';
 import { Changes, type ChangesOptions } from './changes.ts';
-import type { RpcOutcome } from './rpc.ts';
+import type { Respond, RpcOutcome } from './rpc.ts';
 
 test('read() limits a batch of changes by its decompressed size', async () => {
   const body = packBody(new Uint8Array(3_000_000));
@@ -60,4 +60,19 @@ test('read() waits for a new entry if the last applied entry is not in the histo
   } as unknown as ChangesOptions);
   await changes.read({ after: 8, timeoutMs: 1000, reader: { onDisconnect: (left) => left() } });
   assert.deepEqual(awaited, [10]);
+});
+
+test('another node can ask for the changes after an entry that is not in the history', () => {
+  const errors: (string | null)[] = [];
+  const handle = (_: unknown, onAsked: (from: string, body: Uint8Array, to: Respond) => void) => {
+    for (const index of [9, 10])
+      onAsked('b', Uint8Array.of(index + 1), (error) => void errors.push(error));
+  };
+  void new Changes({
+    replica: { applied: 9 },
+    kept: { after: 0, read: () => ({ records: [], through: 8 }) },
+    rpc: { handle },
+  } as unknown as ChangesOptions);
+  assert.equal(errors[0], null);
+  assert.match(errors[1] ?? '', /^not-kept/);
 });

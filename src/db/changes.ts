@@ -208,8 +208,8 @@ export class Changes {
       return;
     }
     const part = replica.damaged || kept === null ? null : kept.read(index);
-    // Also refuse the request if this node's change history has not reached `index` yet.
-    if (part === null || part.through < index)
+    // Also refuse the request if this node has not reached `index` yet.
+    if (part === null || Math.max(part.through, replica.applied) < index)
       answer('not-kept: This node does not have the requested changes', NO_BYTES);
     else answer(null, encodePart(part));
   }
