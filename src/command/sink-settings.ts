@@ -13,7 +13,7 @@ export interface SinkSettings {
   readonly rowidsOnly: boolean;
   /** A label sent with the changes, so that the receiver can tell where they came from. */
   readonly service: string;
-  /** Maximum number of messages per batch. */
+  /** Maximum number of log entries per batch. */
   readonly batchSize: number;
   /** How long to wait for more messages before sending a batch that is not full. */
   readonly batchDelayMs: number;

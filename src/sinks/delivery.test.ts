@@ -4,10 +4,12 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
 import { QuorliteError } from '../base/errors.ts';
+import type { HistoryPart } from '../changes/history-files.ts';
 import { splitChanges } from '../changes/records.suite.ts';
 import { ChangesWriter } from '../changes/writer.ts';
 import { DEFAULT_SINK } from '../command/sink-settings.ts';
 import { Delivery } from './delivery.ts';
+import { ENVELOPES } from './envelopes.ts';
 
 test('run() sends all rows of a transaction that spans several log entries', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/quorlite-delivery-`);
@@ -74,4 +76,35 @@ test('run() waits a minute for an unreachable node before it skips changes', asy
     save: () => Promise.resolve(),
   }).run(end.signal);
   assert.deepEqual(asked, [7, 7, 7, 0]);
+});
+
+/** Returns a history whose entries 1 to `count` each have one change. */
+function historyOf(count: number): HistoryPart {
+  const writer = new ChangesWriter(1000);
+  writer.schema('CREATE TABLE t (x)');
+  writer.end();
+  const [bytes = new Uint8Array()] = writer.take();
+  const record = { clockMs: 0, compression: 0, bytes };
+  const records = Array.from({ length: count }, (_, at) => ({ ...record, index: at + 1 }));
+  return { records, through: count };
+}
+
+test('run() splits a backlog into batches of batchSize, and reads it only once', async (t) => {
+  const encode = t.mock.method(ENVELOPES, 'rqlite');
+  const end = new AbortController();
+  const sink = { ...DEFAULT_SINK, url: 'stdout:', envelope: 'rqlite', batchSize: 2 } as const;
+  const asked: (number | null)[] = [];
+  await new Delivery({
+    changes: ({ after }) => {
+      if (asked.push(after) > 1) end.abort();
+      return Promise.resolve(historyOf(after === 0 ? 5 : 0));
+    },
+    sink,
+    source: { database: 'main', node: 'a', sink },
+    place: { database: 'main', directory: '' },
+    save: () => Promise.resolve(),
+  }).run(end.signal);
+  const batches = encode.mock.calls.map((call) => call.arguments[0].map(({ index }) => index));
+  assert.deepEqual(batches, [[1, 2], [3, 4], [5]]);
+  assert.deepEqual(asked, [0, 5]);
 });

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import { WaitingReader } from '../base/reader.ts';
+import type { HistoryPart } from '../changes/history-files.ts';
 import type { Change } from '../changes/reader.ts';
 import {
   type ChangedTransaction,
@@ -83,6 +84,8 @@ export class Delivery {
   readonly #wants: (change: Change) => boolean;
   /** Delivery resumes after the first `count` transactions of log entry `index`. */
   #position: { readonly index: number; readonly count: number };
+  /** The changes that were read but did not fit into the previous batch. */
+  #rest: HistoryPart | null = null;
   #saved: string;
   #savedMs = -SAVE_IDLE_MS;
   /** When the sink stops waiting for an unreachable node, or null if it is not waiting. */
@@ -154,14 +157,20 @@ export class Delivery {
     for (let after = this.#position.index - 1; ;) {
       const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - performance.now())));
       const request = { after, timeoutMs: leftMs, reader: this.#reader };
-      const { records, through } = await changes(request);
-      for (const record of records) {
+      const { records, through } = this.#rest ?? (await changes(request));
+      this.#rest = null;
+      for (const [at, record] of records.entries()) {
         bytes += record.bytes.length;
         parts.push(...transactions.read(record));
         if (parts.length === 0 || parts.at(-1)?.id === null) continue;
         entries.push({ index: record.index, timeMs: record.clockMs, transactions: parts });
         parts = [];
-        if (bytes >= BATCH_BYTES && !transactions.isInTransaction) return finish(record.index);
+        const hasRoom = bytes < BATCH_BYTES && entries.length < sink.batchSize;
+        if (hasRoom || transactions.isInTransaction) continue;
+        // Encode first. If that throws, the next attempt must read this batch again.
+        const batch = finish(record.index);
+        if (at + 1 < records.length) this.#rest = { records: records.slice(at + 1), through };
+        return batch;
       }
       after = through;
       if (until === Infinity) until = performance.now() + sink.batchDelayMs;
