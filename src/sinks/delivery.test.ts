@@ -108,3 +108,28 @@ test('run() splits a backlog into batches of batchSize, and reads it only once',
   assert.deepEqual(batches, [[1, 2], [3, 4], [5]]);
   assert.deepEqual(asked, [0, 5]);
 });
+
+test('run() does not count database errors as attempts to send a batch', async () => {
+  const end = new AbortController();
+  const sink = { ...DEFAULT_SINK, url: 'file:out', retryMs: 0, triesMax: 3 };
+  let reads = 0;
+  let attempts = 0;
+  await new Delivery({
+    changes: () =>
+      reads++ < 2 ? Promise.reject(new Error('not ready')) : Promise.resolve(historyOf(1)),
+    sink,
+    source: { database: 'main', node: 'a', sink },
+    place: {
+      database: 'main',
+      get directory(): string {
+        attempts++;
+        throw new Error('the target cannot be opened');
+      },
+    },
+    save: () => {
+      end.abort();
+      return Promise.resolve();
+    },
+  }).run(end.signal);
+  assert.equal(attempts, 3);
+});

@@ -118,7 +118,7 @@ export class Delivery {
       try {
         const batch = await this.#collect(signal);
         this.#skipAtMs = null;
-        while (batch.encoded !== null && !signal.aborted) {
+        for (let attempt = 1; batch.encoded !== null && !signal.aborted; attempt++) {
           const { sink, place } = this.#options;
           try {
             target ??= await openTarget(sink, place);
@@ -129,7 +129,7 @@ export class Delivery {
             await target?.close().catch(() => {});
             target = null;
             if (signal.aborted) break;
-            if (await this.#fails(error, signal)) break;
+            if (await this.#fails(error, attempt, signal)) break;
           }
         }
         if (!signal.aborted) await this.#onSent(batch);
@@ -192,8 +192,8 @@ export class Delivery {
   }
 
   /** Pauses after a failed send. Returns true if that was the last attempt for the batch. */
-  async #fails(error: unknown, signal: AbortSignal): Promise<boolean> {
-    const isLast = this.#counts.failures + 1 === this.#options.sink.triesMax;
+  async #fails(error: unknown, attempt: number, signal: AbortSignal): Promise<boolean> {
+    const isLast = attempt === this.#options.sink.triesMax;
     await this.#pause(error, signal);
     if (isLast) this.#counts.lost++;
     return isLast;
