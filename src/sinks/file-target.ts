@@ -11,9 +11,12 @@ const FILES_MAX = 5;
 export async function openFile(name: string, { directory }: Place): Promise<Target> {
   const path = `${directory}/sinks/${name}`;
   await mkdir(`${directory}/sinks`, { recursive: true });
-  let file: FileHandle = await open(path, 'a');
+  let file: FileHandle = await open(path, 'a+');
+  let isFirst = true;
   return {
     async send({ messages }) {
+      if (isFirst) await endLine(file);
+      isFirst = false;
       if ((await file.stat()).size >= FILE_BYTES) {
         await file.close();
         await rotate(path);
@@ -24,6 +27,14 @@ export async function openFile(name: string, { directory }: Place): Promise<Targ
     },
     close: () => file.close(),
   };
+}
+
+/** Ends a line that a crash or a full disk cut short, so that the next message stays readable. */
+async function endLine(file: FileHandle): Promise<void> {
+  const { size } = await file.stat();
+  if (size === 0) return;
+  const { buffer } = await file.read(Buffer.alloc(1), { position: size - 1 });
+  if (buffer.toString() !== '\n') await file.appendFile('\n');
 }
 
 /** Renames `path` to `path.1`, `path.1` to `path.2`, and so on. */
