@@ -48,3 +48,27 @@ test('run() starts the sinks of a database when another database has no leader',
   await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
   assert.equal(changes.mock.callCount(), 1);
 });
+
+test('run() restarts a sink that was given another position between two checks', async () => {
+  const end = new AbortController();
+  const out = { url: 'stdout:', position: '7' };
+  const asked: (number | null)[] = [];
+  const changes: Database['changes'] = ({ after, reader }) =>
+    new Promise((resolve) => {
+      const answer = (): void => resolve({ records: [], through: 9 });
+      if (asked.push(after) === 1) {
+        out.position = '2';
+        answer();
+      } else reader?.onDisconnect(answer);
+      if (after === 2) end.abort();
+    });
+  const databases = {
+    known: () => [{ id: 1, name: 'main', settings: { sinks: { out } } }],
+    find: () => ({ changes, leader: () => ({ id: 'a' }) }),
+    // Saving would overwrite the new position.
+    configure: () => end.abort(),
+  };
+  const node = { id: 'a', databases } as unknown as RunningNode;
+  await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
+  assert.equal(asked.at(-1), 2);
+});

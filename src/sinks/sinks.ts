@@ -30,6 +30,8 @@ const OWN = 'cdc';
 
 interface Running {
   readonly key: string;
+  /** Whether the sink still exists, and nobody but this delivery has changed its position. */
+  readonly isCurrent: (info: DatabaseInfo | undefined) => boolean;
   readonly delivery: Delivery;
   readonly end: AbortController;
   readonly ended: Promise<void>;
@@ -99,9 +101,12 @@ export class Sinks {
   }
 
   #follow(node: RunningNode, wanted: ReadonlyMap<string, readonly [DatabaseInfo, string]>): void {
+    // A delivery may have saved its position since `wanted` was read.
+    const known = new Map(node.databases.known().map((info) => [info.name, info]));
     for (const [id, running] of this.#running) {
       const [info, name = ''] = wanted.get(id) ?? [];
-      if (info !== undefined && keyOf(info, name) === running.key) continue;
+      const isSame = info !== undefined && keyOf(info, name) === running.key;
+      if (isSame && running.isCurrent(known.get(info.name))) continue;
       running.end.abort();
       void running.ended.then(() => {
         if (this.#running.get(id) === running) this.#running.delete(id);
@@ -116,6 +121,12 @@ export class Sinks {
     const sink = sinkOf(info, name);
     const end = new AbortController();
     const find = async () => node.databases.find(info.name);
+    // The position that is known to be saved, and the one whose save has not been confirmed.
+    let [saved, saving] = [sink.position, sink.position];
+    const isCurrent = (current: DatabaseInfo | undefined): boolean => {
+      const settings = current?.settings.sinks[name];
+      return settings !== undefined && [saved, saving].includes(settings.position ?? '');
+    };
     const delivery = new Delivery({
       changes: async (request) => (await find()).changes(request),
       sink,
@@ -123,15 +134,16 @@ export class Sinks {
       place: { database: info.name, directory },
       save: async (position, timeoutMs) => {
         // Do nothing if the sink has been removed. The position is stored in the sink's settings,
-        // so saving it would recreate the sink, without a URL.
-        const current = node.databases.known().find((known) => known.name === info.name);
-        if (current?.settings.sinks[name] === undefined) return;
+        // so saving it would recreate the sink, without a URL. Never overwrite a user's position.
+        if (!isCurrent(node.databases.known().find((known) => known.name === info.name))) return;
+        saving = position;
         const change = { sinks: { [name]: { position } } };
         await node.databases.configure(info.name, change, timeoutMs);
+        saved = position;
       },
     });
     logger.info?.('Sending changes to a sink', { database: info.name, sink: name });
-    return { key: keyOf(info, name), delivery, end, ended: delivery.run(end.signal) };
+    return { key: keyOf(info, name), isCurrent, delivery, end, ended: delivery.run(end.signal) };
   }
 
   async #configure(node: RunningNode, name: string, sink: Partial<SinkSettings>): Promise<void> {
