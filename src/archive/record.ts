@@ -20,10 +20,20 @@ export async function readRecord(
   target: Target,
   name: string,
   signal: AbortSignal,
-): Promise<BackupRecord | null> {
+): Promise<BackupRecord | 'malformed' | null> {
   const stored = await target.get(recordName(name), signal);
   if (stored === null) return null;
-  const record = JSON.parse(await text(stored)) as BackupRecord;
+  const record = parseRecord(await text(stored));
+  if (record === null) return 'malformed';
   // The backup may have been deleted since the record was written.
   return (await target.has(record.object, signal)) ? record : null;
+}
+
+function parseRecord(json: string): BackupRecord | null {
+  try {
+    const record = JSON.parse(json) as Partial<BackupRecord> | null;
+    return typeof record?.object === 'string' ? (record as BackupRecord) : null;
+  } catch {
+    return null;
+  }
 }

@@ -4,6 +4,7 @@ import { createGunzip } from 'node:zlib';
 
 import { LargeFile } from '../api/large-file.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
+import { recordName } from './object-name.ts';
 import type { RestorePlan } from './plan.ts';
 import { readRecord } from './record.ts';
 import { openTarget } from './target.ts';
@@ -25,6 +26,8 @@ export async function fetchBackup(
   const signal = AbortSignal.any([stopping, AbortSignal.timeout(plan.timeoutMs)]);
   try {
     const record = await readRecord(target, plan.name, signal);
+    // Do not fall back to the name without a timestamp, which may be a much older backup.
+    if (record === 'malformed') throw new Error(`${recordName(plan.name)} is malformed`);
     const stored = await target.get(record?.object ?? plan.name, signal);
     if (stored === null) throw new Error('there is no such backup');
     await once(stored, 'readable', { signal });

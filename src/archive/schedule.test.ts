@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { Readable } from 'node:stream';
+import { test, type TestContext } from 'node:test';
 
 import { recordingLogger } from '../base/logger.suite.ts';
+import { silentLogger } from '../base/logger.ts';
 import { BackupSchedule, type ScheduleOptions } from './schedule.ts';
 
 test('BackupSchedule.run() only warns if it cannot remove its temporary file', async (t) => {
@@ -16,4 +18,38 @@ test('BackupSchedule.run() only warns if it cannot remove its temporary file', a
   const options = { plan, file: directory, logger: recordingLogger(lines) };
   await new BackupSchedule(options as unknown as ScheduleOptions).run(AbortSignal.abort());
   assert.match(lines.join(), /^warn Cannot remove the temporary backup file/);
+});
+
+/**
+ * Runs the schedule of node `self` until one backup has succeeded or failed, and returns the names
+ * of the backups. Node `a` leads `main`. `record` is the content of the `.newest.json` of `main`.
+ */
+async function backUpOnce(
+  t: TestContext,
+  { self = 'a', record = '', others = [] as readonly object[] },
+): Promise<readonly string[]> {
+  const directory = await mkdtemp(join(tmpdir(), 'quorlite-schedule-'));
+  t.after(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, 'main_db.newest.json'), record);
+  const main = {
+    leader: () => ({ id: 'a' }),
+    status: () => ({ group: 1, databaseBytes: 8192 }),
+    caughtUp: () => {},
+    backup: () => ({ index: 1, pieces: Readable.from([Buffer.from('data')]) }),
+  };
+  const known = () => [...others, { name: 'main' }];
+  const end = new AbortController();
+  await new BackupSchedule({
+    plan: { place: { type: 'file', directory }, name: 'db', intervalMs: 1000, databases: ['*'] },
+    databases: { main, find: () => main, known, list: known },
+    self,
+    file: join(directory, 'backup.tmp'),
+    logger: { ...silentLogger, info: () => end.abort(), warn: () => end.abort() },
+  } as unknown as ScheduleOptions).run(end.signal);
+  return (await readdir(directory)).filter((name) => name.endsWith('_db'));
+}
+
+test('BackupSchedule.run() stores a backup if the .newest.json file is malformed', async (t) => {
+  for (const record of ['{"obj', 'null', '{}'])
+    assert.deepEqual(await backUpOnce(t, { record }), ['main_db']);
 });

@@ -178,7 +178,8 @@ export class BackupSchedule {
     const stored = plan.databases === null ? plan.name : prefixed(plan.name, name);
     const source = `${clusterId}-${group}`;
     const isFirst = job.newest === null;
-    job.newest = await readRecord(this.#target, stored, signal);
+    const record = await readRecord(this.#target, stored, signal);
+    job.newest = record === 'malformed' ? null : record;
     if (job.newest?.source !== source || job.newest.index !== changedIndex) {
       job.newest = await this.#store(stored, { database, source }, signal);
       this.#counts.stored++;
