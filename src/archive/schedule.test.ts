@@ -41,7 +41,7 @@ async function backUpOnce(
   const end = new AbortController();
   await new BackupSchedule({
     plan: { place: { type: 'file', directory }, name: 'db', intervalMs: 1000, databases: ['*'] },
-    databases: { main, find: () => main, known, list: known },
+    databases: { main, find: () => main, known },
     self,
     file: join(directory, 'backup.tmp'),
     logger: { ...silentLogger, info: () => end.abort(), warn: () => end.abort() },
@@ -52,4 +52,10 @@ async function backUpOnce(
 test('BackupSchedule.run() stores a backup if the .newest.json file is malformed', async (t) => {
   for (const record of ['{"obj', 'null', '{}'])
     assert.deepEqual(await backUpOnce(t, { record }), ['main_db']);
+});
+
+test('BackupSchedule.run() backs up a chain on its head, not on the leader of main', async (t) => {
+  const others = [{ name: 'shop', chain: { order: ['b', 'c'] } }];
+  assert.deepEqual(await backUpOnce(t, { self: 'a', others }), ['main_db']);
+  assert.deepEqual(await backUpOnce(t, { self: 'b', others }), ['shop_db']);
 });

@@ -52,15 +52,15 @@ interface Job {
 }
 
 /**
- * Periodically backs up the databases that have changed, one at a time. Only the leader of the main
- * database does this. Each backup is written to a local file before it is uploaded, so that a slow
- * upload does not block the database.
+ * Periodically backs up the databases that have changed, one at a time. The leader of the main
+ * database does this. That node may not have the data of a chain, so a chain's head backs it up.
+ * Each backup is written to a local file before it is uploaded, so that a slow upload does not
+ * block the database.
  */
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #target: Target;
   readonly #jobs = new Map<string, Job>();
-  #listAt = 0;
   readonly #counts = { stored: 0, failed: 0, unchanged: 0, known: 0 };
 
   constructor(options: ScheduleOptions) {
@@ -73,8 +73,8 @@ export class BackupSchedule {
   }
 
   /**
-   * The backup section of `/status`, with rqlite's field names. `databases` is empty unless this
-   * node is the leader.
+   * The backup section of `/status`, with rqlite's field names. `databases` lists only those that
+   * this node backs up.
    */
   get status(): Readonly<Record<string, unknown>> {
     const { intervalMs, compress } = this.#options.plan;
@@ -98,40 +98,32 @@ export class BackupSchedule {
 
   /** Makes backups until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
-    const { plan, databases, self, logger } = this.#options;
+    const { plan } = this.#options;
     const checkIntervalMs = Math.min(CHECK_INTERVAL_MS, plan.intervalMs);
     await this.#removeFile();
     while (!signal.aborted) {
-      if (databases.main.leader()?.id === self) {
-        try {
-          await this.#runDueJobs(signal);
-        } catch (error) {
-          logger.warn?.('Cannot list the databases to back up', { reason: messageOf(error) });
-        }
-      } else {
-        this.#jobs.clear();
-        this.#listAt = 0;
-      }
+      await this.#runDueJobs(signal);
       await setTimeout(checkIntervalMs, undefined, { signal }).catch(() => {});
     }
   }
 
   async #runDueJobs(signal: AbortSignal): Promise<void> {
-    if (performance.now() >= this.#listAt) await this.#list();
+    this.#list();
     for (const [name, job] of this.#jobs) {
       if (performance.now() >= job.dueAt && !signal.aborted) await this.#try(name, job, signal);
     }
   }
 
-  async #list(): Promise<void> {
-    const { plan, databases } = this.#options;
+  /** Keeps one job for each database that this node must back up. */
+  #list(): void {
+    const { plan, databases, self } = this.#options;
     const wanted = plan.databases ?? ['main'];
-    const names = wanted.includes('*')
-      ? (await databases.list(REQUEST_TIMEOUT_MS)).map(({ name }) => name)
-      : wanted;
-    for (const name of this.#jobs.keys()) if (!names.includes(name)) this.#jobs.delete(name);
+    const leader = databases.main.leader()?.id;
+    const heads = new Map(databases.known().map(({ name, chain }) => [name, chain?.order[0]]));
+    const all = wanted.includes('*') ? [...heads.keys()] : wanted;
+    const names = new Set(all.filter((name) => (heads.get(name) ?? leader) === self));
+    for (const name of this.#jobs.keys()) if (!names.has(name)) this.#jobs.delete(name);
     for (const name of names) if (!this.#jobs.has(name)) this.#jobs.set(name, newJob());
-    this.#listAt = performance.now() + plan.intervalMs;
   }
 
   async #try(name: string, job: Job, signal: AbortSignal): Promise<void> {
