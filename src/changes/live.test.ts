@@ -225,3 +225,26 @@ test('a live query fails if its result exceeds the byte limit, even with one row
   });
   await assert.rejects(first, { code: 'too-large' });
 });
+
+test('on a node without data, a new query fails at once and others after a minute', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const source = new Source();
+  const first = Promise.withResolvers<unknown>();
+  const queries = new LiveQueries<readonly []>({
+    read: source.read,
+    changes: async (request) => {
+      if (source.reads === 0) return source.changes(request);
+      await first.promise;
+      nowMs += 40_000;
+      throw new QuorliteError(nowMs < 200_000 ? 'no-data' : 'unknown-database', 'refused');
+    },
+  });
+  const failedAtMs = (): Promise<number> =>
+    new Promise((resolve) => {
+      const onError = (): void => resolve(nowMs);
+      queries.add({ sql: 'SELECT 1', parameters: [], key: [], onChange: first.resolve, onError });
+    });
+  assert.equal(await failedAtMs(), 120_000);
+  assert.equal(await failedAtMs(), 160_000);
+});

@@ -18,6 +18,9 @@ const PAUSE_MS = 20;
 /** Minimum delay between two runs of the same query. */
 const RERUN_DELAY_MS = 50;
 
+/** How long running queries wait for a node that has left its chain to join it again. */
+const REJOIN_MS = 60_000;
+
 /** Maximum number of queries that run concurrently. */
 const RUNNING_MAX = 4;
 
@@ -136,12 +139,14 @@ export class LiveQueries<Parameters> {
 
   async #follow(): Promise<void> {
     this.#isFollowing = true;
+    let giveUpAtMs: number | null = null;
     while (this.#followed.size > 0) {
       const after = this.#index;
       try {
         const timeoutMs = after === null ? 0 : WAIT_MS;
         const { records, through } = await this.#source.changes({ after, timeoutMs });
         this.#index = through;
+        giveUpAtMs = null;
         if (records.length > 0) this.#markStale(records);
         if (after === null) this.#forgetTables();
         this.#runSome();
@@ -151,6 +156,12 @@ export class LiveQueries<Parameters> {
         const isRefused = code === 'unknown-database' || code === 'unauthorized';
         if (isRefused || (code === 'not-kept' && after === null))
           for (const followed of this.#followed) this.#fail(followed, error);
+        if (code === 'no-data') {
+          giveUpAtMs ??= performance.now() + REJOIN_MS;
+          const isLate = performance.now() >= giveUpAtMs;
+          for (const followed of this.#followed)
+            if (isLate || followed.rows === null) this.#fail(followed, error);
+        }
         // Changes may have been missed, so all queries must run again.
         this.#index = null;
         await delay(RERUN_DELAY_MS);
