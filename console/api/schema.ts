@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../src/base/built-in.ts';
 import { ApiError } from './http.ts';
 import { select, textOf } from './sql.ts';
 
@@ -32,7 +33,7 @@ export async function fetchNames(
   signal: AbortSignal,
 ): Promise<Record<string, string[]>> {
   const sql = `SELECT s.name, iif(s.type = 'view', '[]',
-    (SELECT json_group_array(name) FROM pragma_table_info(s.name)))
+    (SELECT json_group_array(name) FROM ${BUILT_IN}.pragma_table_info(s.name)))
     FROM sqlite_schema s WHERE s.type IN ('table', 'view') AND ${OWN}`;
   const rows = (await select(db, sql, signal)).rows.map((row) => row.map(textOf));
   return Object.fromEntries(

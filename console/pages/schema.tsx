@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
+import { BUILT_IN } from '../../src/base/built-in.ts';
 import { fetchSchema, type SchemaObject } from '../api/schema.ts';
 import { select, textOf } from '../api/sql.ts';
 import { quoted } from '../api/statements.ts';
@@ -66,7 +67,7 @@ function Details({
 }): JSX.Element {
   const sql = `SELECT name, type, concat_ws(', ', iif(pk, 'primary key'),
     iif("notnull", 'not null'), iif(hidden > 1, 'generated'), 'default ' || dflt_value)
-    FROM pragma_table_xinfo('${name.replaceAll("'", "''")}') WHERE hidden <> 1`;
+    FROM ${BUILT_IN}.pragma_table_xinfo('${name.replaceAll("'", "''")}') WHERE hidden <> 1`;
   const columns = useLoad((signal) => select(db, sql, signal));
   const preview = useLoad((signal) =>
     select(db, `SELECT * FROM ${quoted(name)} LIMIT ${PREVIEW_ROWS}`, signal),

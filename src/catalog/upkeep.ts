@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../base/built-in.ts';
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { BUILT_IN } from '../base/built-in.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { foldName } from '../base/text.ts';
 import type { Index } from '../raft/entry.ts';
@@ -30,7 +31,7 @@ const ROWS_MAX = 10_000;
 const MIB_MAX = 8;
 
 /** Lists the tables that a statement reads, except virtual tables. */
-const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
+const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM ${BUILT_IN}.tables_used(?1) AS u
   JOIN sqlite_schema AS s ON s.name = u.name WHERE u.schema = 'main'`;
 
 /**
@@ -41,10 +42,10 @@ const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM tables_used(?1) AS u
  * query compiles a SELECT for each virtual table and compares the addresses.
  */
 const UNRECORDED = `
-  WITH opened AS MATERIALIZED (SELECT p4 FROM bytecode(?1) WHERE opcode = 'VOpen')
-  SELECT name FROM pragma_table_list AS l WHERE CASE
+  WITH opened AS MATERIALIZED (SELECT p4 FROM ${BUILT_IN}.bytecode(?1) WHERE opcode = 'VOpen')
+  SELECT name FROM ${BUILT_IN}.pragma_table_list AS l WHERE CASE
     WHEN type = 'virtual' AND EXISTS (SELECT 1 FROM opened) THEN EXISTS (
-      SELECT 1 FROM bytecode(format('SELECT * FROM "%w"', l.name)) WHERE p4 IN opened)
+      SELECT 1 FROM ${BUILT_IN}.bytecode(format('SELECT * FROM "%w"', l.name)) WHERE p4 IN opened)
     WHEN type = 'shadow' OR name GLOB 'sqlite_*' THEN lower(name) IN (${TABLES})
   END`;
 

@@ -1,10 +1,11 @@
+import { BUILT_IN } from '../base/built-in.ts';
 import { type ChangedTable, encodeTable } from '../changes/table.ts';
 import { ChangesWriter, type WrittenTable } from '../changes/writer.ts';
 import type { Connection } from '../engine/connection.ts';
 import { CHANGE, type RowChange } from '../engine/row-change.ts';
 import type { Statement } from '../engine/statement.ts';
 import type { Observed, SchemaChange } from './guard.ts';
-import { BUILT_IN, textFrom } from './schema.ts';
+import { textFrom } from './schema.ts';
 
 /** Size limit for the recorded changes of one request. Further rows are not recorded. */
 const BYTES_MAX = 268_435_456;

@@ -7,6 +7,7 @@
  * in the dump.
  */
 
+import { BUILT_IN } from '../base/built-in.ts';
 import { decodeText } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Connection } from '../engine/connection.ts';
@@ -14,7 +15,6 @@ import type { Value } from '../engine/parameters.ts';
 import type { Statement } from '../engine/statement.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
-import { BUILT_IN } from './schema.ts';
 
 /** Buffered output is sent when it reaches this size. */
 const PIECE_BYTES = 131_072;

@@ -1,14 +1,7 @@
+import { BUILT_IN } from '../base/built-in.ts';
 import { decodeText } from '../base/bytes.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { Schema } from './table-guard.ts';
-
-/**
- * A dummy database name, for calling table-valued functions in internal queries. A plain
- * `json_each` would refer to a client's table, if one had that name. `built_in.json_each` cannot
- * match a table, because the database does not exist. It still matches the function, because SQLite
- * ignores the database name for functions.
- */
-export const BUILT_IN = 'built_in';
 
 /** Selects four lists of names: tables, views, triggers, and shadow tables. */
 const NAMES = `

@@ -35,6 +35,8 @@ test('live() reports changes to a result, in-process and over HTTP', async () =>
   await db.batch([
     'CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT)',
     'CREATE TABLE other (a)',
+    // Live queries use SQLite's functions with these names.
+    ...['bytecode', 'tables_used', 'pragma_table_list'].map((name) => `CREATE TABLE ${name} (a)`),
     'CREATE VIEW short AS SELECT name FROM city WHERE length(name) < 5',
     "INSERT INTO city VALUES (1, 'Oslo')",
   ]);

@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../base/built-in.ts';
 import type { RowSet } from './cell.ts';
 import type { Shell } from './commands/command.ts';
 import { VISIBLE } from './commands/schema.ts';
@@ -10,7 +11,7 @@ export type Completion = [words: string[], word: string];
 /** Query for the table name and column name of every column. */
 const COLUMNS =
   `SELECT t.name, c.name FROM (SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') ` +
-  `AND ${VISIBLE}) t, pragma_table_info(t.name) c`;
+  `AND ${VISIBLE}) t, ${BUILT_IN}.pragma_table_info(t.name) c`;
 
 /** Matches keywords that are followed by a table name. */
 const BEFORE_TABLE = /\b(?:from|join|into|update|table|references)\s+$/i;

@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../base/built-in.ts';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import { literal } from './cell.ts';
 import { csvRecords } from './csv.ts';
@@ -23,7 +24,9 @@ export async function importCsv(
   source: AsyncIterable<string>,
   { table, skip }: Import,
 ): Promise<number> {
-  const columns = await session.rowsOf(`SELECT 1 FROM pragma_table_info(${literal(table)})`);
+  const columns = await session.rowsOf(
+    `SELECT name FROM ${BUILT_IN}.pragma_table_info(${literal(table)})`,
+  );
   let width = columns.rows.length;
   let count = -skip;
   session.isQuiet = true;

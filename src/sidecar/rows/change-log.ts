@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../base/built-in.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { LOG } from '../file/layout.ts';
 import { CREATED_AT } from '../schema/triggers.ts';
@@ -57,7 +58,9 @@ export class ChangeLog {
   /** Makes the next read start at the first entry. Called after a schema change or a rollback. */
   rewind(): void {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
-    const names = this.#file.all<[string]>(`SELECT name FROM pragma_table_info('${LOG}')`).flat();
+    const names = this.#file
+      .all<[string]>(`SELECT name FROM ${BUILT_IN}.pragma_table_info('${LOG}')`)
+      .flat();
     // Build an SQL expression that adds up the column sizes of an entry. Put each 100 columns in
     // parentheses, because one long sum would exceed SQLite's limit on expression depth.
     const terms = names.map(

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 
+import { BUILT_IN } from '../../base/built-in.ts';
 import { foldName } from '../../base/text.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { LOG, PREFIX } from '../file/layout.ts';
@@ -127,7 +128,8 @@ function capture(file: AppFile, one: Tracked, names: readonly string[]): void {
 }
 
 function widenLog(file: AppFile, width: number): void {
-  const count = `SELECT count(*) FROM pragma_table_info('${LOG}') WHERE name GLOB 'val_*'`;
+  const count = `SELECT count(*) FROM ${BUILT_IN}.pragma_table_info('${LOG}')
+    WHERE name GLOB 'val_*'`;
   for (let at = file.number(count) + 1; at <= width; at++)
     file.exec(`ALTER TABLE ${LOG} ADD COLUMN val_${at}`);
 }

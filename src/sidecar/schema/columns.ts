@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../base/built-in.ts';
 import type { AppFile } from '../file/app-file.ts';
 
 /** Describes a table column. Generated columns are not replicated and are never listed. */
@@ -15,9 +16,10 @@ export interface Column {
 export function readColumns(file: AppFile, table: string): readonly Column[] {
   const sql = `
     SELECT c.name, pk, type, coalesce((
-      SELECT upper(coll) FROM pragma_index_list(?1) AS i, pragma_index_xinfo(i.name) AS x
+      SELECT upper(coll)
+      FROM ${BUILT_IN}.pragma_index_list(?1) AS i, ${BUILT_IN}.pragma_index_xinfo(i.name) AS x
       WHERE origin = 'pk' AND key AND x.cid = c.cid), 'BINARY')
-    FROM pragma_table_xinfo(?1) AS c WHERE hidden = 0`;
+    FROM ${BUILT_IN}.pragma_table_xinfo(?1) AS c WHERE hidden = 0`;
   return file
     .all<[string, bigint, string, string]>(sql, table)
     .map(([name, place, type, collation]) => {
@@ -32,8 +34,8 @@ export function keyColumns<T extends Column>(columns: readonly T[]): readonly T[
 
 /** Whether the primary key of a table is its rowid. */
 export function hasRowidKey(file: AppFile, table: string): boolean {
-  const sql = `SELECT EXISTS (SELECT 1 FROM pragma_table_info(?1) WHERE pk)
-    AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')`;
+  const sql = `SELECT EXISTS (SELECT 1 FROM ${BUILT_IN}.pragma_table_info(?1) WHERE pk)
+    AND NOT EXISTS (SELECT 1 FROM ${BUILT_IN}.pragma_index_list(?1) WHERE origin = 'pk')`;
   return file.number(sql, table) === 1;
 }
 

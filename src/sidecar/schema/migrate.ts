@@ -1,5 +1,6 @@
 // Migrates the schema objects in the application's file to the cluster's definitions.
 
+import { BUILT_IN } from '../../base/built-in.ts';
 import { foldName } from '../../base/text.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { PREFIX } from '../file/layout.ts';
@@ -72,7 +73,7 @@ export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNO
   const kept = target.columns.filter(({ name }) => old.has(foldName(name)));
   const added = target.columns.filter((column) => !kept.includes(column));
   const hasRowid = (): boolean =>
-    file.number('SELECT wr FROM pragma_table_list(?)', target.name) === 0;
+    file.number(`SELECT wr FROM ${BUILT_IN}.pragma_table_list(?)`, target.name) === 0;
   const sequence = readSequence(file, target.name);
   // The unary plus removes the column's type affinity, so SQLite copies the values unconverted.
   const copied = kept.map(({ name }, at) => `, +${quoted(name)} AS c${at}`).join('');

@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../base/built-in.ts';
 import { foldName } from '../../base/text.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { PREFIX } from '../file/layout.ts';
@@ -54,15 +55,15 @@ export function readObjects(file: AppFile): readonly SchemaObject[] {
   const sql = `
     WITH foreign_table AS MATERIALIZED (
       SELECT name || '_' AS prefix FROM sqlite_schema WHERE type = 'table' AND rootpage = 0
-      AND NOT EXISTS (SELECT 1 FROM pragma_module_list AS m
+      AND NOT EXISTS (SELECT 1 FROM ${BUILT_IN}.pragma_module_list AS m
                       WHERE sql LIKE '%using%' || m.name || '%'))
     SELECT iif(type = 'table' AND rootpage = 0, 'virtual', type), name, tbl_name, sql
     FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' AND name NOT GLOB '${PREFIX}*'
-      AND tbl_name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
+      AND tbl_name NOT IN (SELECT name FROM ${BUILT_IN}.pragma_table_list WHERE type = 'shadow')
       AND NOT EXISTS (SELECT 1 FROM foreign_table WHERE instr(tbl_name, prefix) = 1)
     UNION ALL
     SELECT 'pragma', 'user_version', 'user_version', 'PRAGMA user_version = ' || user_version
-    FROM pragma_user_version WHERE user_version != 0`;
+    FROM ${BUILT_IN}.pragma_user_version WHERE user_version != 0`;
   return file
     .all<[SchemaObject['kind'], string, string, string]>(sql)
     .map(([kind, name, table, sql]) => ({ kind, name, table, sql }));

@@ -1,3 +1,4 @@
+import { BUILT_IN } from '../../base/built-in.ts';
 import { foldName } from '../../base/text.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { type Cell, cellToHex, cellColumn } from '../rows/cell.ts';
@@ -78,7 +79,7 @@ function columnsOf(file: AppFile, { tracked, history }: LocalChange): readonly S
  * default. Returns null if the evaluation fails. Rows then omit only NULL values for this column.
  */
 function defaultOf(file: AppFile, table: string, column: string): Cell {
-  const select = 'SELECT dflt_value FROM pragma_table_info(?) WHERE name = ?';
+  const select = `SELECT dflt_value FROM ${BUILT_IN}.pragma_table_info(?) WHERE name = ?`;
   const expression = file.all<[string | null]>(select, table, column)[0]?.[0] ?? 'NULL';
   let value: Cell = null;
   file.attempt(() => {

@@ -1,6 +1,7 @@
 // Generates the capture triggers, which record the application's writes in the change log. They
 // avoid recent SQL syntax, because the application may use an old version of SQLite.
 
+import { BUILT_IN } from '../../base/built-in.ts';
 import { foldName } from '../../base/text.ts';
 import { type Token, tokensIn } from '../../sql/names.ts';
 import type { AppFile } from '../file/app-file.ts';
@@ -110,7 +111,9 @@ function droppable(select: string, names: readonly string[]): string {
  */
 function replacedRows(file: AppFile, table: Captured): { create: string[]; log: string[] } {
   const { name, columns } = table;
-  const names = file.all<[string]>('SELECT name FROM pragma_table_xinfo(?)', name).flat();
+  const names = file
+    .all<[string]>(`SELECT name FROM ${BUILT_IN}.pragma_table_xinfo(?)`, name)
+    .flat();
   const conditions = uniqueConditions(file, name, new Set(names.map(foldName)));
   if (conditions.length === 0) return { create: [], log: [] };
   const key = keyColumns(columns);
@@ -146,9 +149,10 @@ function replacedRows(file: AppFile, table: Captured): { create: string[]; log: 
 
 /** For each unique index, a condition that finds the row with the same values as NEW. */
 function uniqueConditions(file: AppFile, table: string, names: ReadonlySet<string>): string[] {
-  const indexes = `SELECT name, coalesce(sql, '') FROM pragma_index_list(?) JOIN sqlite_schema
-    USING (name) WHERE type = 'index' AND "unique" AND origin != 'pk' ORDER BY name`;
-  const columns = 'SELECT name, coll FROM pragma_index_xinfo(?) WHERE key';
+  const indexes = `SELECT name, coalesce(sql, '') FROM ${BUILT_IN}.pragma_index_list(?)
+    JOIN sqlite_schema USING (name)
+    WHERE type = 'index' AND "unique" AND origin != 'pk' ORDER BY name`;
+  const columns = `SELECT name, coll FROM ${BUILT_IN}.pragma_index_xinfo(?) WHERE key`;
   return file.all<[string, string]>(indexes, table).map(([index, sql]) => {
     const { items, rest } = listIn(sql);
     const filter = unqualified(textBetween(sql, rest.slice(1)));
