@@ -27,24 +27,33 @@ export class KeptChanges {
 
   /** Records the changes of a committed entry. */
   take(index: Index, { clockMs, drops, ends, isChange, rows }: Step): void {
-    if (drops) this.abandon();
+    if (drops) this.#discard();
     if (rows === null) this.#isUnknown ||= isChange;
     else if (rows.bytes.length > 0) this.#parts.push({ index, clockMs, ...rows });
     if (!ends) return;
     if (this.#isUnknown) this.#history.begin(index);
     else this.#history.add(this.#parts, index);
-    this.abandon();
+    this.#discard();
+  }
+
+  /**
+   * Discards an incomplete transaction whose last entry is `index`. The history must cover that
+   * entry, because a history that ends before the checkpoint is deleted at startup.
+   */
+  abandon(index: Index): void {
+    this.#discard();
+    this.#history.add([], index);
   }
 
   /** Discards the changes collected for the current transaction. */
-  abandon(): void {
+  #discard(): void {
     if (this.#parts.length > 0) this.#parts = [];
     this.#isUnknown = false;
   }
 
   /** Starts a new, empty history after log index `index`. Called when the database is replaced. */
   begin(index: Index): void {
-    this.abandon();
+    this.#discard();
     this.#history.begin(index);
   }
 

@@ -315,3 +315,15 @@ test('a temporary table exists only until the end of the request that created it
   group.compare();
   assert.equal(group.leader.value(COUNT), 21);
 });
+
+test('the change history survives a checkpoint right after an abandoned transaction', () => {
+  const group = madeGroup();
+  group.execute([LONG]);
+  const before = group.log.length;
+  group.append(group.finish().entries);
+  group.elect(group.node(1), before + 2);
+  // The new leader abandons the transaction, but its own entry is not committed yet.
+  group.leader.machine.seal();
+  assert.equal(group.leader.persist(), before + 2);
+  assert.equal(group.restart(1).machine.changes.read(0)?.records.length, 1);
+});

@@ -453,7 +453,7 @@ export class DatabaseMachine implements Machine {
     this.#sqlite.closeWriter();
     this.#versions.dropAfter(this.#versions.committed);
     this.#versions.commit(this.#sequence.last.index);
-    this.changes.abandon();
+    this.changes.abandon(this.#sequence.last.index);
     this.#sequence.abandon();
   }
 
