@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 
 import type { ChainView } from '../../src/base/chain-policy.ts';
+import { silentLogger } from '../../src/base/logger.ts';
 import { workOf } from '../../src/catalog/ask.ts';
 import type { Database } from '../../src/db/database.ts';
 import { NO_BOUNDS, type ReadRequest } from '../../src/db/request.ts';
+import { LiveResult } from '../../src/serve/changes/live.ts';
+import { Sinks } from '../../src/sinks/sinks.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
 
@@ -91,6 +95,46 @@ describe('a database on a chain', () => {
         assert.deepEqual(await rows(database, COUNT), [[round + 2]]);
         assert.equal((await servedBy(database)) === 0, next === order);
       }
+    }
+  });
+
+  test('sinks, change streams and live queries continue when the head changes', async (t) => {
+    const database = await create('watched', 'n2 n3');
+    const tail = await find(2, 'watched');
+    const { databases } = cluster.node(0);
+    await databases.configure('watched', { sinks: { out: { url: 'file:out' } } }, MS);
+    await Promise.all([1, 2].map((at) => cluster.node(at).databases.list(MS)));
+    const end = new AbortController();
+    const running = [0, 1, 2].map((at) => {
+      const options = { directory: `${cluster.root}/sink-${at}`, own: null, logger: silentLogger };
+      return new Sinks(options).run(cluster.node(at), end.signal);
+    });
+    const sql = 'SELECT x FROM t WHERE x IN (0, 1)';
+    const live = new LiveResult(tail, sql, []);
+    t.after(async () => {
+      live.leave();
+      end.abort();
+      await Promise.all(running);
+    });
+    assert.deepEqual((await live.next(MS))?.added, []);
+    await assert.rejects(new LiveResult(database, sql, []).next(MS), { code: 'no-data' });
+    let { through } = await tail.changes({ after: null, timeoutMs: 0 });
+    for (const head of [1, 0]) {
+      const order = [`n${head + 1}`, 'n3'];
+      await databases.configure('watched', { chain: { order } }, MS);
+      await ordered('watched', order.join(' '));
+      const { index } = await execute(database, [`INSERT INTO t VALUES(${head})`]);
+      const part = await tail.changes({ after: through, timeoutMs: MS });
+      assert.deepEqual(
+        part.records.map((record) => record.index),
+        [index],
+      );
+      through = part.through;
+      assert.deepEqual((await live.next(MS))?.added, [{ x: BigInt(head) }]);
+      await until('the head to deliver the row', async () => {
+        const file = `${cluster.root}/sink-${head}/sinks/out`;
+        return (await readFile(file, 'utf8').catch(() => '')).includes(`"x":${head}`) || null;
+      });
     }
   });
 
