@@ -13,6 +13,9 @@ const LIMIT_LENGTH = 0;
 
 const NO_PRAGMAS: readonly string[] = [];
 
+/** SQLite turns this PRAGMA off whenever a transaction ends, including an implicit one. */
+const DEFER_KEYS = 'defer_foreign_keys';
+
 /**
  * A connection and its state. Clients share it, so their temporary tables and per-request PRAGMAs
  * are reset when each request ends.
@@ -132,8 +135,11 @@ export class Session {
     this.#pragmas = isOn ? [...others, name] : others;
   }
 
-  /** The names of the PRAGMAs that the current request has turned on. */
+  /** The names of the PRAGMAs that the current request has turned on, and that are still on. */
   get pragmas(): readonly string[] {
+    if (!this.#pragmas.includes(DEFER_KEYS)) return this.#pragmas;
+    const value = this.guard.asOwner(() => textFrom(this.connection, `PRAGMA ${DEFER_KEYS}`));
+    if (value === '0') this.#pragmas = this.#pragmas.filter((name) => name !== DEFER_KEYS);
     return this.#pragmas;
   }
 
@@ -176,6 +182,7 @@ export class Session {
       INSERT INTO quorlite_counted WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c)
         SELECT n FROM c LIMIT ${numbers.changes};
       DROP TABLE quorlite_counted`);
+    if (this.#pragmas.includes(DEFER_KEYS)) this.#pragma(DEFER_KEYS, true);
     this.connection.lastInsertRowid = numbers.lastInsertRowid;
   }
 

@@ -221,3 +221,18 @@ test('run() returns one result per statement when it rolls back an earlier trans
   const results = client.run(['INSERT INTO t(a) VALUES (1)', 'INSERT INTO t(a) VALUES (2)']);
   assert.equal(results.length, 2);
 });
+
+test('run() keeps the value that defer_foreign_keys had before a BEGIN that stays open', () => {
+  const client = withTable();
+  for (const [between, expected] of [
+    [[], 1],
+    [['BEGIN', 'INSERT INTO t(a) VALUES (1)', 'COMMIT'], 0],
+  ] as const) {
+    const statements = ['PRAGMA defer_foreign_keys = ON', ...between, 'BEGIN'];
+    const outcome = client.try(statements, { mayStayOpen: true });
+    assert.equal(outcome.kind, 'unfinished');
+    assert.equal(isOpenAfter(client, statements, outcome), true);
+    const [result] = client.run(['PRAGMA defer_foreign_keys', 'ROLLBACK'], { rows: true });
+    assert.partialDeepStrictEqual(result, { values: [[expected]] });
+  }
+});
