@@ -196,3 +196,23 @@ test('a queued statement whose result was lost is not reported as successful', a
   const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingReader());
   assert.equal(await written, 'reply not kept');
 });
+
+test('a queued PRAGMA or temporary table does not affect other requests', async () => {
+  const database = new FakeDatabase();
+  const batches: string[][] = [];
+  database.onData = ({ request: { work } }) => {
+    batches.push(work.statements.map(({ sql }) => sql));
+    return Promise.resolve(replyOf(work.statements.map(() => OK).join()));
+  };
+  const inserts = ['INSERT INTO t(temp) VALUES (1)', 'INSERT INTO t(temp) VALUES (2)'];
+  const expected = [
+    'CREATE TEMPORARY TABLE t(a)',
+    'create table "temp".t(a)',
+    'PRAGMA ignore_check_constraints = ON',
+  ].flatMap((sql) => [[sql], inserts]);
+  const queue = queueOf(database, {});
+  for (const sql of expected.flat())
+    await queue.add(plainStatement(sql), 60_000, new WaitingReader());
+  await queue.close(60_000);
+  assert.deepEqual(batches, expected);
+});

@@ -241,7 +241,8 @@ export class WriteQueue {
     let [count, bytes, statements] = [0, 0, 0];
     for (const queued of this.#queue.slice(0, this.#options.batchSize)) {
       // A COMMIT or ROLLBACK would end the batch's transaction, so such a request runs alone.
-      if (this.#options.transaction && queued.statements.some(mayEnd))
+      const mayEndBatch = this.#options.transaction && queued.statements.some(mayEnd);
+      if (mayEndBatch || queued.statements.some(mayChangeConnection))
         return this.#queue.slice(0, Math.max(1, count));
       bytes += queued.bytes;
       statements += queued.statements.length;
@@ -301,6 +302,14 @@ export class WriteQueue {
     const work = { statements, transaction, rows: false, format: FORMAT };
     return this.#rights === undefined ? work : { ...work, rights: this.#rights };
   }
+}
+
+/**
+ * Returns whether the statement might set a PRAGMA or create a temporary object. Both last until
+ * the end of the batch, so they would affect the other requests in it.
+ */
+function mayChangeConnection({ sql }: Statement): boolean {
+  return /\bpragma\b/i.test(sql) || (/\bcreate\b/i.test(sql) && /\btemp(?:orary)?\b/i.test(sql));
 }
 
 function queueFull(): QuorliteError {
