@@ -5,6 +5,12 @@ import type { ServerTlsSettings } from '../tls/settings.ts';
 import type { GrpcSettings } from './servers.ts';
 import type { NodeSettings } from './start-node.ts';
 
+/**
+ * The longest idle time that can be configured for a transaction. An open transaction needs its
+ * worker thread, which stops after 60 s without a job.
+ */
+const TRANSACTION_IDLE_MS_MAX = 50_000;
+
 /** The option names to use in error messages. They differ between the CLI and the library. */
 export interface OptionNames {
   readonly httpAdvertise: string;
@@ -58,6 +64,13 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
     throw configurationError(
       `Cannot use ${names.heartbeat}: it must be at most half of ${names.electionTimeout}, ` +
         'or followers will start needless elections',
+    );
+  }
+  const { idleMs } = settings.transactionLimits;
+  if (idleMs > TRANSACTION_IDLE_MS_MAX) {
+    throw configurationError(
+      `Cannot let a transaction be idle for ${idleMs} ms: ` +
+        `set its idle time to at most ${TRANSACTION_IDLE_MS_MAX} ms`,
     );
   }
 }

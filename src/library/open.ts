@@ -134,7 +134,7 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly readWorkers?: number;
   /** Time limit of one write request. Default 30,000. */
   readonly writeTimeoutMs?: number;
-  /** A transaction's maximum idle time and total duration. Default 5 s and 60 s. */
+  /** A transaction's maximum idle time (up to 50 s) and total duration. Default 5 s and 60 s. */
   readonly transactionLimits?: { readonly idleMs: number; readonly totalMs: number };
 }
 

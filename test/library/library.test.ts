@@ -178,6 +178,7 @@ test('open() names the missing options in its errors', async () => {
   await refused({ listen: '0.0.0.0:0', secret: 'x' }, /set advertise to a reachable/);
   await refused({ listen: '10.0.0.1:4002' }, /the same secret$/);
   await refused({ heartbeatIntervalMs: 900 }, /at most half of electionTimeoutMs/);
+  await refused({ transactionLimits: { idleMs: 90_000, totalMs: 90_000 } }, /at most 50000 ms/);
 });
 
 test('open() stops waiting for other nodes when its signal is aborted', async () => {
