@@ -16,6 +16,7 @@ import {
   asRead,
   beginsReadOnly,
   commitNothing,
+  endsInAutocommit,
   insideOf,
   mayBegin,
   withoutConcurrent,
@@ -172,16 +173,25 @@ export class Stream {
 
   async #query(batch: AuthorizedBatch, options: RunOptions): Promise<Reply> {
     const wasOpen = this.#transaction !== null;
-    const { statements, isOpen } =
+    const { statements, mayBeOpen } =
       options.kind === 'describe'
-        ? { ...batch, isOpen: wasOpen }
+        ? { ...batch, mayBeOpen: wasOpen }
         : asRead(batch.statements, wasOpen);
     const reply = await this.#options.database.query({
       ...this.#options.read,
-      ...this.#transactionFields(isOpen && options.mayStayOpen),
+      ...this.#transactionFields(mayBeOpen && options.mayStayOpen),
       work: workOf({ ...batch, statements }, options),
     });
     this.#keep(reply, true);
+    // Only the results show whether a conditional BEGIN, COMMIT or ROLLBACK has run.
+    if (
+      reply.transaction !== null &&
+      statements.some(({ condition }) => condition !== undefined) &&
+      endsInAutocommit(batch.statements, readHranaResults(reply.body), wasOpen)
+    ) {
+      this.#options.database.abandon(reply.transaction);
+      this.#transaction = null;
+    }
     return reply;
   }
 

@@ -42,21 +42,21 @@ test('asRead() preserves statement positions and tracks the transaction state', 
     statement('SELECT 1', AUTOCOMMIT),
     statement('begin transaction readonly;'),
     statement('SELECT 2', { kind: 'not', condition: AUTOCOMMIT }),
-    statement('COMMIT', { kind: 'ok', step: 2 }),
+    statement('COMMIT'),
     statement('SELECT 3', { kind: 'and', conditions: [AUTOCOMMIT, { kind: 'ok', step: 3 }] }),
   ];
   assert.deepEqual(asRead(begun, false), {
-    isOpen: false,
+    mayBeOpen: false,
     statements: [
       statement('SELECT 1', TRUE),
       statement(''),
       statement('SELECT 2', { kind: 'not', condition: FALSE }),
-      statement('', { kind: 'ok', step: 2 }),
+      statement(''),
       statement('SELECT 3', { kind: 'and', conditions: [TRUE, { kind: 'ok', step: 3 }] }),
     ],
   });
-  assert.equal(asRead(begun.slice(0, 3), false).isOpen, true);
-  assert.equal(asRead([statement('SELECT 1')], true).isOpen, true);
+  assert.equal(asRead(begun.slice(0, 3), false).mayBeOpen, true);
+  assert.equal(asRead([statement('SELECT 1')], true).mayBeOpen, true);
 });
 
 test('matching SQL with long runs of spaces takes linear time', () => {

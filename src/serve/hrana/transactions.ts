@@ -1,6 +1,8 @@
 /** Helpers that recognize and rewrite transaction statements, such as BEGIN and COMMIT. */
 
 import type { Condition, Statement } from '../../command/command.ts';
+import type { HranaResult } from '../../result/hrana-results.ts';
+import { HranaError } from './error.ts';
 
 const READ_ONLY_BEGIN = /^\s*begin\s+(?:transaction\s+)?readonly\s*(?:;\s*)?$/i;
 const CONCURRENT_BEGIN = /^(\s*begin\s+)concurrent\b/i;
@@ -9,6 +11,21 @@ const BEGIN =
 const END = /^\s*(?:commit|end|rollback)(?:\s+transaction)?\s*(?:;\s*)?$/i;
 const MAY_END = /\b(?:commit|end|release|rollback)\b/i;
 const MAY_BEGIN = /\b(?:begin|savepoint)\b/i;
+
+/** Conditions have no literals, so true is an empty `and`, and false is an empty `or`. */
+const TRUE: Condition = { kind: 'and', conditions: [] };
+const FALSE: Condition = { kind: 'or', conditions: [] };
+
+/** Limits `Autocommit.steps`, because each step enlarges every later `autocommit` test. */
+const CONDITIONAL_STEPS_MAX = 8;
+
+/** The transaction state at one position in a batch. */
+interface Autocommit {
+  /** Holds if no transaction is open. */
+  readonly condition: Condition;
+  /** The number of statements that `condition` refers to. */
+  readonly steps: number;
+}
 
 /** Rewrites libSQL's `BEGIN CONCURRENT` to `BEGIN IMMEDIATE`: quorlite has a single writer. */
 export function withoutConcurrent(statement: Statement): Statement {
@@ -56,23 +73,43 @@ export function insideOf(statements: readonly Statement[]): readonly Statement[]
  * is replaced with an empty statement, so that the other statements keep their array indexes.
  *
  * The argument `isOpen` says whether a transaction is open before the first statement. The returned
- * `isOpen` says whether one is open after the last.
+ * `mayBeOpen` says whether one may be open after the last; see `endsInAutocommit`.
+ *
+ * @throws {HranaError} if an `autocommit` test depends on too many conditional statements
  */
 export function asRead(
   statements: readonly Statement[],
   isOpen: boolean,
-): { readonly statements: readonly Statement[]; readonly isOpen: boolean } {
-  let open = isOpen;
-  const read = statements.map((given) => {
+): { readonly statements: readonly Statement[]; readonly mayBeOpen: boolean } {
+  let autocommit: Autocommit = { condition: isOpen ? FALSE : TRUE, steps: 0 };
+  const endsSinceBegin = new Set<number>();
+  const read = statements.map((given, step) => {
     const { condition } = given;
     const statement =
-      condition === undefined ? given : { ...given, condition: settle(condition, !open) };
+      condition === undefined ? given : { ...given, condition: settle(condition, autocommit) };
     const begins = BEGIN.test(given.sql);
     if (!begins && !END.test(given.sql)) return statement;
-    open = begins;
+    if (begins) endsSinceBegin.clear();
+    else endsSinceBegin.add(step);
+    autocommit =
+      condition === undefined || endsSinceBegin.has(unlessStep(condition))
+        ? { condition: begins ? FALSE : TRUE, steps: 0 }
+        : afterConditional(autocommit, step, begins);
     return { ...statement, sql: '' };
   });
-  return { statements: read, isOpen: open };
+  return { statements: read, mayBeOpen: autocommit.condition !== TRUE };
+}
+
+/** Returns whether no transaction is open after a read, given the results of its statements. */
+export function endsInAutocommit(
+  statements: readonly Statement[],
+  results: readonly HranaResult[],
+  wasOpen: boolean,
+): boolean {
+  const last = statements.findLast(
+    ({ sql }, at) => results[at]?.kind !== 'skipped' && (BEGIN.test(sql) || END.test(sql)),
+  );
+  return last === undefined ? !wasOpen : END.test(last.sql);
 }
 
 /**
@@ -83,25 +120,40 @@ function alwaysEnds(statements: readonly Statement[]): boolean {
   const ends = statements.map(({ sql }) => END.test(sql));
   return statements.some(({ condition }, at) => {
     if (ends[at] !== true) return false;
-    if (condition === undefined) return true;
-    const negated = condition.kind === 'not' ? condition.condition : null;
-    return negated?.kind === 'ok' && ends[negated.step] === true;
+    return condition === undefined || ends[unlessStep(condition)] === true;
   });
 }
 
-/**
- * Replaces each `autocommit` test in `condition` with the constant `isAutocommit`. Conditions have
- * no literals, so true is written as an empty `and`, and false as an empty `or`.
- */
-function settle(condition: Condition, isAutocommit: boolean): Condition {
+/** Returns N if `condition` means "unless step N succeeded", and otherwise -1. */
+function unlessStep(condition: Condition): number {
+  const negated = condition.kind === 'not' ? condition.condition : null;
+  return negated?.kind === 'ok' ? negated.step : -1;
+}
+
+/** Returns the state after a BEGIN, COMMIT or ROLLBACK that may be skipped. */
+function afterConditional(before: Autocommit, step: number, begins: boolean): Autocommit {
+  const ran: Condition = { kind: 'ok', step };
+  const condition: Condition = begins
+    ? { kind: 'and', conditions: [before.condition, { kind: 'not', condition: ran }] }
+    : { kind: 'or', conditions: [before.condition, ran] };
+  return { condition, steps: before.steps + 1 };
+}
+
+/** Replaces each `autocommit` test in `condition`, because a read request cannot evaluate it. */
+function settle(condition: Condition, autocommit: Autocommit): Condition {
   switch (condition.kind) {
     case 'autocommit':
-      return { kind: isAutocommit ? 'and' : 'or', conditions: [] };
+      if (autocommit.steps <= CONDITIONAL_STEPS_MAX) return autocommit.condition;
+      throw new HranaError(
+        'TOO_LARGE',
+        `Cannot test is_autocommit after more than ${CONDITIONAL_STEPS_MAX} conditional ` +
+          'BEGIN, COMMIT or ROLLBACK statements in a read-only batch. Split the batch',
+      );
     case 'not':
-      return { kind: 'not', condition: settle(condition.condition, isAutocommit) };
+      return { kind: 'not', condition: settle(condition.condition, autocommit) };
     case 'and':
     case 'or': {
-      const conditions = condition.conditions.map((part) => settle(part, isAutocommit));
+      const conditions = condition.conditions.map((part) => settle(part, autocommit));
       return { kind: condition.kind, conditions };
     }
     default:

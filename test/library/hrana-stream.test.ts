@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Condition } from '../../src/command/command.ts';
+import type { ReadRequest } from '../../src/db/request.ts';
+import { Client } from '../../src/execute/client.suite.ts';
+import { DEFAULT_LIMITS } from '../../src/execute/work.ts';
+import { Stream, type StreamOptions } from '../../src/serve/hrana/stream.ts';
+
+type Step = readonly [sql: string, condition?: Condition];
+
+const BEGIN: Step = ['BEGIN READONLY'];
+const COMMIT: Step = ['COMMIT', { kind: 'ok', step: 1 }];
+const ROLLBACK: Step = ['ROLLBACK', { kind: 'not', condition: { kind: 'autocommit' } }];
+
+const client = new Client();
+
+/** Runs a batch. Returns the outcome of its last step, and what became of its snapshot. */
+async function run(...steps: readonly Step[]): Promise<string> {
+  let snapshot = 'none';
+  const query = ({ work, mayStayOpen = false }: ReadRequest): Promise<object> => {
+    if (mayStayOpen) snapshot = 'kept';
+    const { results } = client.runner.run({ ...work, mode: 'read' }, DEFAULT_LIMITS);
+    return Promise.resolve({ body: results, transaction: mayStayOpen ? 'token' : null });
+  };
+  const stream = new Stream({
+    database: { query, abandon: () => (snapshot = 'released') },
+    access: () => ({ permits: () => true, rightsOn: () => undefined }),
+    inFlight: { run: (call: () => unknown) => call() },
+    transaction: null,
+  } as unknown as StreamOptions);
+  const statements = steps.map(([sql, condition]) => {
+    const plain = { sql, positional: [], named: [] };
+    return condition === undefined ? plain : { ...plain, condition };
+  });
+  const results = await stream.run({ statements, wantsRows: true }, { mayStayOpen: true });
+  assert.equal(stream.transaction !== null, snapshot === 'kept');
+  return [results.at(-1)?.kind, snapshot].join(' ');
+}
+
+test('a skipped statement neither begins nor ends a read-only transaction', async () => {
+  assert.equal(await run(BEGIN, ['bad'], COMMIT), 'skipped kept');
+  assert.equal(await run(BEGIN, ['bad'], COMMIT, ROLLBACK), 'result released');
+  assert.equal(await run(BEGIN, ['SELECT 1'], COMMIT, ROLLBACK), 'skipped released');
+  assert.equal(await run(['bad'], [BEGIN[0], { kind: 'ok', step: 0 }]), 'skipped released');
+});
+
+test('a read-only transaction that is certain to end keeps no snapshot', async () => {
+  const rollback: Step = ['ROLLBACK', { kind: 'not', condition: { kind: 'ok', step: 2 } }];
+  assert.equal(await run(BEGIN, ['SELECT 1'], COMMIT, rollback), 'skipped none');
+  assert.equal(await run(BEGIN, ['SELECT 1'], COMMIT, BEGIN, rollback), 'skipped kept');
+});
+
+test('an autocommit test in a read may depend on only a few conditional statements', async () => {
+  const commits = Array.from({ length: 9 }, () => COMMIT);
+  await assert.rejects(run(BEGIN, ['bad'], ...commits, ROLLBACK), { code: 'TOO_LARGE' });
+});
