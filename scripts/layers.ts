@@ -96,7 +96,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
 
   // Maintains the table that lists all databases. Imports `result` to read that table, and
   // `machine` to read it while the node is stopped. Imports `raft` and `host` to create replication
-  // groups, `api` for file helpers, and `execute` to name SQLite's table-valued functions.
+  // groups, and `api` for file helpers.
   catalog: {
     imports: [
       'base',
@@ -104,7 +104,6 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'chain',
       'command',
       'result',
-      'execute',
       'access',
       'machine',
       'host',

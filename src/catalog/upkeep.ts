@@ -3,7 +3,6 @@ import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
-import { BUILT_IN } from '../execute/schema.ts';
 import type { Index } from '../raft/entry.ts';
 import { ask, run } from './ask.ts';
 import type { Followed } from './followed.ts';
