@@ -15,6 +15,7 @@ import { type LocalCluster, makeLocalCluster } from '../../src/cli/local-cluster
 import { connect } from '../../src/client/index.ts';
 import type { Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { STABLE_LEADER } from '../fault/cluster.ts';
 import { ObjectStorage, skip } from './object-storage.ts';
 
 /** A generous timeout, because large writes and uploads are slow on a busy machine. */
@@ -49,7 +50,7 @@ async function makeCluster(option: string, fields: object): Promise<LocalCluster
     force_path_style: true,
   };
   await writeFile(file, JSON.stringify({ version: 1, type: 's3', sub, ...fields }));
-  const args = ['--log-level', 'error', `--${option}`, file];
+  const args = [...STABLE_LEADER, '--log-level', 'error', `--${option}`, file];
   const events = { onLine: () => undefined, onExit: () => undefined };
   return makeLocalCluster({ nodes: 3, directory: null, args, events });
 }

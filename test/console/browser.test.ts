@@ -10,7 +10,8 @@ import { after, before, test } from 'node:test';
 
 import { chromium } from 'playwright-core';
 
-import { FaultCluster, loopbackSpecs } from '../fault/cluster.ts';
+import { until } from '../cluster/nodes.ts';
+import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
 import { CHROMIUM, Visitor } from './visitor.ts';
 
 const BUILD = path.join(import.meta.dirname, '../../dist/console');
@@ -29,7 +30,7 @@ before(async () => {
   const start = async (): Promise<void> => {
     cluster = resources.use(
       await FaultCluster.start(async (directory) =>
-        (await loopbackSpecs(directory)).map((spec) => ({
+        (await stableSpecs(directory)).map((spec) => ({
           ...spec,
           command: 'sidecar',
           args: [...spec.args, '--db', `${spec.directory}.db`, '--shards', '2'],
@@ -137,8 +138,12 @@ inBrowser('the editor shows exact values, name completions and query plans', asy
     'Control+Shift+Enter',
   );
   await user.sees('USING INDEX city_name');
-  await user.run('SELECT city.f', 'l');
-  await user.page.getByRole('option', { name: 'flag' }).waitFor();
+  // The editor loads the new names in the background, and offers them only on a keystroke.
+  await until('the column name to be offered', async () => {
+    await user.run('SELECT city.f', 'l');
+    const offered = user.page.getByRole('option', { name: 'flag' }).waitFor({ timeout: 3000 });
+    return offered.catch(() => null);
+  });
   await user.shoot('plan');
 });
 
@@ -165,6 +170,7 @@ inBrowser('the Changes page shows exact values and catches up after a pause', as
   await user.go('changes/shop');
   await user.press('Record changes');
   await user.sees(/^Live$/);
+  await cluster.syncSettings();
   await write("UPDATE city SET name = 'Oslo' WHERE id > 1");
   await user.sees('9007199254740993');
   await user.press('Pause');
@@ -253,6 +259,7 @@ inBrowser('users sign in, and see what their rights allow', async () => {
   await user.go('schema');
   await user.sees('for the whole database');
   await user.go('sql');
+  await user.page.locator('.cm-content').waitFor();
   assert.deepEqual(await user.page.locator('option').allTextContents(), ['shop']);
   await user.run('SELECT name FROM city');
   await user.sees('Bergen');

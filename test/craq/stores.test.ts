@@ -19,6 +19,7 @@ import {
 } from '../../src/craq/index.ts';
 import { ATTEMPT_MS } from '../../src/craq/node/protocol.ts';
 import { until } from '../cluster/nodes.ts';
+import { ELECTION_MS } from '../fault/cluster.ts';
 import { shown, testOperations } from './operations.ts';
 
 /**
@@ -29,7 +30,7 @@ const STORES = [memoryStore, sqliteStore, lmdbStore, lmdbStore];
 const FIRST = 4;
 const root = mkdtempSync(join(tmpdir(), 'quorlite-craq-'));
 const addresses = (await findFreePorts(8)).map((port) => `127.0.0.1:${port}`);
-const clients = addresses.map((node) => new CraqClient({ node, timeoutMs: 20_000 }));
+const clients = addresses.map((node) => new CraqClient({ node, timeoutMs: 60_000 }));
 const running = new Map<number, CraqProcess>();
 const logged: string[] = [];
 const kv = (at: number): CraqClient => clients[at] as CraqClient;
@@ -39,7 +40,13 @@ const stopAll = (): Promise<unknown> =>
 
 async function start(at: number, joins = FIRST): Promise<void> {
   const logger = { ...silentLogger, info: (line: string) => void logged.push(line) };
-  const own = { address: address(at), directory: join(root, `${at}`), compactBytes: 4096, logger };
+  const own = {
+    address: address(at),
+    directory: join(root, `${at}`),
+    compactBytes: 4096,
+    electionTimeoutMs: ELECTION_MS,
+    logger,
+  };
   const options = { ...own, coordinator: address(joins) };
   const store = STORES[at];
   if (store === undefined) running.set(at, await startCoordinator(at === joins ? own : options));

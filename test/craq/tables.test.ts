@@ -5,6 +5,7 @@ import { connect, type Quorlite } from '../../src/client/index.ts';
 import { chainOf, type KeyValue, openKeyValue } from '../../src/craq/index.ts';
 import { ChainTable } from '../../src/craq/table/chain-table.ts';
 import { until } from '../cluster/nodes.ts';
+import { ELECTION_MS } from '../fault/cluster.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { shown, testOperations, upTo } from './operations.ts';
 
@@ -15,7 +16,7 @@ const kv = (at: number): KeyValue => clients[at % clients.length] as KeyValue;
 const KEYS = upTo(12).map((at) => `k${at}`);
 
 before(async () => {
-  cluster = await LibraryCluster.start(3, { electionTimeoutMs: 2000 });
+  cluster = await LibraryCluster.start(3, { electionTimeoutMs: ELECTION_MS });
   remote = connect({ nodes: cluster.urls });
   const options = { chains: 2, chain: { length: 2 } };
   const handles = [cluster.node(0), cluster.node(1), remote];

@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { ROOT } from '../../scripts/root.ts';
 import { open } from '../../src/index.ts';
 import { isAlive, MAIN } from '../cluster/program.ts';
+import { ELECTION_MS } from '../fault/cluster.ts';
 import type { Block, Page } from './pages.ts';
 import { findPortRange, replacePorts } from './ports.ts';
 
@@ -104,6 +105,7 @@ async function runScript(script: string, directory: string, firstPort: number): 
       NODE_OPTIONS: `--import ${import.meta.resolve('./preload.ts')}`,
       NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/quorlite-docs'),
       QUORLITE_TEST_BUILT: process.env['QUORLITE_TEST_BUILT'],
+      QUORLITE_ELECTION_TIMEOUT: `${ELECTION_MS}ms`,
       DOCS_FIRST_PORT: String(firstPort),
     },
   });
@@ -128,7 +130,9 @@ async function startCluster(
     const id = `n${at + 1}`;
     const directory = join(root, 'quorlite-dev', id);
     const http = { listen: address(2 * at) };
-    return stack.use(await open({ id, directory, listen, peers, http }));
+    return stack.use(
+      await open({ id, directory, listen, peers, http, electionTimeoutMs: ELECTION_MS }),
+    );
   });
   const [db] = await Promise.all(opening);
   await db?.execute(TABLE);

@@ -5,15 +5,13 @@ import { test } from 'node:test';
 
 import { connect } from '../../src/client/index.ts';
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs } from './cluster.ts';
+import { FaultCluster } from './cluster.ts';
 import { numberIn, read } from './sql.ts';
 
 const COUNT = 'SELECT count(*) FROM t';
 
 test('a chain of real processes', async (t) => {
-  await using cluster = await FaultCluster.start((directory) =>
-    loopbackSpecs(directory, ['--election-timeout', '2s']),
-  );
+  await using cluster = await FaultCluster.start();
   await using db = connect({ nodes: [cluster.url(1)], discover: false });
   const order = cluster.nodes.map(({ spec }) => spec.id);
   const whole = (): Promise<true> =>
@@ -21,6 +19,9 @@ test('a chain of real processes', async (t) => {
       const all = await db.databases.list();
       return all.every(({ chain }) => chain?.order.join() === order.join()) || null;
     });
+  // The tail refuses reads until it learns that it is a member again.
+  const countOnTail = (): Promise<number> =>
+    until('the tail to answer', async () => numberIn(await read(cluster.url(2), 'weak', COUNT)));
   await db.execute`CREATE TABLE t(x)`;
   await db.databases.configure('main', { protocol: 'chain', chain: { order } });
   await db.databases.create('other', { protocol: 'chain', chain: { order } });
@@ -49,7 +50,7 @@ test('a chain of real processes', async (t) => {
     for (const text of answers)
       assert.match(text, /may have been removed|not in the replication chain|stale read/);
     await whole();
-    assert.equal(numberIn(await read(cluster.url(2), 'weak', COUNT)), 3);
+    assert.equal(await countOnTail(), 3);
   });
 
   await t.test("a node with another chain's data stops, and says what to do", async () => {
@@ -66,6 +67,6 @@ test('a chain of real processes', async (t) => {
     rmSync(main, { recursive: true });
     await cluster.restart(2);
     await whole();
-    assert.equal(numberIn(await read(cluster.url(2), 'weak', COUNT)), 3);
+    assert.equal(await countOnTail(), 3);
   });
 });

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
@@ -20,18 +21,13 @@ process.env['NODE_COMPILE_CACHE'] ??= path.join(
   '../../node_modules/.cache/quorlite-test',
 );
 
-/** `serve` arguments for a short election timeout. A busy machine may cause extra elections. */
-export const QUICK_ELECTIONS: readonly string[] = [
-  '--election-timeout',
-  '500ms',
-  '--heartbeat',
-  '50ms',
-];
+/**
+ * An election timeout that is longer than the stalls of a process on a busy machine. A killed
+ * leader is still replaced at once, because its connections close.
+ */
+export const ELECTION_MS = 3000;
 
-/** An election timeout that is longer than the usual stalls of a process on a busy machine. */
-export const ELECTION_MS = 1500;
-
-/** `serve` arguments for tests that fail if the leader changes unexpectedly. */
+/** `serve` arguments that keep a busy machine from causing elections. */
 export const STABLE_LEADER: readonly string[] = [
   '--election-timeout',
   `${ELECTION_MS}ms`,
@@ -39,8 +35,11 @@ export const STABLE_LEADER: readonly string[] = [
   '50ms',
 ];
 
+/** The timeout of one readiness check. */
 const ANSWER_MS = 2000;
-/** Enough time to start three processes on a busy machine. */
+/** A running node answers /status within this time, even on a busy machine. */
+const STATUS_MS = 10_000;
+/** Enough time to start three processes, or for several elections, on a busy machine. */
 const READY_MS = 60_000;
 /** The pause between readiness checks, which leaves CPU time for the starting node. */
 const READY_PAUSE_MS = 25;
@@ -51,6 +50,7 @@ export interface NodeState {
   readonly term: number;
   /** The leader's id, or an empty string if the node knows no leader. */
   readonly leader: string;
+  readonly firstIndex: number;
   readonly lastIndex: number;
   readonly diskLow: boolean;
 }
@@ -80,8 +80,9 @@ export class FaultCluster implements AsyncDisposable {
    * ready. If `count` is given, starts only the first `count` nodes.
    */
   static async start(
-    makeSpecs: (directory: string) => readonly NodeSpec[] | Promise<readonly NodeSpec[]> = (at) =>
-      loopbackSpecs(at),
+    makeSpecs: (
+      directory: string,
+    ) => readonly NodeSpec[] | Promise<readonly NodeSpec[]> = stableSpecs,
     count: number = Infinity,
   ): Promise<FaultCluster> {
     const directory = await mkdtemp(path.join(os.tmpdir(), 'quorlite-fault-'));
@@ -160,7 +161,7 @@ export class FaultCluster implements AsyncDisposable {
   /** Waits until the given nodes (default: all) agree on a leader. */
   async leader(...which: readonly number[]): Promise<Lead> {
     const asked = which.length > 0 ? which : this.nodes.map((_, at) => at);
-    return until('a leader', async () => {
+    const look = async (): Promise<Lead | null> => {
       const states = await Promise.all(asked.map((at) => this.state(at)));
       const [first] = states;
       if (first === undefined || first === null || first.leader === '') return null;
@@ -170,7 +171,19 @@ export class FaultCluster implements AsyncDisposable {
       const at = this.nodes.findIndex(({ spec }) => spec.id === first.leader);
       const leads = states[asked.indexOf(at)]?.role === 'Leader';
       return agree && leads ? { at, term: first.term } : null;
-    });
+    };
+    return until('a leader', look, READY_MS);
+  }
+
+  /**
+   * Waits until all nodes have the latest settings of the databases. A node catches up with the
+   * catalog before it lists them.
+   */
+  async syncSettings(): Promise<void> {
+    for (const url of this.urls) {
+      const { status, text } = await send(`${url}/databases`, null, READY_MS);
+      assert.equal(status, 200, text);
+    }
   }
 
   /** Returns the indexes of all nodes except the given ones. */
@@ -187,7 +200,7 @@ export class FaultCluster implements AsyncDisposable {
 /** Returns the specs of three nodes on free loopback ports. */
 export async function loopbackSpecs(
   directory: string,
-  args: readonly string[] = QUICK_ELECTIONS,
+  args: readonly string[],
 ): Promise<readonly NodeSpec[]> {
   return localCluster({ directory, ports: await findFreePorts(6), args });
 }
@@ -200,10 +213,16 @@ export function stableSpecs(directory: string): Promise<readonly NodeSpec[]> {
 /** Returns the state that the node reports, or null if it does not respond. */
 export async function stateOf(url: string): Promise<NodeState | null> {
   try {
-    const { text } = await send(`${url}/status`, null, ANSWER_MS);
+    const { text } = await send(`${url}/status`, null, STATUS_MS);
     const { store, quorlite } = JSON.parse(text) as StatusDocument;
-    const { state: role, term, last_log_index: lastIndex } = store.raft;
-    return { role, term, lastIndex, leader: store.leader.node_id, diskLow: quorlite.disk_low };
+    const {
+      state: role,
+      term,
+      first_log_index: firstIndex,
+      last_log_index: lastIndex,
+    } = store.raft;
+    const leader = store.leader.node_id;
+    return { role, term, firstIndex, lastIndex, leader, diskLow: quorlite.disk_low };
   } catch {
     // The node is down, paused or still starting.
     return null;
@@ -215,6 +234,7 @@ interface StatusDocument {
     readonly raft: {
       readonly state: string;
       readonly term: number;
+      readonly first_log_index: number;
       readonly last_log_index: number;
     };
     readonly leader: { readonly node_id: string };

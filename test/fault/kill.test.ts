@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs, stableSpecs, stateOf } from './cluster.ts';
+import { FaultCluster, loopbackSpecs, stateOf } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
@@ -81,7 +81,7 @@ test('L13: kill -9 of all nodes under load loses no acknowledged write', async (
 });
 
 test('R10: a killed follower still has the entries that it acknowledged', async () => {
-  await using cluster = await FaultCluster.start(stableSpecs);
+  await using cluster = await FaultCluster.start();
   const { at: leader } = await cluster.leader();
   const [follower = -1, sleeper = -1] = cluster.others(leader);
   assert.ok(isAcknowledged(await write(cluster.url(leader), ['CREATE TABLE t (id INTEGER)'])));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from './cluster.ts';
+import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { ask } from './sql.ts';
 
 const DATABASES = ['main', 'shop'];
@@ -10,7 +10,7 @@ const DATABASES = ['main', 'shop'];
 /** Starts three nodes with `--leave-on-stop`, and two databases with one row each. */
 async function start(): Promise<FaultCluster> {
   const cluster = await FaultCluster.start((directory) =>
-    loopbackSpecs(directory, [...QUICK_ELECTIONS, '--leave-on-stop']),
+    loopbackSpecs(directory, [...STABLE_LEADER, '--leave-on-stop']),
   );
   const url = cluster.url(0);
   assert.equal((await fetch(`${url}/databases/shop`, { method: 'PUT' })).status, 200);

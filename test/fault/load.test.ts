@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, stableSpecs } from './cluster.ts';
+import { FaultCluster } from './cluster.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
 /** The number of database uploads to interrupt. Set `LOADS=50` for a longer run. */
@@ -64,7 +64,7 @@ async function settled(cluster: FaultCluster): Promise<void> {
 }
 
 test(`${LOADS} interrupted loads each leave the old or the complete new content`, async () => {
-  await using cluster = await FaultCluster.start(stableSpecs);
+  await using cluster = await FaultCluster.start();
   let mark = 0;
   const first = await load(cluster.url(0), makeFile(cluster.directory, 0), AbortSignal.any([]));
   assert.equal(first, true);
@@ -105,7 +105,7 @@ test(`${LOADS} interrupted loads each leave the old or the complete new content`
 });
 
 test('after a load, writes made right after a full restart are kept', async () => {
-  await using cluster = await FaultCluster.start(stableSpecs);
+  await using cluster = await FaultCluster.start();
   const file = makeFile(cluster.directory, 1);
   assert.equal(await load(cluster.url(0), file, AbortSignal.any([])), true);
   const written: number[] = [];

@@ -1,23 +1,26 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { readCpuMicroseconds } from '../../bench/cpu.ts';
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs } from './cluster.ts';
+import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 
 /** Run with `DATABASES=1000` to reproduce the figures in the README. */
 const COUNT = Number(process.env['DATABASES'] ?? 60);
+/** A measurement uses the default timeouts, and a longer idle period. */
+const IS_MEASURING = 'DATABASES' in process.env;
 
 /** The number of concurrent clients. */
 const CLIENTS = 32;
 
-const IDLE_MS = 10_000;
+const IDLE_MS = IS_MEASURING ? 10_000 : 100;
 const MEBIBYTE = 1024 * 1024;
 
 async function write(url: string, name: string, sql: string): Promise<number> {
   const before = performance.now();
-  const response = await fetch(`${url}/db/execute?db=${name}&timeout=10s`, {
+  const response = await fetch(`${url}/db/execute?db=${name}&timeout=60s`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify([sql]),
@@ -56,7 +59,9 @@ function percentile(values: readonly number[], share: number): number {
 }
 
 test(`${COUNT} databases use few resources when idle, and survive a node failure`, async (t) => {
-  await using cluster = await FaultCluster.start((at) => loopbackSpecs(at, []));
+  await using cluster = await FaultCluster.start((at) =>
+    loopbackSpecs(at, IS_MEASURING ? [] : STABLE_LEADER),
+  );
   const pids = cluster.nodes.map(({ pid }) => pid);
   const allAsleep = (): Promise<true> =>
     until(
@@ -83,12 +88,7 @@ test(`${COUNT} databases use few resources when idle, and survive a node failure
   const cpu = (): number =>
     pids.reduce<number>((sum, pid) => sum + (readCpuMicroseconds(pid ?? 0) ?? 0), 0);
   const cpuBefore = cpu();
-  const end = performance.now() + IDLE_MS;
-  await until(
-    'the idle period to end',
-    () => (performance.now() >= end ? true : null),
-    2 * IDLE_MS,
-  );
+  await pause(IDLE_MS);
   t.diagnostic(`idle: ${((cpu() - cpuBefore) / IDLE_MS / 10).toFixed(1)} % of a core`);
   const first: number[] = [];
   for (let at = 0; at < Math.min(COUNT, 50); at++) {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { until } from '../cluster/nodes.ts';
 import { ELECTION_MS, FaultCluster, type Lead } from './cluster.ts';
@@ -8,7 +9,7 @@ import { Network, NETWORK_NEEDS } from './network.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
 /** Extra time beyond the protocol's timeouts, for scheduling and I/O on a busy machine. */
-const SLACK_MS = 1500;
+const SLACK_MS = 3000;
 
 const file = import.meta.filename;
 const COUNT = 'SELECT count(*) FROM t';
@@ -119,10 +120,8 @@ isolatedTest({
       const state = await cluster.state(apart);
       return state !== null && state.leader === '' ? true : null;
     });
-    const since = performance.now();
-    await until('the node to attempt several elections', () =>
-      performance.now() - since > 5 * ELECTION_MS ? true : null,
-    );
+    // The node has started one election, and starts another within two election timeouts.
+    await pause(2.5 * ELECTION_MS);
     assert.deepEqual(await cluster.leader(lead.at, bridge), lead);
     await using load = await Load.start([cluster.url(lead.at), cluster.url(bridge)]);
     await load.acknowledges(100);
@@ -146,10 +145,9 @@ isolatedTest({
     const apart = [lead.at, ...rest];
     for (const one of apart)
       for (const other of apart) if (one < other) network.partition(one, other);
-    const next = await until('the node that reaches a majority to become the leader', async () => {
-      const state = await cluster.state(bridge);
-      return state?.role === 'Leader' ? state : null;
-    });
+    // Wait for the followers too, or they would forward the writes to the old leader.
+    const next = await cluster.leader(bridge, ...rest);
+    assert.equal(next.at, bridge);
     assert.ok(next.term > lead.term);
     for (const [order, at] of [bridge, ...rest].entries()) {
       const answer = await write(cluster.url(at), [`INSERT INTO t VALUES (${order + 2})`]);

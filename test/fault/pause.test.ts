@@ -1,19 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 
 import { until } from '../cluster/nodes.ts';
-import { ELECTION_MS, FaultCluster, stableSpecs } from './cluster.ts';
+import { ELECTION_MS, FaultCluster } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
 
-/** Waits for three election timeouts. */
-async function longerThanAnElection(): Promise<void> {
-  const end = performance.now() + 3 * ELECTION_MS;
-  await until('three election timeouts to pass', () => (performance.now() >= end ? true : null));
-}
+/** Longer than any election timer, which runs for less than two election timeouts. */
+const PAUSE_MS = 2 * ELECTION_MS + 100;
 
 test('D1, E15: a leader that was paused returns no stale data when it resumes', async () => {
-  await using cluster = await FaultCluster.start(stableSpecs);
+  await using cluster = await FaultCluster.start();
   const { at: old } = await cluster.leader();
   const others = cluster.others(old);
   const setUp = ['CREATE TABLE t (id INTEGER PRIMARY KEY)', 'INSERT INTO t VALUES (1)'];
@@ -30,12 +28,12 @@ test('D1, E15: a leader that was paused returns no stale data when it resumes', 
 });
 
 test('E15: a follower that resumes after a long pause causes no election', async () => {
-  await using cluster = await FaultCluster.start(stableSpecs);
+  await using cluster = await FaultCluster.start();
   const before = await cluster.leader();
   await using load = await Load.start([cluster.url(before.at)]);
   for (const at of cluster.others(before.at)) {
     cluster.signal(at, 'SIGSTOP');
-    await longerThanAnElection();
+    await pause(PAUSE_MS);
     const missed = await cluster.state(before.at);
     cluster.signal(at, 'SIGCONT');
     await until('the follower to catch up', async () => {
@@ -49,7 +47,7 @@ test('E15: a follower that resumes after a long pause causes no election', async
 });
 
 test('/status responds while the other nodes are paused', async () => {
-  await using cluster = await FaultCluster.start(stableSpecs);
+  await using cluster = await FaultCluster.start();
   const { at: leader } = await cluster.leader();
   for (const at of cluster.others(leader)) cluster.signal(at, 'SIGSTOP');
   const leaving = new AbortController();

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
 
-import { FaultCluster, loopbackSpecs } from './cluster.ts';
+import { FaultCluster, stableSpecs } from './cluster.ts';
 import { isolatedTest, run } from './isolated.ts';
 import { Load } from './load.ts';
 
@@ -69,7 +69,7 @@ isolatedTest({
     'truncate --size 16M $d/i; mkfs.ext4 -q -F $d/i; mount -o loop $d/i $d/m',
   scenario: async () => {
     await using disk = await PowerlessDisk.make();
-    const specs = await loopbackSpecs(disk.at);
+    const specs = await stableSpecs(disk.at);
     await using cluster = await FaultCluster.start(() => specs);
     const canary = path.join(disk.at, 'canary');
     for (let round = 0; round < 3; round++) {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
-import { FaultCluster, stableSpecs } from './cluster.ts';
+import { FaultCluster } from './cluster.ts';
 import { ask } from './sql.ts';
 
 const COUNT = 'SELECT count(*) FROM t';
@@ -41,7 +41,7 @@ async function recover(directory: string, ...args: readonly string[]): Promise<R
 }
 
 test('recover turns one of three nodes into a joinable cluster with its data', async () => {
-  await using cluster = await FaultCluster.start(stableSpecs);
+  await using cluster = await FaultCluster.start();
   const [first = '', second = '', third = ''] = cluster.urls;
   const [kept, lost, old] = cluster.nodes.map(({ spec }) => spec.directory) as [
     string,

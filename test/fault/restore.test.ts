@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from './cluster.ts';
+import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { Load } from './load.ts';
 
 /** `serve` arguments that keep the log so short that a node that was down needs a snapshot. */
@@ -27,7 +27,7 @@ async function startOutdated(): Promise<Outdated> {
   await using undo = new AsyncDisposableStack();
   const cluster = undo.use(
     await FaultCluster.start((directory) =>
-      loopbackSpecs(directory, [...QUICK_ELECTIONS, ...SHORT_LOG, '--log-level', 'info']),
+      loopbackSpecs(directory, [...STABLE_LEADER, ...SHORT_LOG, '--log-level', 'info']),
     ),
   );
   const { at: leader } = await cluster.leader();
@@ -35,7 +35,14 @@ async function startOutdated(): Promise<Outdated> {
   const load = undo.use(await Load.start(cluster.urls));
   await load.acknowledges(50);
   await cluster.kill(away);
+  const { lastIndex } = (await cluster.state(leader)) ?? assert.fail('the leader did not answer');
   await load.acknowledges(400);
+  // Compaction waits for a checkpoint, which runs in the background.
+  for (const at of cluster.others(away))
+    await until('the log to be compacted', async () => {
+      const state = await cluster.state(at);
+      return state !== null && state.firstIndex > lastIndex + 1 ? true : null;
+    });
   await load.stop();
   const folder = path.join(cluster.node(away).spec.directory, 'databases', '1');
   const kept = undo.move();

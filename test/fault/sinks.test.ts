@@ -52,14 +52,16 @@ test('a sink receives every row in order despite sink and leader failures', asyn
   const received = new Received();
   let requests = 0;
   const receiver = createServer((request, response) => {
-    void text(request).then((body) => {
+    const answer = (body: string): void => {
       // Reject every fourth request. Also answer 503 to some requests after storing their rows, so
       // that the sink sends duplicates.
       const isTaken = ++requests % 4 > 0;
       if (isTaken) for (const one of JSON.parse(body) as Transaction[]) received.take(one);
       response.statusCode = isTaken && requests % 3 > 0 ? 202 : 503;
       response.end('no');
-    });
+    };
+    // The request is aborted if the leader is killed while sending it.
+    void text(request).then(answer, () => response.destroy());
   }).listen(0, '127.0.0.1');
   t.after(() => receiver.close());
   await once(receiver, 'listening');
@@ -69,6 +71,7 @@ test('a sink receives every row in order despite sink and leader failures', asyn
   // An unreachable sink, which must not block writes.
   const dead = { url: 'http://127.0.0.1:1/' };
   await db.databases.configure('main', { sinks: { file, http, dead } });
+  await cluster.syncSettings();
   await db.batch(['CREATE TABLE row (id INTEGER PRIMARY KEY)', 'CREATE TABLE other (a)']);
   for (let row = 1; row <= ROWS; row++) {
     await db.batch(['INSERT INTO row DEFAULT VALUES', 'INSERT INTO other VALUES (1)']);
@@ -111,6 +114,7 @@ test('NATS JetStream receives every row once, even across an outage', async () =
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });
   const sinks = { nats: { url: `${nats.url}/shop`, retryMs: 50, retryMaxMs: 100 } };
   await db.databases.configure('main', { sinks });
+  await cluster.syncSettings();
   await db.execute('CREATE TABLE row (id INTEGER PRIMARY KEY)');
   for (let row = 1; row <= ROWS; row++) {
     await db.execute('INSERT INTO row DEFAULT VALUES');

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { FaultCluster, loopbackSpecs } from './cluster.ts';
+import { FaultCluster } from './cluster.ts';
 import { Load } from './load.ts';
 
 const TRANSFERS = 100;
 
 test('D10: each write is applied once during repeated leadership transfers', async () => {
-  await using cluster = await FaultCluster.start((directory) => loopbackSpecs(directory));
+  await using cluster = await FaultCluster.start();
   await using load = await Load.start(cluster.urls);
   let moved = 0;
   for (let asked = 0; asked < TRANSFERS; asked++) {

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 
-import { QUICK_ELECTIONS } from '../fault/cluster.ts';
+import { STABLE_LEADER } from '../fault/cluster.ts';
 import { NatsServer } from '../fault/nats.ts';
 import { contentOf, rowsOf } from './content.ts';
 import { fileOf, Machines, statusWhen } from './machines.ts';
@@ -36,7 +36,7 @@ for (const shards of [1, 3]) {
     await using machines = await Machines.start(
       `CREATE TABLE entry (id TEXT PRIMARY KEY, amount);
        CREATE TABLE shared (key INTEGER PRIMARY KEY, id)`,
-      [...QUICK_ELECTIONS, '--shards', String(shards), '--sink', `${nats.url}/app`],
+      [...STABLE_LEADER, '--shards', String(shards), '--sink', `${nats.url}/app`],
     );
     const committed = await writeAndKill(t, machines);
     await machines.converged();

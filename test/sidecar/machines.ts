@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { NodeSpec } from '../../src/cli/processes.ts';
 import type { SidecarStatus } from '../../src/sidecar/status.ts';
 import { until } from '../cluster/nodes.ts';
-import { FaultCluster, loopbackSpecs, QUICK_ELECTIONS } from '../fault/cluster.ts';
+import { FaultCluster, loopbackSpecs, STABLE_LEADER } from '../fault/cluster.ts';
 import { contentOf, rowsOf } from './content.ts';
 
 /** The timeout for conditions that involve several processes on a busy machine. */
@@ -59,7 +59,7 @@ export class Machines implements AsyncDisposable {
   }
 
   /** Starts sidecars on empty files, then creates `schema` in the first file. */
-  static async start(schema: string, args: readonly string[] = QUICK_ELECTIONS): Promise<Machines> {
+  static async start(schema: string, args: readonly string[] = STABLE_LEADER): Promise<Machines> {
     const cluster = await FaultCluster.start(async (directory) =>
       (await loopbackSpecs(directory, args)).map((spec) => ({
         ...spec,
