@@ -70,7 +70,7 @@ const NAMES_MAX = 255;
 export function checkPolicy(given: unknown): void {
   const names = Object.keys(DEFAULT_POLICY).join(', ');
   if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw refusal(`chain must be an object; its fields are ${names}`);
+    throw refusal(`the "chain" setting must be an object; valid fields are ${names}`);
   for (const [name, value] of Object.entries(given)) {
     if (!Object.hasOwn(DEFAULT_POLICY, name))
       throw refusal(`unknown field "chain.${name}"; valid fields are ${names}`);

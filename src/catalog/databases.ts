@@ -119,7 +119,7 @@ export class NodeDatabases implements Databases {
       catalog.whenNewer(follow);
       departures.look();
       this.#refresh().catch((error: unknown) => {
-        this.#logger.warn?.('Cannot read the catalog', { reason: messageOf(error) });
+        this.#logger.warn?.('Cannot reload the databases and users', { reason: messageOf(error) });
       });
     };
     follow();

@@ -259,7 +259,7 @@ async function whenReplicated(
     if (share === 1 || (since !== null && performance.now() - since > OTHERS_MS)) return;
     if (since === null && performance.now() > deadline) {
       const text = 'Cannot create the database: the other nodes did not receive its data in time';
-      throw new QuorliteError('timeout', `${text}. Check their logs and free disk space`);
+      throw new QuorliteError('timeout', `${text}. Check their logs and their disk space`);
     }
     await new Promise((resolve) => setTimeout(resolve, CHECK_INTERVAL_MS));
   }

@@ -143,7 +143,7 @@ test('a node defers messages of future epochs, and reports those that contradict
   assert.deepEqual(world.errors, [
     'Committed entries differ between node a and this node',
     'The last node of the replication chain committed entry 9, ' +
-      'but this node has verified its log only up to entry 1',
+      'but the local log is known to be correct only up to entry 1',
   ]);
   assert.deepEqual([core.currentTerm, core.commit], [2, 1]);
 });

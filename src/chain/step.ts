@@ -108,7 +108,7 @@ function learnCommit(
   if (commit > place.verified) {
     const text =
       `The last node of the replication chain committed entry ${commit}, ` +
-      `but this node has verified its log only up to entry ${place.verified}`;
+      `but the local log is known to be correct only up to entry ${place.verified}`;
     state.outbox.protocolError(from, text);
     return false;
   }

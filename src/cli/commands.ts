@@ -94,9 +94,10 @@ function addServers(program: Command, onExit: (code: number) => void): void {
       name: 'recover',
       summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
       notes:
-        'Stop all surviving nodes and run this command on each. It shows where the Raft logs of\n' +
-        'the node end, and changes nothing until you confirm. Confirm only on the node with the\n' +
-        'newest log. Then empty the data directories of the others and have them join that node.\n',
+        'Stop all surviving nodes and run this command on each. The command shows the last Raft\n' +
+        'log entry of each database, and changes nothing until you confirm. Confirm only on the\n' +
+        'node with the newest entries. Then empty the data directories of the other nodes, and\n' +
+        'have those nodes join the recovered node.\n',
       argument: null,
       options: recoverOptions,
       envPrefix: 'QUORLITE_RECOVER_',

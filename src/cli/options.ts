@@ -234,7 +234,7 @@ export const setOptions: OptionTable<SetOptions> = {
     about: 'interval between automatic VACUUMs, run when idle; 0 disables',
   }),
   changes: optional(oneOf(['on', 'off']), {
-    about: 'record row changes for quorlite tail and other change feed consumers',
+    about: 'record row changes, so that clients such as `quorlite tail` can read them',
   }),
   changesSize: optional(size({ min: '64KiB', max: '64TiB' }), {
     about: 'approximate size limit of the recorded changes',
@@ -264,7 +264,10 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
     about: 'rebuild the cluster from this node without asking for confirmation',
     default: 'false',
   }),
-  json: option(flag(), { about: 'print JSON and do not prompt', default: 'false' }),
+  json: option(flag(), {
+    about: 'print JSON and do not prompt; the cluster is rebuilt only if you also give --yes',
+    default: 'false',
+  }),
 };
 
 /** Option definitions for `demo`. */

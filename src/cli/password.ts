@@ -12,7 +12,8 @@ import { QuorliteError } from '../base/errors.ts';
 export async function askPassword(user: string): Promise<string> {
   if (!process.stdin.isTTY) {
     const advice =
-      'use --token or --user NAME:PASSWORD. It is safer to set these options in the environment';
+      'use --token or --user NAME:PASSWORD. ' +
+      'It is safer to set these options with environment variables (see --help)';
     throw refusal(`Cannot ask for the password of ${user} without a terminal: ${advice}`);
   }
   const [password = ''] = await askSecrets([`Password of ${user}: `]);

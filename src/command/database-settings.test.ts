@@ -24,7 +24,7 @@ test('checkSettings() explains why a setting is invalid', () => {
     [{ maxBytes: null }, /maxBytes must be 0/],
     [{ statementTimeoutMs: -1 }, /statementTimeoutMs must be 0 or an integer from 10 /],
     [{ vacuumIntervalMs: 1e99 }, /vacuumIntervalMs must be 0/],
-    [{ changes: 1 }, /changes must be true or false/],
+    [{ changes: 1 }, /"changes" setting must be true or false/],
   ];
   for (const [given, message] of wrong)
     assert.throws(() => checkSettings(given), { code: 'invalid-request', message });

@@ -105,7 +105,7 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
       continue;
     }
     if (name === 'changes') {
-      if (typeof value !== 'boolean') throw refusal('changes must be true or false');
+      if (typeof value !== 'boolean') throw refusal('the "changes" setting must be true or false');
       continue;
     }
     if (name === 'shardLeader') {

@@ -156,7 +156,8 @@ export class RaftNode implements AsyncDisposable {
   async read(options: WaitOptions = {}): Promise<void> {
     await this.#retry('read', options, ({ replica }, timeoutMs, answer) => {
       replica.read(this.#node.clock.now() + timeoutMs, ({ kind }) => {
-        answer(kind === 'ready' ? null : 'no-leader: no leader confirmed the read', NO_BYTES);
+        const error = 'no-leader: this node could not confirm with a leader that it is up to date';
+        answer(kind === 'ready' ? null : error, NO_BYTES);
       });
     });
   }

@@ -168,7 +168,7 @@ export function errorOf(failure: Exclude<Failure, 'conflict'>): QuorliteError {
       )
     : new QuorliteError(
         'invalid-request',
-        'Cannot increment or decrement: the value and the result must be ' +
+        'Cannot increment or decrement: the stored value and the result must be ' +
           'decimal integers between -2^53 and 2^53',
       );
 }

@@ -140,8 +140,8 @@ export class Executor {
     if (mode === 'read' && !isRead && (pragma === null || pragma.kind === 'native'))
       throw new SqliteError(RESULT.readonly, 'cannot write in a read-only request');
     if (transaction && (control === 'COMMIT' || control === 'ROLLBACK')) {
-      const message = `cannot ${control.toLowerCase()} - the request runs as one transaction`;
-      throw new SqliteError(RESULT.error, message);
+      const reason = 'the request runs as one transaction, which ends automatically';
+      throw new SqliteError(RESULT.error, `cannot ${control.toLowerCase()} - ${reason}`);
     }
     // Throwing `OverBudget` moves the request from the main thread to a worker thread, which has
     // its own connection. Do that before running either of these kinds of statement:

@@ -49,8 +49,8 @@ test('run() rejects BEGIN, COMMIT and ROLLBACK in a request that is a transactio
   const client = withTable();
   for (const [sql, error] of [
     ['BEGIN', 'cannot start a transaction within a transaction'],
-    ['COMMIT', 'cannot commit - the request runs as one transaction'],
-    ['ROLLBACK', 'cannot rollback - the request runs as one transaction'],
+    ['COMMIT', 'cannot commit - the request runs as one transaction, which ends automatically'],
+    ['ROLLBACK', 'cannot rollback - the request runs as one transaction, which ends automatically'],
   ] as const)
     assert.deepEqual(client.run(['INSERT INTO t(a) VALUES (1)', sql], { transaction: true }), [
       { last_insert_id: 1, rows_affected: 1 },

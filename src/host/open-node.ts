@@ -310,7 +310,7 @@ function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
   if (before === 'leaving' || (before === 'witness') === (role === 'witness')) return;
   throw new QuorliteError(
     'configuration',
-    `Cannot start as ${role}: this node joined as ${before}. Start it in that role, or ` +
+    `Cannot start as ${role}: this node joined as ${before}. Start it as ${before}, or ` +
       'remove it from the cluster and let it join with an empty data directory',
   );
 }

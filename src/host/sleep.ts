@@ -140,7 +140,7 @@ function onSettle(body: Uint8Array, { settle }: SleepHandlers, answer: Answer): 
     answer(
       isEqual
         ? null
-        : 'not-ready: Cannot close the database to save resources: it is still in use on this ' +
+        : 'not-ready: Cannot unload the database from memory: it is still in use on this ' +
             "node, or this node's log differs from the leader's log",
       NO_BYTES,
     );

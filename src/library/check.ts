@@ -89,8 +89,8 @@ function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: Option
   const authenticates = auth !== null || knowsClients;
   if (isLoopback(server.listen) || authenticates || server.allowAnonymous) return;
   throw configurationError(
-    `Cannot listen for clients on ${server.listen}: any client could read and change ` +
-      `everything. Set ${names.auth} to a file with users, or set ` +
+    `Cannot listen for clients on ${server.listen} without authentication: any client could ` +
+      `read and change all data. Set ${names.auth} to a file with users, or set ` +
       `${names.allowAnonymous} if something else protects the node, such as a firewall`,
   );
 }

@@ -49,7 +49,8 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     });
   });
   if (main.problem !== null) {
-    logger.warn?.('The database must be restored from another node', { reason: main.problem });
+    const text = 'The database is unusable until another node sends a copy of it';
+    logger.warn?.(text, { reason: main.problem });
   }
   return new DatabaseMachine({
     main,

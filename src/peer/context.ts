@@ -62,7 +62,7 @@ export function preambleProblem(context: PeerContext, preamble: Preamble): strin
 export function identityProblem(context: PeerContext, { hello, session }: Identity): string | null {
   const own = context.hello();
   if (hello.incarnation === own.incarnation && session !== context.session) {
-    return `another process is using the data directory of ${own.id} (${own.incarnation})`;
+    return `another process is using the data directory of ${own.id}, or a copy of that directory`;
   }
   if (hello.id === own.id) return `both nodes have the id ${own.id}`;
   return context.admit(hello);

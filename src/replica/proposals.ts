@@ -163,7 +163,8 @@ export class Proposals {
       this.#unknown(
         waiting,
         () => true,
-        'this node installed a snapshot before it learned whether the write was committed',
+        'this node cannot tell whether the write was committed, because a snapshot from another ' +
+          'node replaced that part of its log',
       );
     }
   }

@@ -349,8 +349,8 @@ export class Replica {
   }
 
   #failOnDamage(): void {
-    const text = 'the database is damaged, and no other node has a copy. Load a backup';
-    this.#port.fatal(new QuorliteError('corrupt', `Cannot open group ${this.group}: ${text}`));
+    const text = 'its database is damaged, and no other node has a copy. Load a backup';
+    this.#port.fatal(new QuorliteError('corrupt', `Cannot open Raft group ${this.group}: ${text}`));
   }
 
   /**

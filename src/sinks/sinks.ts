@@ -90,7 +90,7 @@ export class Sinks {
         await database.caughtUp(STEP_MS).catch((error: unknown) => {
           // Continue, so that a database without a leader does not block the sinks of the others.
           const fields = { database: info.name, reason: messageOf(error) };
-          this.#options.logger.debug?.('Cannot reopen a database to deliver its changes', fields);
+          this.#options.logger.debug?.('Cannot reopen a database to send changes to sinks', fields);
         });
       }
       if (leader?.id !== node.id) continue;

@@ -122,7 +122,7 @@ function concludeVote(
   let reason: string | null = null;
   if (inMeta !== null && isNewer(inMeta, found)) {
     hardState = inMeta;
-    reason = `the meta file has term ${inMeta.term}, but the journal only has term ${found.term}`;
+    reason = `the journal lost this node's latest term or vote (term ${inMeta.term})`;
   } else if (recovered.replay.voteLost.has(summary.group)) {
     const votedSame = inMeta !== null && inMeta.term === found.term;
     hardState = votedSame ? inMeta : { term: found.term, vote: self };

@@ -300,7 +300,7 @@ class Recovery {
       this.#cutHere(damage?.torn ?? false, where);
       return;
     }
-    const message = `frames ${from} to ${nextSeq - 1} are missing or unreadable`;
+    const message = `journal frames ${from} to ${nextSeq - 1} are missing or unreadable`;
     this.#report('corrupt', where, message);
     this.#lose(message);
   }
@@ -312,7 +312,7 @@ class Recovery {
     const file = pending?.file ?? this.#options.directory;
     const where = { file, from: pending?.damage.from ?? 0, to: pending?.damage.to ?? 0 };
     if (this.#lastSeq < durableSeq) {
-      const message = `frames ${this.#lastSeq + 1} to ${durableSeq} were synced but are missing`;
+      const message = `synced journal frames ${this.#lastSeq + 1} to ${durableSeq} are missing`;
       this.#report('corrupt', where, message);
       this.#lose(message);
     } else if (pending !== null) this.#cutHere(pending.damage.torn, where);

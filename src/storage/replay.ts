@@ -97,17 +97,17 @@ export class Replay {
         this.voteLost.add(group);
         const lost = { term: Math.max(term, hardState.term), vote: null };
         this.ledger.apply({ kind: 'hard-state', group, hardState: lost }, segment);
-        return `this node's vote in term ${term} for group ${group}`;
+        return `this node's vote in term ${term} for Raft group ${group}`;
       }
       case 'installed':
         this.#log(group).reset(first);
         this.damaged.set(group, `the record of a snapshot at entry ${first} is damaged`);
-        return `the snapshot record of group ${group} at entry ${first}`;
+        return `the snapshot record of Raft group ${group} at entry ${first}`;
       case 'recovering':
       case 'forgotten':
         this.#log(group);
         this.damaged.set(group, `a journal record of type "${frame.kind}" is damaged`);
-        return `a record of type "${frame.kind}" for group ${group}`;
+        return `a record of type "${frame.kind}" for Raft group ${group}`;
       case 'compacted':
       case 'checkpoint':
       case 'durable-mark':
@@ -138,7 +138,7 @@ export class Replay {
       const range = { group, first, last, bytes: frameBytes(frame.length), commit: 0 };
       this.ledger.apply({ kind: 'entries', ...range }, segment);
     }
-    return `entries ${first} to ${last} (term ${term}) of group ${group}`;
+    return `entries ${first} to ${last} (term ${term}) of Raft group ${group}`;
   }
 
   /** Applies a checkpoint. It overrides the state replayed from earlier frames. */

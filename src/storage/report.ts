@@ -42,10 +42,10 @@ export interface RecoveryReport {
 
 /** Advice for the operator about damage that is repaired from the leader. */
 export const ADVICE_REPAIR: string =
-  'This node stops voting and is repaired automatically from other nodes, if a majority of ' +
+  'This node stops voting until its data is repaired. The repair is automatic if a majority of ' +
   'the replicas is intact. Check the disk; replace it if this happens again';
 
 /** Advice for the operator when a damaged or missing file prevents the node from starting. */
 export const RESTORE_OR_REJOIN: string =
-  'Restore the file, or remove the node from the cluster, empty its data directory and add it ' +
-  'again';
+  'Restore the file. Alternatively, remove the node from the cluster, empty its data directory ' +
+  'and add the node again';

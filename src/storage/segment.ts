@@ -127,8 +127,9 @@ export function checkIdentity(what: string, found: Identity, own: Identity): voi
   if (found.incarnation !== own.incarnation || found.node !== own.node) {
     throw new QuorliteError(
       'wrong-incarnation',
-      `Cannot use ${what}: it was written by node ${found.node} (${found.incarnation}), ` +
-        `but this data directory belongs to node ${own.node} (${own.incarnation})`,
+      `Cannot use ${what}: it was written by node ${found.node} ` +
+        `in the data directory with id ${found.incarnation}, ` +
+        `but this data directory has id ${own.incarnation} and belongs to node ${own.node}`,
     );
   }
 }

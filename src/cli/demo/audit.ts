@@ -34,7 +34,7 @@ export async function checkAtRest(
   const [total = NaN, money = NaN] = results.map((result) => result[0]?.[0]);
   const violations: string[] = [];
   if (total !== rows)
-    violations.push(`the database counted ${total} writes, but has rows for ${rows} writes`);
+    violations.push(`the write counter in the database is ${total}, but ${rows} writes are stored`);
   if (money !== MONEY_TOTAL)
     violations.push(`the account balances add up to ${money}, but should add up to ${MONEY_TOTAL}`);
   return { audit: ledger.audit(found), violations };

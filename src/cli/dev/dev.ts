@@ -147,7 +147,7 @@ function banner(nodes: readonly NodeProcess[], roles: string): string {
     `  curl -G '${last}/db/query?level=linearizable' --data-urlencode 'q=SELECT * FROM city'`,
     `  npx quorlite shell ${first}`,
     '',
-    `The console is at ${first}/console/`,
+    `The web console is at ${first}/console/`,
     'Kill a node with kill -9 to see the cluster keep working. Ctrl-C stops all nodes.',
     '',
   ].join('\n');

@@ -37,7 +37,8 @@ export function judgeSync(syncMs: number): Finding {
     [
       syncMs < DISK_MS_MIN,
       'warning',
-      'Syncs this fast probably do not reach a real disk. Put --data on persistent storage.',
+      'Disk syncs are so fast that the data probably does not reach a real disk. ' +
+        'Put --data on persistent storage.',
     ],
   );
 }

@@ -27,7 +27,7 @@ const TIMEDATECTL_MS = 5000;
 export async function checkNode(options: ServeOptions): Promise<readonly Finding[]> {
   const steps = [
     ['configuration', checkOptions, 'Correct the reported option or file, and check again.'],
-    ['data', checkData, 'Check the --data directory: its permissions, and which version wrote it.'],
+    ['data', checkData, 'Check the permissions of --data, and which quorlite version wrote to it.'],
     ['disk', checkDisk, 'Set --data to a directory that has free space and is writable.'],
   ] as const;
   const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
@@ -74,7 +74,7 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
   const file = path.join(data, 'quorlite.json');
   const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
   if (stored === null || stored.hasLeft)
-    return [judge('data', `${data} has no data of a cluster member: a new node will be created`)];
+    return [judge('data', `${data} belongs to no cluster member: this node will start as new`)];
   const { nodeId } = stored;
   return [
     judge('data', `${data} belongs to node ${nodeId}`, [

@@ -96,7 +96,7 @@ export class ControlPane {
     // Sec-Fetch-Site only to loopback addresses, but they send Origin with every POST.
     const { origin, 'sec-fetch-site': site = '' } = request.headers;
     if (origin !== undefined || /^(?:cross|same)-site$/.test(site))
-      return [403, 'Requests from other web pages are refused'];
+      return [403, 'Cross-origin requests from browsers are refused'];
     const databases = this.#databases;
     if (databases === null) return [503, 'This node is still starting'];
     for (const [pattern, handle] of ROUTES) {

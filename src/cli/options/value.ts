@@ -109,7 +109,7 @@ export function count(range: { readonly min: number; readonly max: number }): Va
     parse(value) {
       const number = /^\d{1,15}$/.test(value) ? Number(value) : NaN;
       if (number >= range.min && number <= range.max) return number;
-      throw new ValueError(`it must be a whole number from ${limit}`);
+      throw new ValueError(`it must be a whole number from ${range.min} to ${range.max}`);
     },
   };
 }

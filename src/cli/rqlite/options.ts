@@ -31,7 +31,7 @@ export interface RqliteOptions {
 export const rqliteOptions: OptionTable<RqliteOptions> = {
   alternatives: option(textList('host:port'), {
     short: 'a',
-    about: 'fallback nodes to use if the first one does not respond',
+    about: 'other nodes to try if the node at --host does not respond',
     default: '',
   }),
   scheme: optional(oneOf(['http', 'https']), { short: 's', about: 'URL scheme (default: http)' }),

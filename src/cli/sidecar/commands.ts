@@ -25,7 +25,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'sidecar-resume',
-      summary: 'Resume replication of a table after a sidecar stopped it.',
+      summary: 'Resume a table that a sidecar has stopped replicating.',
       notes:
         "--keep cluster backs up the local table, then replaces it with the cluster's table.\n" +
         "--keep local applies the table's local definition to all nodes.\n" +

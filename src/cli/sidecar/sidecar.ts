@@ -55,7 +55,7 @@ export async function resumeTable(options: ResumeOptions, name: string): Promise
   console.log(
     isDone
       ? `Resumed ${name}`
-      : `${name} will be resumed when the sidecar runs and reaches its cluster`,
+      : `Replication of ${name} will resume when the sidecar runs and reaches its cluster`,
   );
   return 0;
 }

@@ -153,9 +153,9 @@ function itemOf({ key, version, value }: Item): Item {
 }
 
 function moved(): QuorliteError {
-  const remedy = 'If the openKeyValue() call that began the move was interrupted, repeat that call';
   return new QuorliteError(
     'moved',
-    `Cannot access keys while they are being moved to a new replication chain. ${remedy}`,
+    'Cannot access keys while they are being moved to a new replication chain. ' +
+      'If the openKeyValue() call that began the move was interrupted, repeat that call',
   );
 }

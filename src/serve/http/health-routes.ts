@@ -50,6 +50,7 @@ async function checkParts(
   const readiness = database.readiness();
   const leader = database.leader();
   if (readiness.leader === null) {
+    // No leader is known. As in rqlite, the line starts with "[+]" even though the check failed.
     fails('[+]leader does not exist');
     return;
   }

@@ -104,6 +104,7 @@ function splitQuery(query: string, values: Map<string, string>): string | null {
   let problem: string | null = null;
   for (const pair of query.split('&')) {
     if (pair.includes(';')) {
+      // rqlite's message for a URL whose query string contains an unescaped semicolon.
       problem = 'invalid semicolon separator in query';
       continue;
     }
@@ -168,6 +169,7 @@ function findProblem(values: ReadonlyMap<string, string>): string | null {
     return '"acknowledge" must be "head" or "tail"';
   if (values.has('fmt') && formatOf(values) === undefined)
     return `the "fmt" parameter must be one of ${BACKUP_FORMATS.join(', ')}`;
+  // rqlite's message for an empty `q`, the parameter that holds the SQL.
   return values.get('q') === '' ? 'query parameter not set' : null;
 }
 

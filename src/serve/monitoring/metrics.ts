@@ -110,7 +110,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
     'Checkpoints that removed old log entries.',
     measures.compactions,
   );
-  out.gauge('quorlite_threads', 'Threads for long reads, writes and backups.', node.threads);
+  out.gauge('quorlite_threads', 'Worker threads for backups and long-running SQL.', node.threads);
   out.gauge('quorlite_databases', 'Databases, by state: awake (in memory), asleep (unloaded).', [
     [{ state: 'awake' }, node.databasesAwake],
     [{ state: 'asleep' }, node.databases - node.databasesAwake],
@@ -139,7 +139,7 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   out.counter(
     'quorlite_chain_reads_total',
     'Strongly consistent reads in a replication chain. A clean read is answered at once. ' +
-      'A dirty read first asks the last node which version is committed.',
+      'A dirty read first asks the last node of the chain which data version is committed.',
     Object.entries(measures.chainReads).map(([version, count]) => [{ version }, count] as const),
   );
   out.counter(

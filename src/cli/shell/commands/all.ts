@@ -31,7 +31,7 @@ export const COMMANDS: readonly DotCommand[] = [
 /** Unsupported commands of the SQLite and rqlite shells, each with advice for the user. */
 export const ABSENT: Shell['absent'] = {
   '.forcewrites': 'it is not needed, because writes are detected automatically',
-  '.open': '.use switches to another database, and .databases lists them',
+  '.open': 'run .databases to list the databases, and .use to switch to one',
   '.save': 'use .backup FILE',
   '.connect': 'to connect to another cluster, start a new shell; to switch databases, run .use',
   '.load': 'clients cannot load extensions',

@@ -28,7 +28,7 @@ test('a command can be shortened to a unique prefix', async () => {
   });
   await assert.rejects(fake.run('.shcema'), { message: /did you mean \.schema\?$/ });
   await assert.rejects(fake.run('.'), { message: /\.help lists all commands$/ });
-  await assert.rejects(fake.run('.open x.db'), { message: /^Cannot run \.open: \.use switches/ });
+  await assert.rejects(fake.run('.open x.db'), { message: /^Cannot run \.open: run \.databases/ });
   assert.deepEqual(fake.server.seen, []);
 });
 

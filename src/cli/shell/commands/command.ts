@@ -53,7 +53,7 @@ function commandOf({ commands, absent }: Shell, word: string): DotCommand {
   }
   const close = nearest(word, names);
   const hint = close === null ? '.help lists all commands' : `did you mean ${close}?`;
-  throw refusal(`Cannot run ${word}: ${hint}`);
+  throw refusal(`Cannot run ${word}: there is no such command; ${hint}`);
 }
 
 /** Creates the error for invalid user input. */

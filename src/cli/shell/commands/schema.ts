@@ -61,7 +61,7 @@ export const SCHEMA_COMMANDS: readonly DotCommand[] = [
 
 async function use({ session, client }: Shell, args: readonly string[]): Promise<void> {
   if (session.plan.begin !== null) {
-    throw refusal('Cannot change the database: end the transaction first');
+    throw refusal('Cannot switch to another database: end the transaction first');
   }
   await client.use(joinArguments(args, '.use', 'a database'));
 }
