@@ -16,7 +16,14 @@ const ROLLBACK: Step = ['ROLLBACK', { kind: 'not', condition: { kind: 'autocommi
 const client = new Client();
 
 /** Runs a batch. Returns the outcome of its last step, and what became of its snapshot. */
-async function run(...steps: readonly Step[]): Promise<string> {
+function run(...steps: readonly Step[]): Promise<string> {
+  return runIn(null, steps);
+}
+
+async function runIn(
+  transaction: StreamOptions['transaction'],
+  steps: readonly Step[],
+): Promise<string> {
   let snapshot = 'none';
   const query = ({ work, mayStayOpen = false }: ReadRequest): Promise<object> => {
     if (mayStayOpen) snapshot = 'kept';
@@ -27,7 +34,7 @@ async function run(...steps: readonly Step[]): Promise<string> {
     database: { query, abandon: () => (snapshot = 'released') },
     access: () => ({ permits: () => true, rightsOn: () => undefined }),
     inFlight: { run: (call: () => unknown) => call() },
-    transaction: null,
+    transaction,
   } as unknown as StreamOptions);
   const statements = steps.map(([sql, condition]) => {
     const plain = { sql, positional: [], named: [] };
@@ -54,4 +61,13 @@ test('a read-only transaction that is certain to end keeps no snapshot', async (
 test('an autocommit test in a read may depend on only a few conditional statements', async () => {
   const commits = Array.from({ length: 9 }, () => COMMIT);
   await assert.rejects(run(BEGIN, ['bad'], ...commits, ROLLBACK), { code: 'TOO_LARGE' });
+});
+
+test('a statement after COMMIT never reads the snapshot of an earlier request', async () => {
+  const open = { name: 'token', isReadOnly: true };
+  const select: Step = ['SELECT 1'];
+  await assert.rejects(runIn(open, [['COMMIT'], select]), /in a separate batch/);
+  await assert.rejects(runIn(open, [select, select, COMMIT, BEGIN]), /in a separate batch/);
+  assert.equal(await runIn(open, [select, ['bad'], COMMIT, select]), 'result kept');
+  assert.equal(await runIn(open, [select, select, COMMIT, ROLLBACK]), 'skipped released');
 });

@@ -15,6 +15,7 @@ import { HranaError } from './error.ts';
 import {
   asRead,
   beginsReadOnly,
+  checkNothingFollowsEnd,
   commitNothing,
   endsInAutocommit,
   insideOf,
@@ -183,6 +184,7 @@ export class Stream {
       work: workOf({ ...batch, statements }, options),
     });
     this.#keep(reply, true);
+    if (wasOpen) checkNothingFollowsEnd(batch.statements, reply.body);
     // Only the results show whether a conditional BEGIN, COMMIT or ROLLBACK has run.
     if (
       reply.transaction !== null &&

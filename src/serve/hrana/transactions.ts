@@ -1,7 +1,8 @@
 /** Helpers that recognize and rewrite transaction statements, such as BEGIN and COMMIT. */
 
+import { QuorliteError } from '../../base/errors.ts';
 import type { Condition, Statement } from '../../command/command.ts';
-import type { HranaResult } from '../../result/hrana-results.ts';
+import { type HranaResult, readHranaResults } from '../../result/hrana-results.ts';
 import { HranaError } from './error.ts';
 
 const READ_ONLY_BEGIN = /^\s*begin\s+(?:transaction\s+)?readonly\s*(?:;\s*)?$/i;
@@ -98,6 +99,25 @@ export function asRead(
     return { ...statement, sql: '' };
   });
   return { statements: read, mayBeOpen: autocommit.condition !== TRUE };
+}
+
+/**
+ * Checks a batch that continued a read-only transaction. The whole batch has read the transaction's
+ * snapshot, so a statement that ran after COMMIT or ROLLBACK would return outdated rows.
+ *
+ * @throws {QuorliteError} `invalid-request` if there is such a statement
+ */
+export function checkNothingFollowsEnd(statements: readonly Statement[], body: Uint8Array): void {
+  if (!statements.slice(0, -1).some(({ sql }) => END.test(sql))) return;
+  const results = readHranaResults(body);
+  const ran = statements.filter((_, at) => results[at]?.kind !== 'skipped');
+  const ends = ran.map(({ sql }) => END.test(sql));
+  if (!ends.includes(true) || ends.lastIndexOf(false) < ends.indexOf(true)) return;
+  throw new QuorliteError(
+    'invalid-request',
+    'Cannot run more statements in the batch that ends a read-only transaction. ' +
+      'Send them in a separate batch',
+  );
 }
 
 /** Returns whether no transaction is open after a read, given the results of its statements. */
