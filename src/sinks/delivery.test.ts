@@ -23,7 +23,7 @@ test('run() sends all rows of a transaction that spans several log entries', asy
     },
     sink,
     source: { database: 'main', node: 'a', sink },
-    place: { database: 'main', directory },
+    place: { database: 'main', sinkId: 'a', directory },
     save: () => Promise.resolve(),
   }).run(end.signal);
   const text = await readFile(`${directory}/sinks/out`, 'utf8');
@@ -46,7 +46,7 @@ test('run() ends a batch after 4 MiB of changes', async () => {
     },
     sink: { ...sink, batchSize: 9, batchDelayMs: 600_000 },
     source: { database: 'main', node: 'a', sink },
-    place: { database: 'main', directory: '' },
+    place: { database: 'main', sinkId: 'a', directory: '' },
     save: () => {
       end.abort();
       return Promise.resolve();
@@ -72,7 +72,7 @@ test('run() waits a minute for an unreachable node before it skips changes', asy
     },
     sink,
     source: { database: 'main', node: 'a', sink },
-    place: { database: 'main', directory: '' },
+    place: { database: 'main', sinkId: 'a', directory: '' },
     save: () => Promise.resolve(),
   }).run(end.signal);
   assert.deepEqual(asked, [7, 7, 7, 0]);
@@ -101,7 +101,7 @@ test('run() splits a backlog into batches of batchSize, and reads it only once',
     },
     sink,
     source: { database: 'main', node: 'a', sink },
-    place: { database: 'main', directory: '' },
+    place: { database: 'main', sinkId: 'a', directory: '' },
     save: () => Promise.resolve(),
   }).run(end.signal);
   const batches = encode.mock.calls.map((call) => call.arguments[0].map(({ index }) => index));
@@ -121,6 +121,7 @@ test('run() does not count database errors as attempts to send a batch', async (
     source: { database: 'main', node: 'a', sink },
     place: {
       database: 'main',
+      sinkId: 'a',
       get directory(): string {
         attempts++;
         throw new Error('the target cannot be opened');

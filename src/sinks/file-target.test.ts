@@ -9,7 +9,7 @@ test('send() starts a new line after a partly written message', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/quorlite-file-target-`);
   t.after(() => rm(directory, { recursive: true }));
   const send = async (text: string): Promise<void> => {
-    const target = await openFile('out', { database: 'main', directory });
+    const target = await openFile('out', { database: 'main', sinkId: 'a', directory });
     await target.send({ messages: [{ id: '', table: null, text }], body: '' }, t.signal);
     await target.close();
   };

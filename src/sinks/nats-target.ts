@@ -12,7 +12,7 @@ const SPECIAL = /[\s.*>]/g;
  * Publishes each message to NATS JetStream, creating a stream for the subject if necessary.
  * JetStream discards duplicates that arrive within two minutes.
  */
-export async function openNats(given: string, { database }: Place): Promise<Target> {
+export async function openNats(given: string, { database, sinkId }: Place): Promise<Target> {
   const { connect, jetstream, jetstreamManager } = await loadNats();
   const url = new URL(given);
   const root = url.pathname.replaceAll('/', '') || SUBJECT;
@@ -31,7 +31,7 @@ export async function openNats(given: string, { database }: Place): Promise<Targ
     const client = jetstream(connection);
     const publish = ({ id, table, text }: Message): Promise<unknown> => {
       const to = table === null ? subject : `${subject}.${table.replaceAll(SPECIAL, '_')}`;
-      return client.publish(to, text, { msgID: `${database} ${id}` });
+      return client.publish(to, text, { msgID: `${database} ${sinkId} ${id}` });
     };
     return {
       async send({ messages }) {

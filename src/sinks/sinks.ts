@@ -131,7 +131,7 @@ export class Sinks {
       changes: async (request) => (await find()).changes(request),
       sink,
       source: { database: info.name, node: node.id, sink },
-      place: { database: info.name, directory },
+      place: { database: info.name, sinkId: `${info.id}/${name}`, directory },
       save: async (position, timeoutMs) => {
         // Do nothing if the sink has been removed. The position is stored in the sink's settings,
         // so saving it would recreate the sink, without a URL. Never overwrite a user's position.

@@ -11,6 +11,8 @@ export interface Target {
 /** Where the changes come from: the database's name and the node's data directory. */
 export interface Place {
   readonly database: string;
+  /** Identifies the sink in the cluster. It changes when the database is recreated. */
+  readonly sinkId: string;
   /** The node's data directory, used by file sinks. */
   readonly directory: string;
 }

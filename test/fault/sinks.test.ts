@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
 import { connect } from '../../src/client/index.ts';
+import { openNats } from '../../src/sinks/nats-target.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 import { NatsServer } from './nats.ts';
@@ -128,4 +129,27 @@ test('NATS JetStream receives every row once, even across an outage', async () =
   }
   received.requireAll();
   assert.equal(received.repeated, 0);
+});
+
+test('NATS JetStream does not discard the message of another sink as a duplicate', async () => {
+  await using nats = await NatsServer.start();
+  for (const [sinkId, id] of [
+    ['a', '1'],
+    ['a', '1'],
+    ['b', '1'],
+    ['last', '2'],
+  ] as const) {
+    const target = await openNats(`${nats.url}/shop`, { database: 'main', sinkId, directory: '' });
+    await target.send(
+      { body: '', messages: [{ id, table: null, text: JSON.stringify(sinkId) }] },
+      new AbortController().signal,
+    );
+    await target.close();
+  }
+  const senders: string[] = [];
+  for await (const message of nats.messages<string>('shop')) {
+    senders.push(message.json());
+    if (message.json() === 'last') break;
+  }
+  assert.deepEqual(senders, ['a', 'b', 'last']);
 });

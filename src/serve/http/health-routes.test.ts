@@ -27,6 +27,7 @@ test('/readyz fails before users are loaded and while the node is stopping', asy
       target: { path: '/readyz', query: '' },
       sender: { host: 'a', origin: null, site: null, authorization: null },
       access: FULL_ACCESS,
+      admitAgain: () => Promise.resolve(FULL_ACCESS),
       contentType: '',
       level: '',
       key: null,
