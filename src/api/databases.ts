@@ -43,8 +43,9 @@ export interface Databases {
   create(name: string, settings?: Partial<DatabaseSettings>): Promise<void>;
 
   /**
-   * Changes settings of a database on every node, effective from the next request. Changing
-   * `protocol` copies the database, as `rename` does.
+   * Changes settings of a database on every node, effective from the next request. A node that
+   * does not respond within 5 s gets them later. Changing `protocol` copies the database, as
+   * `rename` does.
    *
    * @throws {QuorliteError} `unknown-database`, or `invalid-request` if a setting is invalid
    *

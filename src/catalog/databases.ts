@@ -1,4 +1,5 @@
 import { pipeline } from 'node:stream/promises';
+import { isDeepStrictEqual } from 'node:util';
 
 import type { Users } from '../access/users.ts';
 import { LargeFile } from '../api/large-file.ts';
@@ -102,6 +103,7 @@ export class NodeDatabases implements Databases {
       isStopped: () => this.#parts === null,
     };
     this.#parts = parts;
+    node.reloadSettings = () => this.#catchUp(FIND_MS, parts);
     this.#hadCatalog = catalog.status().appliedIndex > 0 || node.hadEmptyCatalog;
     // `Cleaning` aborts the creation of a database if the creating node has failed. It does not run
     // on a witness, a node that votes but stores no data.
@@ -214,7 +216,12 @@ export class NodeDatabases implements Databases {
     const changed = await this.#entered.table.change([[sql, settings, BigInt(id)]], timeoutMs);
     if (changed.rowsAffected === 0)
       throw new QuorliteError('moved', 'the database was replaced during this request: try again');
-    return this.#describeChanged(name, changed, timeoutMs);
+    const info = await this.#describeChanged(name, changed, timeoutMs);
+    // The client's next write may run on any node, and must see the new settings. Sinks save their
+    // positions through this method all the time, so do not wait for a change of positions only.
+    if (!isDeepStrictEqual(withoutPositions(info.settings), withoutPositions(before)))
+      await this.#parts?.node.reloadSettingsOnOthers(Math.min(timeoutMs, FIND_MS));
+    return info;
   }
 
   /**
@@ -409,6 +416,12 @@ export class NodeDatabases implements Databases {
     if (known === undefined) throw unknownDatabase(name, this.#followed.names);
     return known;
   }
+}
+
+/** Returns the settings without the delivery positions of the sinks. */
+function withoutPositions({ sinks, ...others }: DatabaseSettings): object {
+  const rest = Object.entries(sinks).map(([name, sink]) => [name, { ...sink, position: '' }]);
+  return { ...others, sinks: rest };
 }
 
 /** Passes chunks through, and throws if they exceed `maxBytes` or would fill the disk. */

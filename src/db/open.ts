@@ -63,6 +63,8 @@ export interface DatabaseNodeEvents {
  * catalog layer maps names to these ids.
  */
 export class DatabaseNode {
+  /** Loads the latest settings of all databases. Called when another node has changed them. */
+  reloadSettings: () => Promise<void> = () => Promise.resolve();
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
@@ -84,6 +86,12 @@ export class DatabaseNode {
     this.#slots = slots;
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
+    });
+    node.calls.handle(CLUSTER_GROUP, TOPIC.reloadSettings, (_from, _body, answer) => {
+      this.reloadSettings().then(
+        () => answer(null, NO_BYTES),
+        () => answer('not-ready: Cannot load the latest database settings', NO_BYTES),
+      );
     });
   }
 
@@ -162,6 +170,16 @@ export class DatabaseNode {
         },
       );
     });
+  }
+
+  /** Runs `reloadSettings` on all other nodes. A node that fails or does not respond is ignored. */
+  async reloadSettingsOnOthers(timeoutMs: number): Promise<void> {
+    const { calls, host } = this.#node;
+    const call = { group: CLUSTER_GROUP, topic: TOPIC.reloadSettings, body: NO_BYTES, timeoutMs };
+    const others = this.members.filter(({ id }) => id !== host.self.id);
+    await Promise.all(
+      others.map(({ id }) => new Promise((done) => void calls.call(id, call, done))),
+    );
   }
 
   /** The nodes of the cluster. */

@@ -20,6 +20,8 @@ export const TOPIC = {
   sleep: 15,
   /** Requests the address at which a node serves gRPC. */
   grpcAddress: 16,
+  /** Asks a node to load the latest settings of all databases, and to respond afterwards. */
+  reloadSettings: 17,
   /** An empty request, used to measure the round-trip time. */
   ping: 13,
   /** Asks the leader to execute a command. */

@@ -284,3 +284,13 @@ test('databases: a database closed by an abandoned operation is reopened', async
   );
   assert.deepEqual(await rows(shop, 'SELECT x FROM t'), [[2]]);
 });
+
+test('databases: every node has a new setting when configure() returns', async () => {
+  await using cluster = await TestCluster.start(3);
+  const all = [0, 1, 2].map((at) => cluster.node(at).databases);
+  for (let round = 1; round <= 30; round++) {
+    const maxBytes = round * 1_000_000;
+    await cluster.node(round % 3).databases.configure('main', { maxBytes }, TIMEOUT_MS);
+    for (const databases of all) assert.equal(databases.known()[0]?.settings.maxBytes, maxBytes);
+  }
+});

@@ -170,7 +170,6 @@ inBrowser('the Changes page shows exact values and catches up after a pause', as
   await user.go('changes/shop');
   await user.press('Record changes');
   await user.sees(/^Live$/);
-  await cluster.syncSettings();
   await write("UPDATE city SET name = 'Oslo' WHERE id > 1");
   await user.sees('9007199254740993');
   await user.press('Pause');

@@ -114,7 +114,6 @@ test('a consumer gets every change once and in order while leaders are killed', 
   await using cluster = await FaultCluster.start();
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });
   await db.databases.configure('main', { changes: true });
-  await cluster.syncSettings();
   await db.batch([
     'CREATE TABLE event (id INTEGER PRIMARY KEY, client INT, turn INT)',
     'CREATE TABLE counter (id INTEGER PRIMARY KEY, n INT, text TEXT)',

@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
@@ -173,17 +172,6 @@ export class FaultCluster implements AsyncDisposable {
       return agree && leads ? { at, term: first.term } : null;
     };
     return until('a leader', look, READY_MS);
-  }
-
-  /**
-   * Waits until all nodes have the latest settings of the databases. A node catches up with the
-   * catalog before it lists them.
-   */
-  async syncSettings(): Promise<void> {
-    for (const url of this.urls) {
-      const { status, text } = await send(`${url}/databases`, null, READY_MS);
-      assert.equal(status, 200, text);
-    }
   }
 
   /** Returns the indexes of all nodes except the given ones. */

@@ -72,7 +72,6 @@ test('a sink receives every row in order despite sink and leader failures', asyn
   // An unreachable sink, which must not block writes.
   const dead = { url: 'http://127.0.0.1:1/' };
   await db.databases.configure('main', { sinks: { file, http, dead } });
-  await cluster.syncSettings();
   await db.batch(['CREATE TABLE row (id INTEGER PRIMARY KEY)', 'CREATE TABLE other (a)']);
   for (let row = 1; row <= ROWS; row++) {
     await db.batch(['INSERT INTO row DEFAULT VALUES', 'INSERT INTO other VALUES (1)']);
@@ -115,7 +114,6 @@ test('NATS JetStream receives every row once, even across an outage', async () =
   await using db = connect({ nodes: cluster.urls, timeoutMs: 60_000 });
   const sinks = { nats: { url: `${nats.url}/shop`, retryMs: 50, retryMaxMs: 100 } };
   await db.databases.configure('main', { sinks });
-  await cluster.syncSettings();
   await db.execute('CREATE TABLE row (id INTEGER PRIMARY KEY)');
   for (let row = 1; row <= ROWS; row++) {
     await db.execute('INSERT INTO row DEFAULT VALUES');
