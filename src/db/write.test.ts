@@ -8,6 +8,7 @@ import type { RequestKey } from '../command/request-key.ts';
 import type { ProposalOutcome } from '../replica/outcome.ts';
 import type { Pending } from '../replica/proposals.ts';
 import type { Replica } from '../replica/replica.ts';
+import { decodeForwardedWrite } from './forward.ts';
 import { NODE } from './parts.suite.ts';
 import type { RpcOutcome } from './rpc.ts';
 import { WAITING_MAX } from './waiting.ts';
@@ -35,6 +36,8 @@ function forward(
     mayForward = true,
     key = null as RequestKey | null,
     transaction = null as string | null,
+    isEarly = false,
+    bodies = [] as Uint8Array[],
   } = {},
 ): { readonly ended: string[]; readonly sent: number } {
   const clock = new ManualClock();
@@ -51,7 +54,8 @@ function forward(
       isClosed,
     } as unknown as Replica,
     rpc: {
-      ask: (_question, done) => {
+      ask: ({ body }, done) => {
+        bodies.push(body);
         const answer = left.shift() ?? NOT_SENT;
         if (answer.kind !== 'not-sent') sent++;
         clock.defer(() => {
@@ -65,7 +69,7 @@ function forward(
     execute: () => assert.fail('a follower must not execute the write'),
   });
   writes.write(
-    { ...WRITE, forward: mayForward, transaction, key },
+    { ...WRITE, forward: mayForward, transaction, key, isEarly },
     {
       resolve: () => {
         ended.push('done');
@@ -181,4 +185,11 @@ test('write() does not retry after its node has stopped', () => {
   const given = { key: KEY, isClosed: true };
   assert.deepEqual(forward([LOST, LOST], given), { ended: ['unknown-outcome'], sent: 1 });
   assert.deepEqual(forward([NOT_SENT], given), { ended: ['stopping'], sent: 0 });
+});
+
+test('write() accepts only a committed answer to whether a COMMIT succeeded', () => {
+  const bodies: Uint8Array[] = [];
+  forward([LOST, FULL], { key: KEY, transaction: 'x@n1', isEarly: true, bodies });
+  const areEarly = bodies.map((body) => 'isEarly' in decodeForwardedWrite(body));
+  assert.deepEqual(areEarly, [true, false]);
 });

@@ -213,8 +213,10 @@ export class Writes {
     }
     const work = { ...write.work, statements: [] };
     const leaderDeadline = write.deadline;
+    // Always wait for the commit. The head of a chain may have been replaced without knowing it,
+    // and would report a rollback for a transaction that the new head has committed.
     this.write(
-      { ...write, work, transaction: null, leaderDeadline },
+      { ...write, work, transaction: null, leaderDeadline, isEarly: false },
       {
         resolve: (reply) => {
           // The request above has the original idempotency key but no statements. If an earlier
