@@ -77,3 +77,10 @@ test('a truncated request is rejected as malformed', () => {
     assert(refused instanceof QuorliteError && refused.code === 'invalid-request');
   }
 });
+
+test('the minimum index of a read has a stable encoding', () => {
+  const read = { ...READ, minIndex: 7 };
+  const bytes = encodeForwardedRead(read);
+  assert.equal(toHex(bytes), `02140201000003000000010000010700000000000000${WORK_BYTES}`);
+  assert.deepEqual(decodeForwardedRead(bytes), read);
+});

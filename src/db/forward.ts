@@ -18,6 +18,7 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
  *       text token of the transaction to continue, or empty    (from version 2 on)
  *       u8   1 if an idempotency key follows, else 0    (writes, from version 2 on)
  *       u8   1 if the reply may precede the commit      (writes with chain replication; optional)
+ *       u8   1 if a u53 log index to wait for follows   (reads with chain replication; optional)
  *       any fields added by newer versions
  *     the statements (see command/layout.ts)
  *
@@ -63,6 +64,8 @@ export interface ForwardedWrite extends InTransaction {
 export interface ForwardedRead extends Omit<ForwardedWrite, 'key'> {
   readonly statementTimeoutMs: number;
   readonly level: ReadLevel;
+  /** The log index that the receiver must apply before it reads. */
+  readonly minIndex?: number;
 }
 
 /** The response to a forwarded request: results in the client's format, and their log index. */
@@ -96,19 +99,20 @@ export function encodeForwardedRead(read: ForwardedRead): Uint8Array {
 }
 
 function encode(
-  request: Omit<ForwardedWrite, 'key'>,
+  request: Omit<ForwardedWrite, 'key'> & Pick<ForwardedRead, 'minIndex'>,
   header: ByteWriter,
   key: RequestKey | null = null,
 ): Uint8Array {
   const payload = encodeWork(request.work);
   const writer = new ByteWriter(payload.length + 96);
-  const { isEarly = false } = request;
-  if (isTransactional(request) || key !== null || isEarly) {
+  const { isEarly = false, minIndex = 0 } = request;
+  if (isTransactional(request) || key !== null || isEarly || minIndex > 0) {
     writer.u8(VERSION);
     header.u8(request.mayStayOpen ? 1 : 0).text(request.transaction ?? '');
     if (key !== null) writeKey(header.u8(1), key);
     else if (isEarly) header.u8(0);
     if (isEarly) header.u8(1);
+    if (minIndex > 0) header.u8(1).u53(Math.min(Math.ceil(minIndex), Number.MAX_SAFE_INTEGER));
   } else writer.u8(VERSION_LEAST);
   return writer.blob(header.view()).raw(payload).copy();
 }
@@ -135,7 +139,9 @@ export function decodeForwardedRead(body: Uint8Array): ForwardedRead | QuorliteE
     const statementTimeoutMs = header.u32();
     const level = READ_LEVELS[header.u8()];
     const rest = readTransaction(header);
-    return level === undefined ? null : { work, timeoutMs, statementTimeoutMs, level, ...rest };
+    if (level === undefined) return null;
+    const read = { work, timeoutMs, statementTimeoutMs, level, ...rest };
+    return header.left > 0 && header.u8() === 1 ? { ...read, minIndex: header.u53() } : read;
   });
 }
 

@@ -323,10 +323,12 @@ export class ReadService {
   }
 
   #forward(leader: NodeId, request: ReadRequest, until: Deadlines, open: OpenRead): void {
-    const { clock, rpc } = this.#options;
+    const { clock, rpc, replica } = this.#options;
     const timeoutMs = Math.max(1, Math.ceil(until.deadline - clock.now()));
     const { transaction = null, mayStayOpen = false } = request;
-    const forwarded = { ...request, timeoutMs, transaction, mayStayOpen };
+    // A node outside a chain receives no entries, so it leaves the wait for `minIndex` to a member.
+    const minIndex = request.minIndex > replica.applied ? request.minIndex : 0;
+    const forwarded = { ...request, timeoutMs, transaction, mayStayOpen, minIndex };
     const body = encodeForwardedRead(forwarded);
     const question = { to: leader, topic: TOPIC.read, body, timeoutMs: timeoutMs + ANSWER_MS };
     open.endWait = rpc.ask(question, (answer) => {

@@ -98,6 +98,15 @@ describe('a database on a chain', () => {
     }
   });
 
+  test('a non-member waits for the minimum index of a read', async () => {
+    const database = await create('ahead', 'n2 n3');
+    const { index } = await execute(database, ['DELETE FROM t']);
+    const request = { ...NO_BOUNDS, work: workOf([[COUNT]], false), timeoutMs: MS, forward: true };
+    const reading = database.query({ ...request, level: 'none', minIndex: index + 5 });
+    for (let count = 0; count < 5; count++) await execute(database, ['INSERT INTO t VALUES(1)']);
+    assert.ok((await reading).index >= index + 5);
+  });
+
   test('sinks, change streams and live queries continue when the head changes', async (t) => {
     const database = await create('watched', 'n2 n3');
     const tail = await find(2, 'watched');
