@@ -1,4 +1,5 @@
 import { QuorliteError } from '../base/errors.ts';
+import type { Statement } from '../command/command.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { NodeView } from './request.ts';
@@ -60,6 +61,14 @@ export function outsideChain({ core }: Replica): QuorliteError {
   const members = core.config.voters.join(', ');
   const text = `This node is not in the replication chain. Send the request to one of ${members}`;
   return new QuorliteError('no-data', text);
+}
+
+/**
+ * Whether the text alone shows that a statement only reads. A node outside a chain has no schema
+ * with which to prepare the statement.
+ */
+export function isSingleSelect({ sql }: Statement): boolean {
+  return /^\s*(?:select|values)\b[^;]*(?:;\s*)?$/i.test(sql);
 }
 
 function refuse(): never {

@@ -26,7 +26,7 @@ import { Changes } from './changes.ts';
 import { Closing } from './closing.ts';
 import type { DatabaseGate } from './database-gate.ts';
 import { decodeError } from './forward.ts';
-import { NO_DATA } from './no-data.ts';
+import { isSingleSelect, NO_DATA } from './no-data.ts';
 import type { InitialFile, NodeOptions } from './node.ts';
 import { ReadService } from './read.ts';
 import { ReplicatedDatabase } from './replicated-database.ts';
@@ -460,7 +460,9 @@ export class DatabaseNode {
       },
       closing: new Closing({ replica, machine, rpc, clock }),
       onlyReads: (statements, rights) =>
-        !replica.isOutside && machine.onlyReads(statements, rights),
+        replica.isOutside
+          ? statements.every(isSingleSelect)
+          : machine.onlyReads(statements, rights),
       connected: () => transport.connected(),
       usable: () =>
         !replica.core.status().recovering &&

@@ -107,6 +107,15 @@ describe('a database on a chain', () => {
     assert.ok((await reading).index >= index + 5);
   });
 
+  test('a non-member runs a SELECT as a read, although it has no schema', async () => {
+    const database = await create('absent', 'n2 n3');
+    const onlyReads = (sql: string): boolean =>
+      database.onlyReads(workOf([[sql]], false).statements);
+    const reads = [COUNT, ' values (1); '];
+    const writes = ['SELECT 1; DELETE FROM t', 'WITH a AS (SELECT 1) DELETE FROM t'];
+    assert.deepEqual([...reads, ...writes].filter(onlyReads), reads);
+  });
+
   test('sinks, change streams and live queries continue when the head changes', async (t) => {
     const database = await create('watched', 'n2 n3');
     const tail = await find(2, 'watched');
