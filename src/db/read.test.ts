@@ -10,7 +10,7 @@ import type { Pending } from '../replica/proposals.ts';
 import type { Replica } from '../replica/replica.ts';
 import { NODE } from './parts.suite.ts';
 import { ReadService } from './read.ts';
-import { NO_BOUNDS } from './request.ts';
+import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import { WAITING_MAX } from './waiting.ts';
 
 /** The simulated node state that a read depends on. */
@@ -19,13 +19,15 @@ interface NodeState {
   damaged: boolean;
   /** The number of requests that are already waiting. */
   waiting?: number;
+  /** The group that is replacing the database. */
+  closedBy?: number;
 }
 
 /** Starts a read on a simulated node. Its rows or error code are added to the list `ended`. */
 function read(
   level: ReadLevel,
   state: NodeState,
-  bounds: Partial<typeof NO_BOUNDS> = {},
+  bounds: Partial<ReadRequest> = {},
 ): {
   readonly clock: ManualClock;
   readonly ended: string[];
@@ -62,7 +64,7 @@ function read(
     ...NODE,
     replica: replica as unknown as Replica,
     engine: {
-      closedBy: 0,
+      closedBy: state.closedBy ?? 0,
       keep: () => assert.fail('the read must not start a transaction'),
       query: (_request, settle) => {
         settle.resolve(encodeText('rows'));
@@ -183,4 +185,11 @@ test('read() fails if the replica closes before minIndex is applied', () => {
 test('read() checks strict freshness on the leader too', () => {
   const bounds = { freshnessMs: 100, isFreshnessStrict: true };
   assert.deepEqual(read('none', { isReady: true, damaged: false }, bounds).ended, ['stale-read']);
+});
+
+test('read() with a staleness limit does not use a chain that has been replaced', () => {
+  const state = { isReady: true, damaged: false, closedBy: 5, isChain: true, isWithin: () => true };
+  assert.deepEqual(read('none', state, { maxLag: 0 }).ended, ['moved']);
+  assert.deepEqual(read('none', state, { freshnessMs: Infinity }).ended, ['moved']);
+  assert.deepEqual(read('none', state).ended, ['rows']);
 });

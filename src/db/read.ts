@@ -377,7 +377,9 @@ export class ReadService {
       open.reject(damagedHere());
       return;
     }
-    if (engine.closedBy !== 0 && request.level !== 'none') {
+    // A closed chain lacks the writes to its replacement, so it cannot meet a staleness limit.
+    const isBounded = replica.isChain && (request.freshnessMs > 0 || request.maxLag !== undefined);
+    if (engine.closedBy !== 0 && (request.level !== 'none' || isBounded)) {
       open.reject(moved());
       return;
     }
