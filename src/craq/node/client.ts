@@ -104,7 +104,8 @@ class Connection {
     this.#timeoutMs = timeoutMs;
   }
 
-  async ask<T>(request: Request): Promise<T> {
+  async ask<T>(first: Request): Promise<T> {
+    let request = first;
     const signal = AbortSignal.timeout(this.#timeoutMs);
     let unknown: QuorliteError | null = null;
     let last: QuorliteError | null = null;
@@ -117,9 +118,13 @@ class Connection {
         // Prefer an earlier attempt's error, which is more informative than the timeout.
         if (last === null || !signal.aborted) last = error;
       }
+      // Large replies to other requests can make an id expire before it first reaches the chain. A
+      // new id is safe only if no attempt may have been applied.
+      const needsId = last.code === 'forgotten' && unknown === null;
       // Do not retry if no connection has ever succeeded, because the address is probably wrong.
-      const mayRepeat = this.#hasConnected && TRANSIENT.includes(last.code);
+      const mayRepeat = this.#hasConnected && (needsId || TRANSIENT.includes(last.code));
       if (mayRepeat) await setTimeout(RETRY_MS);
+      if (needsId && request.kind === 'transact') request = { ...request, id: newKey() };
       if (mayRepeat && !signal.aborted) continue;
       // If any attempt may have been applied, report an unknown outcome instead of the last error.
       if (unknown === null) throw last;
