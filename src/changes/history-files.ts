@@ -96,13 +96,18 @@ export class HistoryFiles {
 
   /**
    * Appends a block with the changes after log index `after`. Syncs the file if it is now full, or
-   * if `isLast` says that the caller has no more blocks to append.
+   * if `isLast` says that the caller has no more blocks to append. A block that continues a
+   * transaction never begins a file, because `prune` would then remove a part of that transaction.
    */
-  *append({ records, through }: HistoryPart, after: Index, isLast: boolean): Task<void> {
+  *append(
+    { records, through }: HistoryPart,
+    after: Index,
+    { isLast, isInTransaction }: { readonly isLast: boolean; readonly isInTransaction: boolean },
+  ): Task<void> {
     const { disk, clock, path: directory } = this.#place;
     const last = this.#blocks.at(-1);
     const end = last === undefined ? FILE_BYTES : last.position + HEADER_BYTES + last.length;
-    const isNew = last === undefined || end >= FILE_BYTES;
+    const isNew = last === undefined || (end >= FILE_BYTES && !isInTransaction);
     const path = isNew ? `${directory}/changes-${String(after).padStart(16, '0')}.log` : last.path;
     const position = isNew ? 0 : end;
     const payload = encodeRecords(records);

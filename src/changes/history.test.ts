@@ -140,3 +140,21 @@ test('a history detects a damaged block, and can still read the blocks after it'
   const found = open(disk, 3);
   assert.deepEqual([indexesAfter(found, 0), indexesAfter(found, 2)], [null, [3]]);
 });
+
+test('save() never removes only the first part of a transaction', () => {
+  const history = open(testDisk(clock), 0);
+  history.add([recordOf(1, 2 ** 24), recordOf(2)], 2);
+  save(history);
+  history.add([recordOf(3)], 3);
+  save(history, { maxBytes: 1000 });
+  assert.deepEqual(indexesAfter(history, history.after), [3]);
+});
+
+test('save() does not stop inside a transaction that was added while it ran', () => {
+  const history = open(testDisk(clock), 0);
+  history.add([recordOf(1, 2 ** 20), recordOf(2)], 2);
+  runTask(history.save({ ...LIMITS, maxBytes: 1000 }), { cancelled: false }, () => {});
+  history.add([recordOf(3, 2 ** 20), recordOf(4)], 4);
+  clock.drain();
+  assert.equal(history.after, 4);
+});

@@ -30,6 +30,8 @@ export class ChangeHistory {
   readonly #files: HistoryFiles;
   /** The changes not yet written to files, from log index `#saved + 1` to `#through`. */
   #recent: ChangeRecord[] = [];
+  /** The indexes, from `#saved` on, of records whose transaction continues in the next record. */
+  readonly #continued = new Set<Index>();
   #saved: Index;
   #through: Index;
   /** Incremented each time all recorded changes are discarded. */
@@ -59,6 +61,9 @@ export class ChangeHistory {
   add(records: readonly ChangeRecord[], through: Index): void {
     if (through <= this.#through) return;
     for (const record of records) if (record.index > this.#through) this.#recent.push(record);
+    for (const record of records)
+      if (record.index >= this.#saved && record !== records.at(-1))
+        this.#continued.add(record.index);
     this.#through = through;
   }
 
@@ -66,6 +71,7 @@ export class ChangeHistory {
   begin(index: Index): void {
     this.#restarts++;
     if (this.#recent.length > 0) this.#recent = [];
+    if (this.#continued.size > 0) this.#continued.clear();
     if (this.#files.after !== null) this.#files.clear();
     this.#saved = index;
     this.#through = index;
@@ -85,17 +91,21 @@ export class ChangeHistory {
   /** Saves the unsaved changes to disk, then deletes old files to meet the size and age limits. */
   *save({ isKept, maxBytes, sinceMs }: HistoryLimits): Task<void> {
     const restarts = this.#restarts;
-    const through = this.#through;
+    let through = this.#through;
     const isEmpty = this.#recent.length === 0 && this.#files.after === null;
     // Append to the history files even if no rows changed, to record which log entries they cover.
     // Otherwise, the files would seem incomplete at the next startup and would be discarded.
     while (this.#saved < through && !(isEmpty && !isKept)) {
       const part = this.#recentFrom(0);
+      // The part may end inside a transaction that was added during this call. Save all of it.
+      if (part.through > through && this.#continued.has(part.through)) through = this.#through;
       const isLast = part.through >= through;
-      yield* this.#files.append(part, this.#saved, isLast);
+      const isInTransaction = this.#continued.has(this.#saved);
+      yield* this.#files.append(part, this.#saved, { isLast, isInTransaction });
       if (restarts !== this.#restarts) return;
       this.#recent.splice(0, part.records.length);
       this.#saved = part.through;
+      for (const index of this.#continued) if (index < this.#saved) this.#continued.delete(index);
     }
     this.#saved = Math.max(this.#saved, through);
     this.#files.prune(maxBytes, sinceMs);
