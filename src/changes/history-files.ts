@@ -113,7 +113,7 @@ export class HistoryFiles {
     const payload = encodeRecords(records);
     const { length } = payload;
     const crc = checksum(payload);
-    const clockMs = records.at(-1)?.clockMs ?? last?.clockMs ?? 0;
+    const clockMs = records.at(-1)?.clockMs ?? last?.clockMs ?? Math.floor(clock.calendar());
     const header = new ByteWriter(HEADER_BYTES).u32(MAGIC).u32(length);
     header.u53(after).u53(through).u53(clockMs).u32(crc).u32(checksum(header.view()));
     // If the new file already exists, it is left over from a write that failed, so remove it.

@@ -158,3 +158,10 @@ test('save() does not stop inside a transaction that was added while it ran', ()
   clock.drain();
   assert.equal(history.after, 4);
 });
+
+test('save() does not treat a history without changes as expired', () => {
+  const history = open(testDisk(clock), 5);
+  history.add([], 6);
+  save(history, { sinceMs: clock.calendar() - 1000 });
+  assert.deepEqual(indexesAfter(history, 5), []);
+});
