@@ -157,3 +157,13 @@ test('a node cannot leave the cluster until the leader has every database', asyn
   }
   databases.leave(new QuorliteError('stopping', 'the test has ended'));
 });
+
+test('follow() records the changes of a database before it has a name', ({ mock }) => {
+  const { node } = nodeOf([]);
+  const limit = mock.method(node, 'limit');
+  const recording = { ...INITIAL_DATABASE.settings, changes: true };
+  const settings = { ...recording, maxBytes: 65_536, statementTimeoutMs: 10 };
+  const databases = [{ ...INITIAL_DATABASE, name: null, settings }];
+  new FollowedDatabases(new ManualClock()).follow(node, { databases, newestId: 1 }, true);
+  assert.deepEqual(limit.mock.calls[0]?.arguments, [1, recording]);
+});

@@ -73,7 +73,10 @@ export class FollowedDatabases {
       if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
       // A database has no name while it is being created. Creation includes an integrity check,
       // which the configured limits might interrupt, so use the default limits until it is done.
-      node.limit(record.id, record.name === null ? DEFAULT_SETTINGS : record.settings);
+      // Changes must already be recorded: a node that sees the name first can forward a write here.
+      const { maxBytes, statementTimeoutMs } =
+        record.name === null ? DEFAULT_SETTINGS : record.settings;
+      node.limit(record.id, { ...record.settings, maxBytes, statementTimeoutMs });
     }
     this.#nameAll(node, databases);
     const ids = new Set(databases.map(({ id }) => id));
