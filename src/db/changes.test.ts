@@ -12,6 +12,7 @@ test('read() limits a batch of changes by its decompressed size', async () => {
   const all = [1, 2, 3].map((index) => ({ index, clockMs: 0, ...body }));
   const changes = new Changes({
     replica: { applied: 9 },
+    isClosed: () => false,
     kept: { after: 0, read: (after: number) => ({ records: all.slice(after), through: 9 }) },
     rpc: { handle: () => {} },
     clock: { now: () => 0 },
@@ -26,6 +27,7 @@ test('read() says if a node that may have the changes did not answer', async () 
   const read = (answer: RpcOutcome, role = 'voter') =>
     new Changes({
       replica: { leadership: {}, core: { config: { members: [{ id: 'b', role }] } } },
+      isClosed: () => false,
       kept: { after: 5, read: () => null },
       self: () => 'a',
       rpc: {
@@ -54,6 +56,7 @@ test('read() waits for a new entry if the last applied entry is not in the histo
         return () => {};
       },
     },
+    isClosed: () => false,
     kept: { after: 0, read: () => ({ records: [], through: 8 }) },
     rpc: { handle: () => {} },
     clock: { now: () => 0, after: () => ({ cancel: () => {} }) },
@@ -70,9 +73,38 @@ test('another node can ask for the changes after an entry that is not in the his
   };
   void new Changes({
     replica: { applied: 9 },
+    isClosed: () => false,
     kept: { after: 0, read: () => ({ records: [], through: 8 }) },
     rpc: { handle },
   } as unknown as ChangesOptions);
   assert.equal(errors[0], null);
   assert.match(errors[1] ?? '', /^not-kept/);
+});
+
+/** Returns the `Changes` of a data node, and of a witness that asks it and has applied entry 9. */
+function withWitness(options: object): { readonly data: Changes; readonly witness: Changes } {
+  let onAsked: (from: string, body: Uint8Array, to: Respond) => void;
+  const common = {
+    replica: { applied: 9, leadership: {}, core: { config: { members: [{ id: 'b' }] } } },
+    isClosed: () => false,
+    self: () => 'a',
+    clock: { now: () => 0 },
+    rpc: {
+      handle: (_: unknown, handler: typeof onAsked) => (onAsked = handler),
+      ask: (question: { body: Uint8Array }, done: (given: RpcOutcome) => void) =>
+        onAsked('a', question.body, (error, body) => done({ kind: 'answered', error, body })),
+    },
+  };
+  const witness = new Changes({ ...common, kept: null } as unknown as ChangesOptions);
+  return { witness, data: new Changes({ ...common, ...options } as unknown as ChangesOptions) };
+}
+
+test('read() returns no position past the last change of a closed database', async () => {
+  const record = { index: 3, clockMs: 0, ...packBody(new Uint8Array(1)) };
+  const read = (after: number) => ({ records: after < 3 ? [record] : [], through: 9 });
+  const { data, witness } = withWitness({ kept: { after: 0, read }, isClosed: () => true });
+  for (const changes of [data, witness])
+    for (const after of [2, 3])
+      assert.equal((await changes.read({ after, timeoutMs: 0 })).through, 3);
+  await assert.rejects(data.read({ after: null, timeoutMs: 0 }), { code: 'moved' });
 });

@@ -7,6 +7,7 @@ import type { HistoryPart } from '../changes/history-files.ts';
 import { encodeRecords, readRecords } from '../changes/record.ts';
 import { unpackBody } from '../machine/entry.ts';
 import type { KeptChanges } from '../machine/kept-changes.ts';
+import { moved } from '../machine/moved.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
@@ -50,6 +51,8 @@ export interface ChangesOptions {
   readonly replica: Replica;
   /** The local change history, or null if this node stores no data. */
   readonly kept: KeptChanges | null;
+  /** Whether the database is closed because another one is replacing it. */
+  readonly isClosed: () => boolean;
   readonly self: () => NodeId;
   readonly rpc: Rpc;
   readonly clock: Clock;
@@ -77,11 +80,13 @@ export class Changes {
   async #read({ after, timeoutMs, reader }: ChangesRequest): Promise<HistoryPart> {
     const { replica, clock, kept } = this.#options;
     this.#checkKept();
+    if (after === null && this.#options.isClosed()) throw moved();
     if (after === null)
       return { records: [], through: kept?.startAfter(replica.applied) ?? replica.applied };
     const deadline = clock.now() + timeoutMs;
     for (let index = after === 0 ? await this.#oldest() : after; ;) {
       const { applied } = replica;
+      this.#checkKept();
       const own = this.#readOwn(index);
       const part = own ?? (await this.#askOthers(index));
       index = Math.max(index, part.through);
@@ -134,9 +139,12 @@ export class Changes {
   }
 
   #readOwn(index: Index): HistoryPart | null {
-    const { kept, replica } = this.#options;
-    this.#checkKept();
-    return replica.damaged ? null : (kept?.read(index) ?? null);
+    const { kept, replica, isClosed } = this.#options;
+    const part = replica.damaged ? null : (kept?.read(index) ?? null);
+    if (part === null || !isClosed()) return part;
+    // The log of a closed database still grows, and its copy uses the same indexes for new writes.
+    // A subscriber that resumed from such an index would skip those writes.
+    return { ...part, through: part.records.at(-1)?.index ?? Math.min(index, part.through) };
   }
 
   /** Waits for `index` to be applied. Returns why the wait ended. */
@@ -207,7 +215,7 @@ export class Changes {
       answer(null, encodePart({ records: [], through: kept.after }));
       return;
     }
-    const part = replica.damaged || kept === null ? null : kept.read(index);
+    const part = this.#readOwn(index);
     // Also refuse the request if this node has not reached `index` yet.
     if (part === null || Math.max(part.through, replica.applied) < index)
       answer('not-kept: This node does not have the requested changes', NO_BYTES);

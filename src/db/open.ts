@@ -445,6 +445,7 @@ export class DatabaseNode {
         rpc,
         clock,
         kept: machine.changes,
+        isClosed: () => machine.closedBy !== 0,
         show: this.#options.showChanges,
       }),
       rpc,
