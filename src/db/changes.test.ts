@@ -108,3 +108,12 @@ test('read() returns no position past the last change of a closed database', asy
       assert.equal((await changes.read({ after, timeoutMs: 0 })).through, 3);
   await assert.rejects(data.read({ after: null, timeoutMs: 0 }), { code: 'moved' });
 });
+
+test('read() on a witness starts before a transaction that is partly applied', async () => {
+  const request = { after: null, timeoutMs: 0 };
+  const kept = { after: 0, startAfter: () => 7 };
+  const start = (options: object) => withWitness(options).witness.read(request);
+  assert.equal((await start({ kept })).through, 7);
+  await assert.rejects(start({ kept, isClosed: () => true }), { code: 'not-ready' });
+  await assert.rejects(start({ kept: { after: null } }), { code: 'not-kept' });
+});

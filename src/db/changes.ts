@@ -11,6 +11,7 @@ import { moved } from '../machine/moved.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
+import { encodeError } from './forward.ts';
 import { outsideChain } from './no-data.ts';
 import type { Respond, Rpc } from './rpc.ts';
 
@@ -22,6 +23,11 @@ const ASK_AGAIN_MS = 250;
 
 /** Sent in place of a log index to ask another node where its change history starts. */
 const OLDEST: Index = -1;
+
+/** Sent in place of a log index to ask another node where a new subscriber starts. */
+const NEWEST: Index = Number.MAX_SAFE_INTEGER - 1;
+
+const NOT_RECORDED = 'this database does not record changes. Set "changes" to true in its settings';
 
 /**
  * Limit on the decompressed size of a response. It is needed because one compressed megabyte can
@@ -82,7 +88,7 @@ export class Changes {
     this.#checkKept();
     if (after === null && this.#options.isClosed()) throw moved();
     if (after === null)
-      return { records: [], through: kept?.startAfter(replica.applied) ?? replica.applied };
+      return { records: [], through: kept?.startAfter(replica.applied) ?? (await this.#newest()) };
     const deadline = clock.now() + timeoutMs;
     for (let index = after === 0 ? await this.#oldest() : after; ;) {
       const { applied } = replica;
@@ -123,7 +129,7 @@ export class Changes {
     if (replica.isOutside && !replica.core.config.learners.includes(self()))
       throw outsideChain(replica);
     if (kept === null || kept.after !== null) return;
-    throw notKept('this database does not record changes. Set "changes" to true in its settings');
+    throw notKept(NOT_RECORDED);
   }
 
   /** Returns the log index just before the start of the longest change history on any node. */
@@ -136,6 +142,16 @@ export class Changes {
       ...others.flatMap((part) => (typeof part === 'string' ? [] : part.through)),
     );
     return Number.isFinite(oldest) ? oldest : 0;
+  }
+
+  /** Asks where a new subscriber starts. A witness does not know where transactions end. */
+  async #newest(): Promise<Index> {
+    for (const to of this.#others) {
+      const part = await this.#ask(to, NEWEST);
+      if (typeof part !== 'string') return part.through;
+      if (part === 'not-kept') throw notKept(NOT_RECORDED);
+    }
+    throw new QuorliteError('not-ready', 'Cannot read the changes: no node with data is ready');
   }
 
   #readOwn(index: Index): HistoryPart | null {
@@ -213,6 +229,12 @@ export class Changes {
     const { kept, replica } = this.#options;
     if (index === OLDEST && kept !== null && kept.after !== null) {
       answer(null, encodePart({ records: [], through: kept.after }));
+      return;
+    }
+    if (index === NEWEST && kept !== null) {
+      if (kept.after === null) answer(`not-kept: ${NOT_RECORDED}`, NO_BYTES);
+      else if (this.#options.isClosed()) answer(encodeError(moved()), NO_BYTES);
+      else answer(null, encodePart({ records: [], through: kept.startAfter(replica.applied) }));
       return;
     }
     const part = this.#readOwn(index);
