@@ -117,3 +117,9 @@ test('read() on a witness starts before a transaction that is partly applied', a
   await assert.rejects(start({ kept, isClosed: () => true }), { code: 'not-ready' });
   await assert.rejects(start({ kept: { after: null } }), { code: 'not-kept' });
 });
+
+test('read() on a witness waits for a data node that is behind', async () => {
+  const kept = { after: 0, read: () => ({ records: [], through: 8 }) };
+  const { witness } = withWitness({ kept, replica: { applied: 8 } });
+  assert.deepEqual(await witness.read({ after: 9, timeoutMs: 0 }), { records: [], through: 9 });
+});

@@ -27,6 +27,9 @@ const OLDEST: Index = -1;
 /** Sent in place of a log index to ask another node where a new subscriber starts. */
 const NEWEST: Index = Number.MAX_SAFE_INTEGER - 1;
 
+/** The error with which a node answers if it has not applied the requested log index yet. */
+const BEHIND = 'not-kept: This node does not have the requested changes yet';
+
 const NOT_RECORDED = 'this database does not record changes. Set "changes" to true in its settings';
 
 /**
@@ -190,11 +193,15 @@ export class Changes {
   /** Asks the other nodes, one at a time, for the changes after `index`. */
   async #askOthers(index: Index): Promise<HistoryPart> {
     const silent: NodeId[] = [];
+    let isAnyBehind = false;
     for (const to of this.#others) {
       const part = await this.#ask(to, index);
       if (typeof part !== 'string') return part;
       if (part === 'no-answer') silent.push(to);
+      isAnyBehind ||= part === 'behind';
     }
+    // After the leader fails, a witness can be ahead of the nodes with data until they catch up.
+    if (isAnyBehind && this.#options.kept === null) return { records: [], through: index };
     if (silent.length > 0) throw notReachable(index, silent);
     const oldest = this.#options.kept?.after ?? null;
     const reason = oldest === null ? '' : `; the history starts after entry ${oldest}`;
@@ -213,13 +220,14 @@ export class Changes {
   }
 
   /** Requests changes from one node. Returns the changes, or the reason why there are none. */
-  #ask(to: NodeId, index: Index): Promise<HistoryPart | 'not-kept' | 'no-answer'> {
+  #ask(to: NodeId, index: Index): Promise<HistoryPart | 'not-kept' | 'behind' | 'no-answer'> {
     const body = new ByteWriter(8).varint(index + 1).copy();
     return new Promise((resolve) => {
       const question = { to, topic: TOPIC.changes, body, timeoutMs: ASK_MS };
       this.#options.rpc.ask(question, (answer) => {
         if (answer.kind !== 'answered') resolve('no-answer');
         else if (answer.error === null) resolve(decodePart(answer.body) ?? 'no-answer');
+        else if (answer.error === BEHIND) resolve('behind');
         else resolve(answer.error.startsWith('not-kept') ? 'not-kept' : 'no-answer');
       });
     });
@@ -238,9 +246,8 @@ export class Changes {
       return;
     }
     const part = this.#readOwn(index);
-    // Also refuse the request if this node has not reached `index` yet.
-    if (part === null || Math.max(part.through, replica.applied) < index)
-      answer('not-kept: This node does not have the requested changes', NO_BYTES);
+    if (part === null) answer('not-kept: This node does not have the requested changes', NO_BYTES);
+    else if (Math.max(part.through, replica.applied) < index) answer(BEHIND, NO_BYTES);
     else answer(null, encodePart(part));
   }
 }
