@@ -12,7 +12,7 @@ import type { Reader } from '../base/reader.ts';
 import { checkSettings, type DatabaseSettings } from '../command/database-settings.ts';
 import type { DatabaseGate } from '../db/database-gate.ts';
 import type { Database } from '../db/database.ts';
-import type { DatabaseInfo, Databases } from '../db/databases.ts';
+import type { DatabaseInfo, Databases, SinkPosition } from '../db/databases.ts';
 import { noData } from '../db/no-data.ts';
 import type { DatabaseNode } from '../db/open.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
@@ -217,11 +217,21 @@ export class NodeDatabases implements Databases {
     if (changed.rowsAffected === 0)
       throw new QuorliteError('moved', 'the database was replaced during this request: try again');
     const info = await this.#describeChanged(name, changed, timeoutMs);
-    // The client's next write may run on any node, and must see the new settings. Sinks save their
-    // positions through this method all the time, so do not wait for a change of positions only.
-    if (!isDeepStrictEqual(withoutPositions(info.settings), withoutPositions(before)))
+    // The client's next write may run on any node, and must see the new settings.
+    if (!isDeepStrictEqual(info.settings, before))
       await this.#parts?.node.reloadSettingsOnOthers(Math.min(timeoutMs, FIND_MS));
     return info;
+  }
+
+  async saveSinkPosition(position: SinkPosition, timeoutMs: number): Promise<boolean> {
+    const { id, name, url, from, to } = position;
+    const sql = `UPDATE databases SET settings = json_set(settings, ?2 || '.position', ?5)
+                 WHERE id = ?1 AND settings ->> (?2 || '.url') = ?3 AND
+                 ifnull(settings ->> (?2 || '.position'), '') IN (SELECT value FROM json_each(?4))`;
+    const values = [BigInt(id), `$.sinks."${name}"`, url, JSON.stringify(from), to];
+    const { rowsAffected } = await this.#entered.table.change([[sql, ...values]], timeoutMs);
+    await this.#catchUp(timeoutMs);
+    return rowsAffected > 0;
   }
 
   /**
@@ -416,12 +426,6 @@ export class NodeDatabases implements Databases {
     if (known === undefined) throw unknownDatabase(name, this.#followed.names);
     return known;
   }
-}
-
-/** Returns the settings without the delivery positions of the sinks. */
-function withoutPositions({ sinks, ...others }: DatabaseSettings): object {
-  const rest = Object.entries(sinks).map(([name, sink]) => [name, { ...sink, position: '' }]);
-  return { ...others, sinks: rest };
 }
 
 /** Passes chunks through, and throws if they exceed `maxBytes` or would fill the disk. */

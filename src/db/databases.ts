@@ -14,6 +14,18 @@ export interface DatabaseInfo {
   readonly chain?: ChainView;
 }
 
+/** A new position for a sink, and the conditions for saving it. */
+export interface SinkPosition {
+  /** The id of the database. */
+  readonly id: number;
+  /** The name of the sink. */
+  readonly name: string;
+  readonly url: string;
+  /** The stored position must be one of these. An empty string stands for no position. */
+  readonly from: readonly string[];
+  readonly to: string;
+}
+
 /** Finds and manages the databases of a cluster by name. Available on every node. */
 export interface Databases {
   /** The default database, for requests that do not name one. */
@@ -31,6 +43,8 @@ export interface Databases {
   create(name: string, timeoutMs: number, settings?: unknown): Promise<DatabaseInfo>;
   /** Changes a database's settings. @throws {QuorliteError} if the new settings are invalid */
   configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo>;
+  /** Saves a sink's position. Returns false if the sink or its database has changed or is gone. */
+  saveSinkPosition(position: SinkPosition, timeoutMs: number): Promise<boolean>;
   /**
    * Renames a database by copying it and dropping the original. During the rename, requests to the
    * database wait or are rejected.

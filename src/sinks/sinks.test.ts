@@ -20,11 +20,11 @@ test('run() saves no position for a sink that was removed', async (t) => {
   const databases = {
     known: () => [{ id: 1, name: 'main', settings: { sinks } }],
     find: () => ({ changes, leader: () => ({ id: 'a' }) }),
-    configure: t.mock.fn(),
+    saveSinkPosition: t.mock.fn(),
   };
   const node = { id: 'a', databases } as unknown as RunningNode;
   await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
-  assert.equal(databases.configure.mock.callCount(), 0);
+  assert.equal(databases.saveSinkPosition.mock.callCount(), 0);
 });
 
 test('run() starts the sinks of a database when another database has no leader', async (t) => {
@@ -42,7 +42,7 @@ test('run() starts the sinks of a database when another database has no leader',
       caughtUp,
       leader: () => (name === 'main' ? { id: 'a' } : null),
     }),
-    configure: t.mock.fn(),
+    saveSinkPosition: t.mock.fn(),
   };
   const node = { id: 'a', databases } as unknown as RunningNode;
   await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
@@ -66,7 +66,7 @@ test('run() restarts a sink that was given another position between two checks',
     known: () => [{ id: 1, name: 'main', settings: { sinks: { out } } }],
     find: () => ({ changes, leader: () => ({ id: 'a' }) }),
     // Saving would overwrite the new position.
-    configure: () => end.abort(),
+    saveSinkPosition: () => end.abort(),
   };
   const node = { id: 'a', databases } as unknown as RunningNode;
   await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);

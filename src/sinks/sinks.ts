@@ -133,13 +133,11 @@ export class Sinks {
       source: { database: info.name, node: node.id, sink },
       place: { database: info.name, sinkId: `${info.id}/${name}`, directory },
       save: async (position, timeoutMs) => {
-        // Do nothing if the sink has been removed. The position is stored in the sink's settings,
-        // so saving it would recreate the sink, without a URL. Never overwrite a user's position.
         if (!isCurrent(node.databases.known().find((known) => known.name === info.name))) return;
+        // The catalog checks again, because a user can change the sink while the save is in flight.
+        const change = { id: info.id, name, url: sink.url, from: [saved, saving], to: position };
         saving = position;
-        const change = { sinks: { [name]: { position } } };
-        await node.databases.configure(info.name, change, timeoutMs);
-        saved = position;
+        if (await node.databases.saveSinkPosition(change, timeoutMs)) saved = position;
       },
     });
     logger.info?.('Sending changes to a sink', { database: info.name, sink: name });

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { silentLogger } from '../../src/base/logger.ts';
 import type { Database } from '../../src/db/database.ts';
+import { Sinks } from '../../src/sinks/sinks.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 
@@ -54,4 +56,38 @@ test('changes are recorded when enabled, and can be read on every node', async (
   const { index: next } = await execute(database, ['INSERT INTO t VALUES (4)']);
   await assert.rejects(database.changes({ after: last, timeoutMs: 0 }), { code: 'not-kept' });
   assert.deepEqual(await entriesAfter(database, 0), [next]);
+});
+
+test('a position is saved only if its sink and its database are still the same', async (t) => {
+  await using cluster = await TestCluster.start(1);
+  const node = cluster.node(0);
+  const { databases } = node;
+  const out = { url: 'file:out' };
+  const set = (sink: object | null) => databases.configure('a', { sinks: { out: sink } }, 20_000);
+  const create = () => databases.create('a', 20_000, { sinks: { out } });
+  const before = await create();
+  /** Starts and stops a delivery on a node with an outdated catalog. Returns the stored sink. */
+  const save = async (): Promise<unknown> => {
+    await (await databases.find('a')).caughtUp(20_000);
+    const known = t.mock.method(databases, 'known', () => [before]);
+    const end = new AbortController();
+    const sinks = new Sinks({ directory: cluster.root, own: null, logger: silentLogger });
+    const running = sinks.run(node, end.signal);
+    end.abort();
+    await running;
+    known.mock.restore();
+    return (await databases.list(20_000))[0]?.settings.sinks['out'];
+  };
+  await set(null);
+  assert.equal(await save(), undefined);
+  for (const other of [{ ...out, position: '1' }, { url: 'file:other' }]) {
+    await set(other);
+    assert.deepEqual(await save(), other);
+    await set(null);
+  }
+  await databases.drop('a', 20_000);
+  const { id } = await create();
+  assert.deepEqual(await save(), out);
+  await databases.saveSinkPosition({ ...out, id, name: 'out', from: [''], to: '5' }, 20_000);
+  assert.deepEqual(databases.known()[0]?.settings.sinks, { out: { ...out, position: '5' } });
 });

@@ -195,6 +195,7 @@ export function databasesOf(main: Database): Databases {
     list: () => Promise.resolve([{ name: 'main', id: 1, settings: DEFAULT_SETTINGS }]),
     create: refuse,
     configure: refuse,
+    saveSinkPosition: refuse,
     rename: refuse,
     drop: refuse,
     fork: refuse,
