@@ -123,10 +123,11 @@ describe('a database on a chain', () => {
     await databases.configure('watched', { sinks: { out: { url: 'file:out' } } }, MS);
     await Promise.all([1, 2].map((at) => cluster.node(at).databases.list(MS)));
     const end = new AbortController();
-    const running = [0, 1, 2].map((at) => {
+    const sinks = [0, 1, 2].map((at) => {
       const options = { directory: `${cluster.root}/sink-${at}`, own: null, logger: silentLogger };
-      return new Sinks(options).run(cluster.node(at), end.signal);
+      return new Sinks(options);
     });
+    const running = sinks.map((each, at) => each.run(cluster.node(at), end.signal));
     const sql = 'SELECT x FROM t WHERE x IN (0, 1)';
     const live = new LiveResult(tail, sql, []);
     t.after(async () => {
@@ -141,6 +142,10 @@ describe('a database on a chain', () => {
       const order = [`n${head + 1}`, 'n3'];
       await databases.configure('watched', { chain: { order } }, MS);
       await ordered('watched', order.join(' '));
+      // A former head delivers until its next check, and could take the row from the new head.
+      await until('only the head to deliver', () =>
+        sinks.every(({ status }, at) => (status !== null) === (at === head)) ? true : null,
+      );
       const { index } = await execute(database, [`INSERT INTO t VALUES(${head})`]);
       const part = await tail.changes({ after: through, timeoutMs: MS });
       assert.deepEqual(
