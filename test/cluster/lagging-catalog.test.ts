@@ -41,6 +41,7 @@ test('create() and configure() succeed once committed, even if the catalog lags'
     had: () => true,
     keepMembersUntil: () => {},
     followChains: resolve,
+    reloadSettingsOnOthers: () => Promise.resolve(),
   } as unknown as DatabaseNode;
   t.mock.method(Departures.prototype, 'look', () => {});
   t.mock.method(FollowedDatabases.prototype, 'follow', () => {});
