@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 
+import { Departures } from '../../src/catalog/departures.ts';
 import { CatalogTable } from '../../src/catalog/records.ts';
+import { SnapshotTraffic } from '../../src/host/snapshot-traffic.ts';
 import { TestCluster, until } from './nodes.ts';
 import { timeoutAfter } from './refused-join.ts';
-import { execute } from './sql.ts';
+import { execute, rows } from './sql.ts';
 
 /** Returns the ids of the voters, as seen by node `at`. */
 async function voters(cluster: TestCluster, at: number): Promise<string> {
@@ -15,6 +17,27 @@ async function voters(cluster: TestCluster, at: number): Promise<string> {
     .map(({ id }) => id)
     .sort()
     .join();
+}
+
+/**
+ * Removes node n1 and stops it. Asserts that the leader keeps n1 until `resume` is called. If the
+ * leader checks a second time whether n1 may leave, it has kept n1 the first time.
+ */
+async function removeFirst(
+  { mock }: TestContext,
+  cluster: TestCluster,
+  resume: () => void,
+): Promise<void> {
+  const checks = mock.method(Departures.prototype, 'isNoted').mock;
+  let isGone = false;
+  const left = cluster.node(0).leaveCluster();
+  const gone = left.then(() => cluster.stop(0)).finally(() => (isGone = true));
+  await until('the leader to decide', () =>
+    isGone || checks.calls.filter(({ result }) => result === true).length >= 2 ? true : null,
+  );
+  assert(!isGone, 'the node left while a database needed it');
+  resume();
+  await gone;
 }
 
 test('a replica serves reads and never votes', async () => {
@@ -218,4 +241,29 @@ test('a joining node must authenticate as a user when users exist', async (t) =>
     (await voters(cluster, 0)) === 'n1,n3' ? true : null,
   );
   assert.deepEqual(asked, [null, 'ann:x']);
+});
+
+test('a node with the only copy of a database stays until a new node has it', async (t) => {
+  await using cluster = await TestCluster.start(1);
+  await execute(cluster.node(0).database, ['CREATE TABLE t AS SELECT 7']);
+  // A fork starts from a snapshot, so a new node cannot get it from the log.
+  await cluster.node(0).databases.fork('main', 'copy');
+  const resumed = Promise.withResolvers<void>();
+  const send = t.mock.method(
+    SnapshotTraffic.prototype,
+    'send',
+    function (this: SnapshotTraffic, ...args: Parameters<SnapshotTraffic['send']>) {
+      void resumed.promise.then(() => this.send(...args));
+    },
+  );
+  const { databases, entered } = await cluster.open(1, { join: [cluster.peerAddress(0)] });
+  await entered;
+  await until('the node to become a voter', async () =>
+    (await voters(cluster, 0)) === 'n1,n2' ? true : null,
+  );
+  await removeFirst(t, cluster, () => {
+    send.mock.restore();
+    resumed.resolve();
+  });
+  assert.deepEqual(await rows(await databases.find('copy'), 'SELECT * FROM t'), [[7]]);
 });
