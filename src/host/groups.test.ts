@@ -235,3 +235,16 @@ test('isJoining() is true until a new node has received the snapshot of a group'
   snapshot.mock.restore();
   cluster.until(() => !joining.host.groups.isJoining(SECOND));
 });
+
+test('a sleeping group stops counting the vote of a node that has become a replica', () => {
+  const cluster = withSecond();
+  cluster.until(() => areAsleep(cluster));
+  const before = cluster.node('c');
+  before.stop();
+  const after = cluster.start('c', { join: [], bootstrapExpect: 0, role: 'replica' }, before.disk);
+  after.machines.set(SECOND, before.machine(SECOND));
+  after.open(SECOND, [], false);
+  const { groups } = cluster.node('a').host;
+  cluster.until(() => groups.replica(SECOND)?.raft.config.learners.includes('c') === true);
+  cluster.until(() => areAsleep(cluster));
+});

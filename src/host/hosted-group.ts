@@ -120,10 +120,11 @@ export function membersIn(log: RestoredGroup | null): readonly Member[] {
 }
 
 /**
- * Whether both lists have the same members. A member is identified by its `incarnation`, the unique
- * id of its data directory.
+ * Whether both lists have the same members in the same roles. A member is identified by its
+ * `incarnation`, the unique id of its data directory.
  */
 export function isEqual(left: readonly Member[], right: readonly Member[]): boolean {
-  const incarnations = new Set(left.map(({ incarnation }) => incarnation));
-  return left.length === right.length && right.every((one) => incarnations.has(one.incarnation));
+  if (left.length !== right.length) return false;
+  const roles = new Map(left.map(({ incarnation, role }) => [incarnation, role]));
+  return right.every(({ incarnation, role }) => roles.get(incarnation) === role);
 }
