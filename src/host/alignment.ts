@@ -1,5 +1,5 @@
 import type { Member } from '../raft/config.ts';
-import { type HostedGroup, isEqual, membersOf } from './hosted-group.ts';
+import { type HostedGroup, isOutdated } from './hosted-group.ts';
 
 /** When the cluster's membership changes, this many groups update their member lists at a time. */
 const ALIGNED_AT_ONCE = 16;
@@ -29,8 +29,7 @@ export class Alignment {
     this.#started = new Map();
     let active = 0;
     for (const hosted of groups) {
-      const own = membersOf(hosted);
-      if (own.length === 0 || isEqual(own, members)) continue;
+      if (!isOutdated(hosted, members)) continue;
       const since = before.get(hosted) ?? now;
       this.#started.set(hosted, since);
       if (now - since < STUCK_MS) active++;

@@ -248,3 +248,15 @@ test('a sleeping group stops counting the vote of a node that has become a repli
   cluster.until(() => groups.replica(SECOND)?.raft.config.learners.includes('c') === true);
   cluster.until(() => areAsleep(cluster));
 });
+
+test('a replica can be the first node to use a new group', () => {
+  const cluster = new TestCluster();
+  const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
+  const replica = cluster.start('r', { join: ['a:1'], bootstrapExpect: 0, role: 'replica' });
+  cluster.until(() => replica.replicas.has(CLUSTER_GROUP));
+  cluster.clock.advance(1000);
+  for (const node of cluster.all()) node.open(SECOND, members, false);
+  replica.host.groups.wake(SECOND);
+  cluster.until(() => replica.replica(SECOND).raft.leader !== null);
+  cluster.until(() => areAsleep(cluster));
+});

@@ -17,9 +17,9 @@ import type { Group } from './group.ts';
 import {
   durableAfterClose,
   type GroupPlan,
-  hasOthers,
   isBehind,
   isJoining,
+  isOutdated,
   logStartOf,
   settledMembersOf,
   type HostedGroup,
@@ -149,8 +149,8 @@ export class Groups {
     this.#groups.set(group, hosted);
     // If this node may have lost log entries, open the group so that the leader can resend them.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
-    else if (this.#members.length > 0 && hasOthers(hosted, this.#members)) {
-      // Update the group's outdated member list now. A node on that list cannot leave the cluster.
+    else if (this.#members.length > 0 && isOutdated(hosted, this.#members)) {
+      // Until the list is updated, old members cannot leave, and new ones cannot use the group.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }

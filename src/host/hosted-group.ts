@@ -6,7 +6,6 @@ import type { Member } from '../raft/config.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Group } from './group.ts';
 import type { LateMachine } from './late-machine.ts';
-import { isSame } from './member.ts';
 import type { RestoredGroup } from './node-ports.ts';
 import { hasCommands } from './sleep.ts';
 import type { Usage } from './usage.ts';
@@ -85,7 +84,7 @@ export function logStartOf({ open }: HostedGroup): Index {
  * open group that uses chain replication. The members of such a group are stored in the cluster's
  * catalog of databases instead.
  */
-export function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
+function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
   const core = open?.group.replica.core;
   if (core !== undefined) return core.protocol === 'raft' ? core.config.members : [];
   return log === null ? plan.founders : membersIn(log);
@@ -107,9 +106,10 @@ export function isJoining(hosted: HostedGroup, self: Incarnation): boolean {
   return settledMembersOf(hosted).every(({ incarnation }) => incarnation !== self);
 }
 
-/** Whether a group has a member that is not one of `members`. */
-export function hasOthers(hosted: HostedGroup, members: readonly Member[]): boolean {
-  return membersOf(hosted).some((one) => !members.some((member) => isSame(one, member)));
+/** Whether this node knows a group's members, and they differ from `members`. */
+export function isOutdated(hosted: HostedGroup, members: readonly Member[]): boolean {
+  const own = membersOf(hosted);
+  return own.length > 0 && !isEqual(own, members);
 }
 
 /** Returns the members listed in the newest configuration in `log`. */
@@ -123,7 +123,7 @@ export function membersIn(log: RestoredGroup | null): readonly Member[] {
  * Whether both lists have the same members in the same roles. A member is identified by its
  * `incarnation`, the unique id of its data directory.
  */
-export function isEqual(left: readonly Member[], right: readonly Member[]): boolean {
+function isEqual(left: readonly Member[], right: readonly Member[]): boolean {
   if (left.length !== right.length) return false;
   const roles = new Map(left.map(({ incarnation, role }) => [incarnation, role]));
   return right.every(({ incarnation, role }) => roles.get(incarnation) === role);
