@@ -1,6 +1,7 @@
 import { must } from '../base/assert.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
+import { holdsData } from '../chain/placement.ts';
 import { EMPTY_CONFIG, encodeConfig } from '../raft/config-codec.ts';
 import type { Config, Member } from '../raft/config.ts';
 import type { Write } from '../raft/effects.ts';
@@ -52,6 +53,24 @@ export function foundersIn({ members, voters }: Config): readonly Member[] {
   const all = members.filter(({ id }) => voters.includes(id));
   const staying = all.filter(({ role }) => role !== 'leaving');
   return staying.length > 0 ? staying : all;
+}
+
+/**
+ * Returns the initial members for a new group whose data only `self` has. That node must be able to
+ * lead the group, or the others would never receive the data. The head of a chain needs no vote.
+ *
+ * @throws {QuorliteError} `unavailable` if `self` cannot lead the group
+ */
+export function foundersOfCopy(config: Config, self: Member, isChain: boolean): readonly Member[] {
+  const founders = foundersIn(config);
+  const candidates = isChain ? config.members.filter(holdsData) : founders;
+  if (candidates.some(({ id }) => id === self.id)) return founders;
+  const others = candidates.filter(holdsData).map(({ id }) => id);
+  throw new QuorliteError(
+    'unavailable',
+    'Cannot create the database: this node does not vote, or is leaving the cluster. ' +
+      `Send the request to one of ${others.join(', ')}`,
+  );
 }
 
 /** Settings that tell a new node how to join or bootstrap a cluster. */

@@ -260,3 +260,11 @@ test('a replica can be the first node to use a new group', () => {
   cluster.until(() => replica.replica(SECOND).raft.leader !== null);
   cluster.until(() => areAsleep(cluster));
 });
+
+test('found() fails on a replica, which could never send the data to the voters', async () => {
+  const cluster = new TestCluster('replica');
+  const { host } = cluster.node('c');
+  cluster.until(() => host.config.learners.includes('c'));
+  const founded = host.found(SECOND, () => assert.fail('the data must not be copied'));
+  await assert.rejects(founded, { code: 'unavailable', message: /one of a, b$/ });
+});

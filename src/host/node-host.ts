@@ -15,7 +15,7 @@ import { Contacts } from './contacts.ts';
 import { foundingWriteOnCopy, type InitialData, type WriteCopy } from './found-on-copy.ts';
 import {
   foundedGroup,
-  foundersIn,
+  foundersOfCopy,
   foundingWrite,
   foundingWriteOfOne,
   type JoinPlan,
@@ -190,7 +190,8 @@ export class NodeHost implements TransportEvents {
   /** Gives a new group its initial data. The `write` callback writes that data to a file. */
   async found(group: GroupId, write: WriteCopy): Promise<void> {
     const { snapshots, journal } = this.#ports;
-    const first = await foundingWriteOnCopy(group, foundersIn(this.config), snapshots, write);
+    const founders = foundersOfCopy(this.config, this.self, this.chains.has(group));
+    const first = await foundingWriteOnCopy(group, founders, snapshots, write);
     await new Promise<void>((resolve) => {
       journal.append(group, first, resolve);
       journal.flush();
