@@ -110,11 +110,7 @@ export class NodeDatabases implements Databases {
     this.#cleaning = node.isWitness ? null : new Cleaning(parts, this.#logger);
     this.#upkeep = new Upkeep(parts, this.#clock, this.#logger);
     const departures = new Departures(parts, this.#logger);
-    // A leader that is still joining a database does not know its members. The leaving node may
-    // even have the only copy.
-    const isJoining = ({ record }: Followed): boolean =>
-      record.settings.protocol !== 'chain' && node.isJoining(record.id);
-    node.keepMembersUntil((id) => departures.isNoted(id) && !this.#followed.all.some(isJoining));
+    node.keepMembersUntil((id) => departures.isNoted(id) && !this.#followed.isJoining(node));
     const follow = (): void => {
       // After shutdown `whenNewer` fires immediately, so stop here to avoid an endless loop.
       if (this.#parts === null) return;

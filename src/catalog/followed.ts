@@ -97,6 +97,17 @@ export class FollowedDatabases {
     return [...this.#byId.values()].filter(({ record }) => record.name !== null);
   }
 
+  /**
+   * Whether `node` is still joining a Raft database, and so does not know its members. A leaving
+   * node may have the only copy, or be needed to elect the first leader of a database that is being
+   * created. Aborted creations, whose `maker` is '', do not count.
+   */
+  isJoining(node: DatabaseNode): boolean {
+    return [...this.#byId.values()].some(({ record: { id, maker, settings } }) => {
+      return maker !== '' && settings.protocol !== 'chain' && node.isJoining(id);
+    });
+  }
+
   /** Makes all databases reject requests with `reason`. */
   leave(reason: QuorliteError): void {
     this.main.leave(reason);

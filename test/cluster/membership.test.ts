@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test';
 
 import { Departures } from '../../src/catalog/departures.ts';
 import { CatalogTable } from '../../src/catalog/records.ts';
+import { ReplicatedDatabase } from '../../src/db/replicated-database.ts';
 import { SnapshotTraffic } from '../../src/host/snapshot-traffic.ts';
 import { TestCluster, until } from './nodes.ts';
 import { timeoutAfter } from './refused-join.ts';
@@ -265,5 +266,27 @@ test('a node with the only copy of a database stays until a new node has it', as
     send.mock.restore();
     resumed.resolve();
   });
+  assert.deepEqual(await rows(await databases.find('copy'), 'SELECT * FROM t'), [[7]]);
+});
+
+test('a leaving node stays until a database that is being copied has started', async (t) => {
+  await using cluster = await TestCluster.start(2);
+  const { database, databases } = cluster.node(1);
+  await execute(database, ['CREATE TABLE t AS SELECT 7']);
+  const [copying, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  t.mock.method(
+    ReplicatedDatabase.prototype,
+    'copy',
+    async function (this: ReplicatedDatabase, path: string) {
+      copying.resolve();
+      await resumed.promise;
+      return this.copy(path);
+    },
+    { times: 1 },
+  );
+  const forked = databases.fork('main', 'copy');
+  await copying.promise;
+  await removeFirst(t, cluster, resumed.resolve);
+  await forked;
   assert.deepEqual(await rows(await databases.find('copy'), 'SELECT * FROM t'), [[7]]);
 });
