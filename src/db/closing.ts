@@ -43,7 +43,7 @@ export class Closing {
    * Resolves with true if the call changed, or may have changed, the database's state.
    */
   async set(action: 'close' | 'open', by: GroupId, timeoutMs: number): Promise<boolean> {
-    const { clock } = this.#options;
+    const { clock, replica } = this.#options;
     const deadline = clock.now() + timeoutMs;
     let mayHaveChanged = false;
     for (;;) {
@@ -55,7 +55,9 @@ export class Closing {
         .view();
       const outcome = await this.#askLeader(body, leftMs);
       if (typeof outcome === 'boolean') return outcome || mayHaveChanged;
-      if (clock.now() >= deadline) throw outcome;
+      // A node that has stopped, or was removed from the group, will never hear from a leader.
+      const isOut = replica.isClosed || replica.core.refusal === 'removed';
+      if (isOut || clock.now() >= deadline) throw outcome;
       // The request is idempotent, so it is safe to retry after an unknown outcome.
       mayHaveChanged ||= outcome.code === 'unknown-outcome';
       await new Promise<void>((resolve) => void tryAgain(this.#options, resolve));
