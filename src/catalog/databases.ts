@@ -1,5 +1,4 @@
 import { pipeline } from 'node:stream/promises';
-import { isDeepStrictEqual } from 'node:util';
 
 import type { Users } from '../access/users.ts';
 import { LargeFile } from '../api/large-file.ts';
@@ -214,8 +213,7 @@ export class NodeDatabases implements Databases {
       throw new QuorliteError('moved', 'the database was replaced during this request: try again');
     const info = await this.#describeChanged(name, changed, timeoutMs);
     // The client's next write may run on any node, and must see the new settings.
-    if (!isDeepStrictEqual(info.settings, before))
-      await this.#parts?.node.reloadSettingsOnOthers(Math.min(timeoutMs, FIND_MS));
+    await this.#parts?.node.reloadSettingsOnOthers(Math.min(timeoutMs, FIND_MS));
     return info;
   }
 

@@ -48,7 +48,7 @@ export async function importCsv(
       await session.add({ sql: `INSERT INTO ${nameOf(table)} VALUES (${values})`, line });
     }
     await session.flush();
-    return count;
+    return Math.max(0, count);
   } catch (error) {
     const isPlaced = error instanceof ScriptError;
     // After a malformed record, still send the buffered records that precede it.

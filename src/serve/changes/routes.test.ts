@@ -55,3 +55,12 @@ test('stop() closes an event stream instead of waiting for the client to disconn
   const closed = once(socket, 'close', { signal: AbortSignal.timeout(10_000) });
   await Promise.all([closed, setup.server.stop(15_000)]);
 });
+
+test('a long poll without results fails if the node has no leader', async () => {
+  await using setup = await setUp();
+  const poll = async (since: number): Promise<number> =>
+    (await get(setup, `/db/changes?format=records&since=${since}`)).status;
+  assert.equal(await poll(9), 200);
+  setup.database.leaderNode = null;
+  assert.deepEqual([await poll(8), await poll(9)], [200, 503]);
+});

@@ -149,6 +149,9 @@ function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
     const part = await database.changes({ after, timeoutMs, reader: response });
     // Check the client's permissions again. They may have been revoked while it waited for changes.
     checkReadsAll(await gate.admit(exchange.sender, false), name);
+    // A node that is cut off receives no changes. The error makes the client try another node.
+    if (part.through === after && database.leader() === null)
+      throw new QuorliteError('no-leader', 'Cannot wait for changes: this node has no leader');
     const fields = { contentType: 'application/octet-stream', index: part.through };
     answers.pieces(response, 200, fields, [encodeRecords(part.records)]);
   };

@@ -95,6 +95,7 @@ test('.import inserts records, and says which line is wrong', async (t) => {
     `INSERT INTO city VALUES ('1', 'it''s, "x"')`,
     "INSERT INTO city VALUES ('2', 'two\nlines')",
   ]);
+  assert.equal(await fake.run(`.import --skip 9 ${file} city`), '0 rows imported\n');
   writeFileSync(file, 'a\n1\n2,3\n');
   const message = 'Cannot import: line 3 has 2 fields, but the table has 1 columns';
   await assert.rejects(fake.run(`.import ${file} city`), { message });
