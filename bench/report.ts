@@ -62,7 +62,10 @@ export function ratioOf(row: RowSamples, { ours, rival }: Pair): number | null {
   });
 }
 
-/** Returns whether a workload met its target, or '' if it has no target or no comparison. */
+/**
+ * Returns whether a workload met its target, which is a minimum ratio between the throughputs of
+ * two clusters. Returns '' if there is no target, or if the ratio was not measured.
+ */
 export function verdictOf(row: RowSamples, pair: Pair): Verdict {
   const ratio = ratioOf(row, pair);
   const { ratioMin } = row.workload;
@@ -123,7 +126,7 @@ export function formatPlain(samples: readonly PlainSamples[]): string {
   return formatTable(head, lines);
 }
 
-/** Formats the times from `kill -9` of the leader to the next acknowledged write as a table. */
+/** Formats a table of failover times, from killing the leader to the next acknowledged write. */
 export function formatFailovers(failovers: ReadonlyMap<string, Failovers>): string {
   const head = ['kill -9 of the leader', 'kills', 'median ms', 'max ms', 'lost'];
   const lines = [...failovers].map(([name, { outagesMs, lost }]) => [

@@ -19,7 +19,7 @@ export interface Page {
   readonly View: FunctionComponent<PageProps>;
 }
 
-/** All pages, in menu order. The key 1 opens the first page, 2 the second, and so on. */
+/** All pages, in menu order. Pressing 1 opens the first page, 2 the second, and so on. */
 export const PAGES: readonly [Page, Page, ...Page[]] = [
   { path: 'overview', title: 'Overview', needs: 'status', View: Overview },
   { path: 'sql', title: 'SQL', needs: 'query', View: Sql },

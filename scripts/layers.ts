@@ -26,7 +26,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   sql: { imports: [], pure: true },
   command: { imports: ['base'], pure: true },
   result: { imports: ['base'], pure: true },
-  // Imports `command` because a request carries the client's table permissions.
+  // Imports `command` for the type that describes a client's table permissions.
   access: { imports: ['base', 'command'] },
 
   storage: { imports: ['base', 'raft'] },
@@ -67,14 +67,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'replica',
     ],
   },
-  // Imports `raft` to create the Raft cores of its replicas and read their configurations.
+  // Imports `raft` to create a `Raft` instance for each replica, and to read the Raft membership.
   host: { imports: ['base', 'raft', 'chain', 'storage', 'tls', 'peer', 'replica'] },
   // Published as `quorlite/raft`. Exports the Raft core and its interfaces, and runs an
   // application's state machine.
   consensus: { imports: ['base', 'raft', 'storage', 'peer', 'replica', 'host'] },
 
-  // Imports `raft` for the members and roles in a database's status, and `peer` to send requests to
-  // other nodes.
+  // Imports `raft` for the types that describe cluster members and their roles. Imports `peer` to
+  // send requests to other nodes.
   db: {
     imports: [
       'base',
@@ -135,10 +135,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   archive: { imports: ['base', 'db', 'api'] },
   // Imports `api` for its helper that stops waiting for a promise when a signal is aborted.
   discovery: { imports: ['base', 'api'] },
-  // Imports `command` for the database settings, in which sinks are configured.
+  // Delivers row changes to external destinations, called sinks. Imports `command` for the
+  // definition of a sink's settings.
   sinks: { imports: ['base', 'command', 'changes', 'db'] },
-  // Imports `sql` to read the application's schema, `storage` to lock the application's file, `db`
-  // and `catalog` to store the replicated rows, and `serve` to expose metrics.
+  // Imports `sql` to read the application's schema, and `storage` to lock the application's file.
+  // Imports `db` and `catalog` to store the replicated rows. Imports `serve` to expose metrics.
   sidecar: {
     imports: [
       'base',

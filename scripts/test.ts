@@ -1,8 +1,8 @@
 // npm test: runs unit tests in two processes, and each integration test in a process of its own.
 //
-//   npm test                          units, simulator, test/cluster and test/library
+//   npm test                          unit tests, simulator tests, test/cluster and test/library
 //   npm run test:long                 all other folders of test/
-//   npm test -- src/raft              a folder, or a file
+//   npm test -- src/raft              only the tests in the given folder or file
 //   npm test -- --test-only src/raft  flags go to `node --test`
 
 import { spawn } from 'node:child_process';

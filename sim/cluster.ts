@@ -122,8 +122,8 @@ export class Cluster {
   }
 
   /**
-   * Returns the main group's leader, or null. If several nodes claim to lead, the highest term
-   * wins.
+   * Returns the leader of the Raft group `this.main`, or null. If several nodes claim to be the
+   * leader, returns the one with the highest term.
    */
   leader(): SimulatedNode | null {
     return this.main.leader()?.node ?? null;

@@ -29,9 +29,9 @@ export function verify(cluster: Cluster, node: SimulatedNode | null, timeoutMs: 
   const client = node?.client ?? null;
   if (node === null || client === null) return;
   const full = cluster.coverage.verifications % 2 === 0;
-  // The check below requires that nodes that were unavailable throughout report no result. A node
-  // that is unavailable at the start and at the end may still have recovered in between, by
-  // restarting or by installing a snapshot. Either event changes the value of `stateOf`.
+  // A node must report no result if it was down or damaged during the whole verification.
+  // `stateOf` detects a node that may have recovered for part of that time: its value changes
+  // whenever the node restarts or installs a snapshot.
   const stateOf = ({ watched }: SimulatedNode): string => `${watched.lifetime}/${watched.replaced}`;
   const before = new Map(cluster.nodes.map((one) => [one.id, stateOf(one)]));
   const down = cluster.nodes.filter(isSilent);

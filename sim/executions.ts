@@ -82,8 +82,8 @@ export class Executions {
    * Called when a long-running command finishes. Returns a copy of `outcome` in which the result is
    * encoded for the client.
    *
-   * This class records the command under the final log entry that the command produced. If it
-   * produced none, the newest entry in the log is used. `last` returns that entry's position.
+   * `last` returns the position of the newest entry in the log. A command that produced no entries
+   * of its own is recorded as having run at that position.
    */
   finished(outcome: Finished, last: () => EntryPosition): Finished {
     const { entries, result } = outcome;

@@ -71,9 +71,9 @@ export class Inode {
   }
 
   /**
-   * Writes to the page cache. `when.now` is the simulation's current time. `when.at` is the time at
-   * which the write takes effect. That can be in the future, because a simulated blocking call
-   * returns at once and only adds its duration to the clock of its process.
+   * Writes to the page cache. `when.now` is the simulation's current time. `when.at` is the time of
+   * the write. It can be later than `when.now`, because a process can run ahead of the simulation's
+   * clock.
    */
   write(
     bytes: Uint8Array,
@@ -128,7 +128,10 @@ export class Inode {
     }
   }
 
-  /** Undoes the writes and syncs dated after `now`, the time at which the process died. */
+  /**
+   * Handles a process crash at time `now`. The process may have run ahead of the simulation's
+   * clock, so this undoes any writes and syncs with a start time later than `now`.
+   */
   undoAfter(now: number): void {
     const never = this.#syncs.filter(({ begunAt }) => begunAt > now);
     this.#syncs = this.#syncs.filter(({ begunAt }) => begunAt <= now);

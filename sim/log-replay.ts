@@ -62,7 +62,8 @@ function requireResult(record: Record, index: Index, expected: OpResult): void {
 
 /**
  * Checks real-time order: if operation A returned before operation B started, then B must not come
- * before A in the log. A read with a limit on the age of its data may miss only recent operations.
+ * before A in the log. If B is a read that accepts stale data up to a given age, the rule applies
+ * only if A is older than that.
  */
 function requireRealTime(answered: readonly Record[], log: ExecutedLog): void {
   const strong = answered.filter(({ level }) => level !== 'none' && level !== 'weak');

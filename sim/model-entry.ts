@@ -11,7 +11,7 @@ export interface ModelEntry {
   readonly begins: boolean;
   /** Whether this is the last entry of a transaction. Most transactions have only one entry. */
   readonly ends: boolean;
-  /** Whether every node must remember its state after this entry, for verification. */
+  /** Whether each node saves a hash of its data after this entry, so the nodes can be compared. */
   readonly holds: boolean;
   readonly changes: Changes;
 }

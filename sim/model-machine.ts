@@ -1,5 +1,5 @@
 /**
- * The model state machine: a small database of named numbers that behaves like the SQLite one. The
+ * The model state machine stands in for SQLite in simulations. It stores only named numbers. The
  * leader executes commands on its newest values and replicates the changes. Each entry names the
  * state that it must be applied to. A reader sees one committed version. After a crash, the node
  * loads the last checkpoint and replays the journal.

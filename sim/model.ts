@@ -32,7 +32,10 @@ export const ACCOUNTS = 5;
 /** The initial balance of each account. */
 export const BALANCE_AT_START = 100;
 
-/** Sizes of the filler data stored with inserts. The largest exceeds a small journal file. */
+/**
+ * Sizes of the filler data stored with inserts. The largest deliberately exceeds the smallest
+ * journal file size that the simulator uses (8 KiB).
+ */
 const PADDING_BYTES = [0, 0, 0, 0, 700, 2500, 5000, 12_000];
 
 /**
@@ -71,7 +74,7 @@ export function runOp(cells: Cells, op: Op): OpResult {
       return true;
     }
     case 'insert': {
-      // Count inserts, so that the exactly-once check (I11) can detect a repeated execution.
+      // Count the inserts of each value, to detect a write that ran twice (I11 in docs/TESTING.md).
       const times = cells.get(`i/${op.value}`) ?? 0;
       if (times === 0) cells.set('ids', (cells.get('ids') ?? 0) + 1);
       cells.set(`i/${op.value}`, times + 1);

@@ -43,7 +43,7 @@ export interface Mutation {
   readonly setup?: Partial<Setup>;
   /** Additional faults that are needed to trigger the bug. */
   readonly faults?: readonly Fault[];
-  /** The correctness rule to disable in the model state machine. */
+  /** A correctness rule to disable in the simple state machine that stands in for SQLite. */
   readonly breaks?: MachineRule;
   /** Patches the multi-version page store. Requires a setup with the SQLite state machine. */
   pages?(versions: PageVersions): void;

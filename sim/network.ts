@@ -1,7 +1,7 @@
 /**
- * The simulated network. Processes have TCP-like connections with two ordered channels each. Links
- * lose, duplicate, delay, reorder or block packets according to `NetworkConditions`. Raft messages
- * may be duplicated and reordered. Remote procedure calls between nodes are never duplicated.
+ * The simulated network. Processes have TCP-like connections with two channels each.
+ * `NetworkConditions` decides which faults occur. Any packet may be delayed or blocked. Consensus
+ * messages may also be lost, duplicated or reordered.
  */
 import type { Address, NodeId } from '../src/base/ids.ts';
 import { channelOf } from '../src/peer/codec.ts';

@@ -26,7 +26,7 @@ export interface Environment {
   readonly network: Network;
   readonly setup: Setup;
   readonly kind: MachineKind;
-  /** The replication groups, starting with the main group. */
+  /** The replication groups. The first is the main group, which manages cluster membership. */
   readonly groups: readonly SimulatedGroup[];
   readonly mutation: Mutation | null;
   readonly count: (counter: Counter) => void;
@@ -112,7 +112,7 @@ export class SimulatedNode {
     return this.#process?.calls ?? null;
   }
 
-  // Shortcuts to the node's state for the main group.
+  // Shortcuts to the node's state in the main Raft group, which manages cluster membership.
 
   get watched(): WatchedNode {
     return this.#main.watched;

@@ -24,7 +24,7 @@ export interface SoakAssignment {
   readonly options: SimOptions;
 }
 
-/** Runs seeds on several processes for a while, then prints speed and coverage. */
+/** Runs simulations with different seeds in parallel processes, then prints speed and coverage. */
 export function soak(options: SimOptions, onFailure: (report: Report) => void): void {
   const started = performance.now();
   const coverage = noCoverage();

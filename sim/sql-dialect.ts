@@ -45,13 +45,13 @@ const SQL: Record<Write['kind'], readonly string[]> = {
   ],
 };
 
-/** A statement too large to run on the event loop. It forces the request onto a worker thread. */
+/** Creates a blob too large for the main thread, which forces the request onto a worker thread. */
 const LARGE = 'SELECT length(zeroblob(2000000))';
 
 /** Echoes a serial number, so that the response shows which run of an operation produced it. */
 const SERIAL = 'SELECT ?1';
 
-/** Translates a write operation to SQL. With `isLong`, the SQL has to run on a worker thread. */
+/** Translates a write operation to SQL. `isLong` forces the request onto a worker thread. */
 export function sqlOf(
   op: Op,
   { isLong, serial }: { readonly isLong: boolean; readonly serial: number },
@@ -115,7 +115,7 @@ export function queryOf(op: Op): Work {
   return { statements, transaction: false, rows: true, format: 1 };
 }
 
-/** Decodes the result of a `queryOf` query. A missing table counts as empty. */
+/** Decodes the response to the read operation `op`. A missing table counts as empty. */
 export function answerOfSql(op: Op, body: Uint8Array): OpResult {
   const [result] = resultsOf(body);
   if (result?.error !== undefined && !result.error.includes('no such table')) {

@@ -97,8 +97,8 @@ export class Watch {
 
   /**
    * Checks the invariants on a node's status. Call it only when the node has passed all new log
-   * entries to its journal (its on-disk log). The checks know only the entries that were passed to
-   * the journal, and the status must not refer to any others.
+   * entries to its journal (its on-disk log). The checks learn about entries from journal writes,
+   * so an earlier call could report a status with entries that the checks have not seen.
    */
   onDrained(node: Participant): void {
     const { replica, watched } = node;

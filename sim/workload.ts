@@ -93,7 +93,8 @@ export class Workload {
       calledAt: events.now,
     });
     const isFreshnessStrict = round % 2 === 0;
-    // The slowest simulated clock runs at half speed, which doubles the age that a node accepts.
+    // A node's simulated clock may run at half speed. The node can then return data that is twice
+    // as old as `freshnessMs` allows.
     if (level === 'none' && freshnessMs > 0 && (isFreshnessStrict || this.group.chain !== null))
       record.seesWritesBefore = events.now - 2 * freshnessMs;
     this.#waiting++;

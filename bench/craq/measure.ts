@@ -24,7 +24,8 @@ const READ_BOUND_PERCENT = 5;
 const HUB_FACTOR = 5;
 
 /**
- * Runs clients against `members`, of which the first is the head or the leader.
+ * Runs benchmark clients against the nodes in `members`. The first node must be the head of the
+ * replication chain, or the Raft leader.
  *
  * @throws {Error} when a request fails, or a write was lost or applied twice
  */

@@ -91,7 +91,7 @@ export async function recovery(context: Context): Promise<Section> {
   return { text: formatTable(head, rows), plot: plot(panels), misses };
 }
 
-/** Returns the longest time without a response in the `AFTER_MS` after a node was killed. */
+/** Returns the longest time without a response, from the node's crash until `AFTER_MS` later. */
 export function longestGapMs(timesMs: readonly number[]): number {
   const ends = [...timesMs.filter((ms) => ms > 0 && ms < AFTER_MS), AFTER_MS];
   return Math.round(ends.reduce((most, ms, at) => Math.max(most, ms - (ends[at - 1] ?? 0)), 0));

@@ -14,8 +14,8 @@ const REPEATS_MAX = 2;
 export async function survey(wanted: readonly Partial<Run>[], context: Context): Promise<Results> {
   const runs = [...new Map(wanted.map((run) => [keyOf(run), complete(run)])).values()];
   const samples = new Map<string, Sample>();
-  // All measurements with the same added disk delay share one cluster. Those that use a short
-  // replication chain leave some nodes idle, which does not affect the latency that they measure.
+  // Measurements normally share a cluster only if they need the same number of nodes. Slow-disk
+  // measurements share one cluster per disk delay, because idle nodes do not affect their latency.
   const clusters = Map.groupBy(runs, ({ length, syncDelayMs }) =>
     syncDelayMs > 0 ? `disks that are ${syncDelayMs} ms slower` : `${length} nodes`,
   );

@@ -4,7 +4,7 @@ export const OVERLOAD_CLIENTS = 640;
 /** Which node of a cluster a workload talks to. */
 export type Role = 'leader' | 'follower';
 
-/** A read consistency level. On rqlite 8.26, which lacks `linearizable`, `strong` replaces it. */
+/** A read consistency level. rqlite 8.26 lacks `linearizable` and is tested with `strong`. */
 export type ReadLevel = 'none' | 'weak' | 'linearizable' | 'strong';
 
 /** Whether a point read passes its key as a literal in the SQL text or as a bound parameter. */

@@ -1,5 +1,5 @@
 /**
- * Runs SQL over Hrana, libSQL's protocol. The console uses it because it reports the type of each
+ * Runs SQL over Hrana, libSQL's protocol. Hrana was chosen because it reports the type of each
  * value and preserves all digits of large integers.
  */
 

@@ -8,7 +8,10 @@ import { formatCount, formatNumber } from '../ui/format.ts';
 import { Card, Empty, Notice, Table } from '../ui/parts.tsx';
 import { useLoad } from '../ui/use-load.ts';
 
-/** The page that shows the members of each chain and, on a sidecar node, the shards. */
+/**
+ * The page that shows the members of each replication chain. If the node was started with
+ * `quorlite sidecar`, the page also shows the node's shards.
+ */
 export function Replication({ session: { databases }, cluster }: PageProps): JSX.Element | null {
   if (cluster === null) return null;
   const { sidecar } = cluster.status;

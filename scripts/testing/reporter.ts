@@ -1,6 +1,6 @@
 // A quiet reporter for node:test. It prints failures as they happen, followed by the output of the
-// failing file, and lists skipped tests with their reasons. It sends the counts to the parent
-// process.
+// failing file, and lists skipped tests with their reasons. It sends the numbers of passed, failed
+// and skipped tests to the parent process.
 
 import { relative } from 'node:path';
 import type { EventData } from 'node:test';
@@ -14,7 +14,7 @@ const LEAK_AFTER_MS = 120_000;
 const OUTPUT_CHARACTERS_MAX = 20_000;
 
 /** The reporter for `node --test-reporter`. It turns test events into the text to print. */
-// oxlint-disable-next-line import/no-default-export -- node:test asks for one
+// oxlint-disable-next-line import/no-default-export -- node:test requires a default export
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   const outputs = new Map<string, string>();
   const running = new Set<string>();

@@ -30,8 +30,8 @@ const LONGEST: readonly string[] = [
 ];
 
 /**
- * Returns the jobs of a plan in start order. Unit tests and tests that mostly wait run `PROCESSES +
- * 1` at a time. The remaining tests need more CPU, so they run `PROCESSES` at a time.
+ * Returns the jobs of a plan in start order. Up to `PROCESSES` CPU-bound jobs run at a time. Unit
+ * tests and tests that mostly wait need less CPU, so their limit is one higher.
  */
 export function jobsOf({ units, integration }: Plan): readonly Job[] {
   const longest = LONGEST.filter((file) => integration.includes(file));

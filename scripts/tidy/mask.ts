@@ -1,6 +1,6 @@
 /** TypeScript source split into code, comments and strings, with the original offsets and lines. */
 export interface Masked {
-  /** The text with comments and the insides of strings, templates and regexes blanked. */
+  /** The code only. Spaces replace comments and the contents of strings, templates and regexes. */
   readonly code: string;
   /** The text with everything but comments blanked. */
   readonly comments: string;

@@ -51,9 +51,8 @@ export class SimulatedCatalog {
   }
 
   /**
-   * Connects one node's `chains` object to this catalog. `chains` saves a chain layout by appending
-   * an entry to the log of `replica`. Whenever `replica` applies entries, `chains` receives the
-   * latest layout.
+   * Connects a node to this catalog, so that the node can save and receive changes to the members
+   * of the replication chain. The changes are committed through the Raft log of `replica`.
    */
   attach(chains: Chains, replica: Replica, clock: Clock): void {
     const save: ChainCatalog['save'] = (layouts, done) => {

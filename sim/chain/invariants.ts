@@ -110,7 +110,7 @@ function complete(catalog: SimulatedCatalog): Invariant {
   };
 }
 
-/** Returns the first of `nodes` whose disk lacks an entry, ignoring corrupted disks. */
+/** Returns the first of `nodes` whose disk lacks the given log entry. Skips corrupted disks. */
 function lacking(world: World, nodes: readonly ChainNode[], index: Index, term: number) {
   const ids = idsOf(nodes);
   const found = world.nodes.find(({ id, tainted, durable }) => {

@@ -44,7 +44,7 @@ export function orders(...list: readonly (readonly number[])[]): Fault[] {
 
 /**
  * Removes each node from the chain in turn while that node is isolated. The node does not learn of
- * its removal, so it still considers its lease valid.
+ * its removal, so it believes that its lease still allows it to serve reads.
  */
 export const SILENT_REMOVALS: Scenario = scenario(
   [

@@ -6,7 +6,7 @@ const PENDING_REQUESTS_MAX = 2000;
 /** Maximum number of uncommitted entries on a node. */
 const UNCOMMITTED_MAX = 20_000;
 
-/** I13: a node's pending requests and uncommitted entries always stay bounded. */
+/** Invariant I13: a node's pending requests and uncommitted entries always stay bounded. */
 export function boundedResources(): Invariant {
   return {
     id: 'I13',

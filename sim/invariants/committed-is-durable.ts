@@ -4,9 +4,9 @@ import type { Index } from '../../src/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode, type World } from '../watch.ts';
 
 /**
- * I6: when a leader commits an entry, a majority of the voters has it on disk. In a joint
- * configuration this must hold for both the old and the new voters. This check also records each
- * committed entry in the global log.
+ * Invariant I6: when a leader commits an entry, a majority of the voters has it on disk. In a joint
+ * configuration this must hold for both the old and the new voters. This check also updates the
+ * simulator's record of all committed entries.
  */
 export function committedIsDurable(): Invariant {
   /**

@@ -8,8 +8,8 @@ import { Violation } from '../watch.ts';
 import type { Workload } from '../workload.ts';
 
 /**
- * The check that some write succeeded is skipped if fewer writes than this were attempted, because
- * a few writes could all fail by chance.
+ * If clients attempt at least this many writes after all faults have ended, at least one write must
+ * succeed. A smaller number of writes could all fail by chance.
  */
 const WRITES_MIN = 10;
 
@@ -25,9 +25,10 @@ export interface Leadership {
  * docs/TESTING.md). It must have a leader and no pending requests. All members must have applied
  * the whole log and have the same content. Returns null on success.
  *
- * On failure, the result depends on `isFinal`:
- * - If false, returns a description of the unmet condition.
- * - If true, throws, or returns 'unavailable' if the group has too few intact disks to recover.
+ * If the group has not recovered:
+ * - If `isFinal` is false, returns a description of the unmet condition.
+ * - If `isFinal` is true and too few intact nodes remain for a recovery, returns 'unavailable'.
+ * - Otherwise, throws a `Violation`.
  */
 export function requireConvergence(clients: Workload, isFinal: boolean): string | null {
   const { group } = clients;

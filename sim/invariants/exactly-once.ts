@@ -3,8 +3,8 @@ import type { Model } from '../model.ts';
 import { Violation } from '../watch.ts';
 
 /**
- * I11: in the final state, each acknowledged insert or append is present, each failed one is
- * absent, and none is duplicated.
+ * Invariant I11: in the final state, each acknowledged insert or append is present, each failed one
+ * is absent, and none is duplicated.
  */
 export function requireExactlyOnce(history: History, model: Model): void {
   const times = model.times();

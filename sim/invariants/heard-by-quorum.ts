@@ -11,9 +11,9 @@ import { type CoreSummary, type Invariant, Violation } from '../watch.ts';
 const TIMEOUTS_MAX = 5;
 
 /**
- * This check limits how long a node stays leader without a quorum. A paused process cannot step
- * down, so long pauses must not count in full. Each pause adds at most this fraction of an election
- * timeout to the measured time.
+ * A leader that has lost its quorum must step down within a time limit. It cannot step down while
+ * its process is paused, so only the start of each pause counts toward the limit: at most this
+ * fraction of an election timeout.
  */
 const STALL_SHARE = 0.2;
 

@@ -1,9 +1,9 @@
 import { type Invariant, Violation } from '../watch.ts';
 
 /**
- * I3, Log Matching (Raft figure 3): if two logs have an entry with the same index and term, they
- * are identical up to that entry. Each written entry is compared with the first entry that any node
- * wrote with that index and term.
+ * Invariant I3, Log Matching (Raft figure 3): if two logs have an entry with the same index and
+ * term, they are identical up to that entry. Each written entry is compared with the first entry
+ * that any node wrote with that index and term.
  */
 export function logMatching(): Invariant {
   return {

@@ -2,8 +2,8 @@ import type { HardState } from '../../src/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**
- * I7: a node's term and commit index never decrease while its process runs. A node never votes for
- * two candidates in one term, even across restarts.
+ * Invariant I7: a node's term and commit index never decrease while its process runs. A node never
+ * votes for two candidates in one term, even across restarts.
  */
 export function monotonicState(): Invariant {
   return {

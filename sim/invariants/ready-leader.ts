@@ -8,7 +8,7 @@ import { type Invariant, Violation } from '../watch.ts';
  * acknowledged writes.
  */
 export function readyLeader(): Invariant {
-  /** For each term, the highest index committed in the cluster when its leader was elected. */
+  /** Maps each term to the cluster's commit index at the time that term's leader was elected. */
   const floors = new Map<Term, Index>();
   return {
     id: 'I18',

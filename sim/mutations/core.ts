@@ -10,7 +10,7 @@ const CUT_OFF = {
   faults: deposedLeaders(),
 } as const;
 
-/** Bugs in how the Raft core handles its input. */
+/** Deliberate bugs in how the Raft core handles its input. The simulator must detect each one. */
 export const coreMutations: readonly Mutation[] = [
   {
     name: 'count-learner',

@@ -1,5 +1,5 @@
-// Runs applications and their sidecars step by step on one thread, with real files, triggers and
-// shards. The caller controls the order of steps, the clocks and the failures.
+// Runs applications and their sidecars step by step on one thread, using real SQLite databases.
+// The caller controls the order of steps, the clocks and the failures.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -21,7 +21,7 @@ export const STEPS = ['agree', 'collect', 'send', 'receive', 'copy', 'scan', 're
 /** If the sidecars are still busy after this many rounds, they are considered livelocked. */
 const ROUNDS_MAX = 300;
 
-/** One machine: an application, its file and its sidecar. */
+/** A simulated machine: an application, its SQLite file, and a sidecar that replicates the file. */
 export class Site {
   readonly path: string;
   readonly app: DatabaseSync;
@@ -93,7 +93,7 @@ export class World implements AsyncDisposable {
     return new World(await TestCluster.start(1, { keepsChanges: true }), shards);
   }
 
-  /** Adds a site whose file is initialized with `sql`. */
+  /** Adds a simulated machine, and runs `sql` to initialize its database. */
   add(sql = ''): Site {
     const site = new Site(join(this.#directory, `${this.sites.length}.db`), this);
     this.sites.push(site);

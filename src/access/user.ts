@@ -29,7 +29,7 @@ export interface Token {
   readonly hash: string;
 }
 
-/** A user as stored in the catalog or in an rqlite authentication file. */
+/** A user account, as stored in the cluster or in an rqlite authentication file. */
 export interface User extends Grants {
   readonly username: string;
   /** The password, as plain text or as a hash from `hashPassword`. Null if the user has none. */

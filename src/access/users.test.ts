@@ -182,7 +182,8 @@ test('Users caches one login for all spellings of the same credentials', async (
   const tokens = [{ name: 'a', hash: createHash('sha256').update('t').digest('hex') }];
   const users = new Users([parseUser({ username: 'ann', password: 'a', tokens })]);
   const access = await users.accessFor(basic('ann:a'));
-  // If each spelling had its own entry, these would fill the cache and evict the first login.
+  // These headers differ only in trailing spaces, so they must share one cache entry. Otherwise
+  // they would fill the cache and evict the password login above.
   for (let spaces = 0; spaces < 5000; spaces++)
     await users.accessFor(`Bearer t${' '.repeat(spaces)}`);
   assert.equal(users.accessFor(basic('ann:a')), access);

@@ -25,14 +25,14 @@ export class Users {
   #shared: readonly User[] = [];
   #byName = new Map<string, User>();
   /**
-   * Cached logins, by `Authorization` header in its canonical form. Otherwise one user could fill
-   * the cache, and the memory, with headers that differ only in padding.
+   * Cached logins, keyed by `Authorization` header. The keys are normalized, so that one user
+   * cannot fill the cache or exhaust memory with headers that differ only in padding.
    */
   readonly #known = new Map<string, Login>();
   /** Password checks in progress, by `Authorization` header. Concurrent requests share one. */
   readonly #checking = new Map<string, Promise<Access>>();
   #anonymous: Access = FULL_ACCESS;
-  /** True until the cluster's users have been loaded. */
+  /** True while this node is waiting for the cluster's users to be loaded. */
   #isPending = false;
   #checks = 0;
   readonly #waiting: (() => void)[] = [];

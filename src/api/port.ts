@@ -80,9 +80,9 @@ export interface Port {
   /** Runs statements that may write. */
   execute(question: SqlRequest): Promise<SqlResponse>;
   /**
-   * Runs statements at the requested read consistency level. If any statement writes, the whole
-   * request is passed to `execute`. A transaction begun by `query` is read-only, so a write inside
-   * it is an error.
+   * Runs statements at the requested read consistency level. Outside a transaction, a request that
+   * contains a write is passed to `execute`. Inside a transaction begun by `query`, a write is an
+   * error.
    */
   query(question: SqlRequest): Promise<SqlResponse>;
   /**

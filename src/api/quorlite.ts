@@ -164,8 +164,8 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Writes a consistent snapshot to a new SQLite file, or to a SQL dump with the format `sql`. The
-   * backup does not block other requests and uses little memory at any database size.
+   * Writes a consistent snapshot to a new SQLite file, or to a SQL dump if `options.format` is
+   * `sql`. The backup does not block other requests and uses little memory at any database size.
    *
    * @throws {QuorliteError} `disk` if the file already exists or cannot be written; no partial file
    *   remains
@@ -181,7 +181,9 @@ export class Quorlite extends Queries implements AsyncDisposable {
   }
 
   /**
-   * Yields row changes, one transaction at a time, starting now or after the transaction `since`.
+   * Yields row changes, one transaction at a time. By default, only new transactions are reported.
+   * To resume after an earlier transaction, pass its `id` as `options.since`.
+   *
    * Enable change capture first: `databases.configure('main', { changes: true })`. The stream
    * survives the loss of a node and delivers each change once.
    *
@@ -203,7 +205,8 @@ export class Quorlite extends Queries implements AsyncDisposable {
   /**
    * Calls `onChange` with the rows of a query, and then with rows that are added, changed or
    * removed. The query runs again only when one of its tables changes. The `key` columns (default
-   * `id`) identify a row. Change capture must be enabled, as for `changes`.
+   * `id`) identify a row. Enable change capture first:
+   * `databases.configure('main', { changes: true })`.
    *
    * Resolves when `signal` is aborted or the database is closed.
    *

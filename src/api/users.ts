@@ -21,8 +21,8 @@ export interface UserFields {
   /** Permissions that apply to every database and to the cluster. */
   readonly perms?: readonly Permission[] | null;
   /**
-   * The user's rights, keyed by database name. If a value is a list of permissions, it replaces all
-   * existing rights on that database.
+   * The user's rights, keyed by database name. A list of permissions replaces the user's existing
+   * rights on that database. An object `{ perms, tables }` changes only the entries it contains.
    */
   readonly databases?: Readonly<Record<string, DatabaseRights | null>> | null;
 }
@@ -93,7 +93,7 @@ export interface Users {
   addToken(name: string, token: string): Promise<string>;
 
   /**
-   * Revokes the token with the given name.
+   * Revokes an access token of the user `name`. `token` is the label that was given to `addToken`.
    *
    * @throws {QuorliteError} `invalid-request`, for example if afterwards nobody could log in with
    *   permission to manage users

@@ -7,7 +7,7 @@ import type { Target } from './target.ts';
 export interface BackupRecord {
   /** The object name of the backup, which may include a timestamp. */
   readonly object: string;
-  /** Identifies the database that was backed up, as `<cluster id>-<group id>`. */
+  /** Identifies the database that was backed up, as `<cluster id>-<database id>`. */
   readonly source: string;
   /** The index of the last log entry included in the backup. */
   readonly index: number;

@@ -13,7 +13,7 @@ import { openTarget } from './target.ts';
 const GZIP = Buffer.from([0x1f, 0x8b]);
 
 /**
- * Downloads the newest backup that `plan` names, and writes it to `path` as a SQLite file.
+ * Downloads the newest backup stored under `plan.name`, and writes it to `path` as a SQLite file.
  *
  * @throws {QuorliteError} `configuration` if the download fails or times out
  */

@@ -6,7 +6,7 @@ export type Protocol = 'raft' | 'chain';
 
 /** The settings that determine which nodes form a database's replication chain. */
 export interface ChainPolicy {
-  /** The chain's nodes, from head to tail. If empty, the coordinator chooses the nodes. */
+  /** The chain's nodes, from head to tail. If empty, the nodes are chosen automatically. */
   readonly order: readonly NodeId[];
   /** The number of nodes in the chain, or per zone if zones are used. 0 means all nodes. */
   readonly length: number;
@@ -15,8 +15,8 @@ export interface ChainPolicy {
    */
   readonly zones: readonly string[];
   /**
-   * The number of zones to spread the chain over if `zones` is empty. The coordinator chooses which
-   * ones. 0 means that zones are ignored.
+   * If `zones` is empty, the chain is spread over this many zones, which are chosen automatically.
+   * 0 means that zones are ignored.
    */
   readonly zoneCount: number;
   /**

@@ -15,6 +15,6 @@ export interface Clock {
   after(delayMs: number, fire: () => void): Timer;
   /** Calls `run` after all events of the current event loop turn have been handled. */
   defer(run: () => void): void;
-  /** Calls `run` right after the current event. Use it for work that does not need batching. */
+  /** Calls `run` right after the current event. Unlike `defer`, does not wait for other events. */
   soon(run: () => void): void;
 }

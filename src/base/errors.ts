@@ -76,7 +76,7 @@ export type ErrorCode =
   | 'no-data'
   /** There is no database of this name: nothing was done. */
   | 'unknown-database'
-  /** The database is being replaced, so nothing was done. Retry on the new database. */
+  /** The data is being replaced or moved, so nothing was done. A retry may succeed. */
   | 'moved'
   /** Another database, user or token has this name: nothing was done. */
   | 'name-taken'

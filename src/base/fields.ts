@@ -28,8 +28,8 @@ export class Fields {
   }
 
   /**
-   * Parses the JSON returned by `read`. Environment variables outside strings are expanded first,
-   * so they can supply numbers. Errors never quote the file, because it may contain passwords.
+   * Parses the JSON returned by `read`. Unquoted environment variables, as in `"port": $PORT`, are
+   * expanded before parsing. Error messages omit the file's contents, which may include passwords.
    */
   static parse(read: () => string, file: string, environment: Environment): Fields {
     let text: string;

@@ -9,7 +9,7 @@ export class Undo {
       return await open(undo);
     } catch (error) {
       await undo.run().catch(() => {
-        // Report why `open` failed. A cleanup error is usually only a consequence of that.
+        // Ignore a cleanup error, so that it does not hide the original error from `open`.
       });
       throw error;
     }

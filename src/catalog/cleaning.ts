@@ -52,7 +52,7 @@ export class Cleaning {
     });
     this.#abandoned = new Set(abandoned.map(({ id }) => id));
     for (const record of abandoned.filter(({ id }) => before.has(id))) {
-      // Continue after a failure. The database to reopen may have no leader for a long time.
+      // On an error, log it and continue, so that the remaining databases are still cleaned up.
       await giveUp(this.#parts, record).catch((error: unknown) => this.#warn(error));
     }
   }

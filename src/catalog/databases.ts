@@ -30,7 +30,7 @@ import { CatalogUsers } from './users.ts';
 /** Timeout for catching up with the leader, for example to look up an unknown database. */
 const FIND_MS = 5000;
 
-/** Delay before retrying a failed initial read or checkpoint of the catalog. */
+/** Retry delay after a failure to read the catalog at startup, or to save it to disk. */
 const RETRY_MS = 500;
 
 /** Maximum delay between attempts to save the catalog to disk. Each failure doubles the delay. */
@@ -360,7 +360,7 @@ export class NodeDatabases implements Databases {
     await this.#refresh();
   }
 
-  /** Reads the local catalog and applies it. Refreshes run one at a time. */
+  /** Reloads the users and databases from the local catalog. Reloads run one at a time. */
   #refresh(): Promise<void> {
     const read = async (): Promise<void> => {
       if (this.#parts === null) throw notEntered();

@@ -75,7 +75,7 @@ test('follow() routes requests to the right database after a rename', async () =
   const group = (name: string): Promise<number> | undefined => followed.named(name)?.gate.copy('');
   followed.follow(node, recordsOf({ 1: 'main', 2: 'a' }, 2), true);
   assert.equal(await group('a'), 2);
-  // In the next version of the catalog, `a` has been renamed to `b`, and a new `a` exists.
+  // Database `a` is renamed to `b`, which changes its id from 2 to 3. A new `a` gets id 4.
   followed.follow(node, recordsOf({ 1: 'main', 3: 'b', 4: 'a' }, 4), true);
   assert.deepEqual([await group('a'), await group('b')], [4, 3]);
   followed.follow(node, recordsOf({ 1: 'main', 3: 'a' }, 4), true);

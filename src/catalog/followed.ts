@@ -66,9 +66,10 @@ export class FollowedDatabases {
       if (!isCurrent && !this.#byId.has(record.id) && !node.had(record.id)) continue;
       const group = this.#byId.get(record.id)?.group ?? this.#add(node, record);
       this.#byId.set(record.id, { record, group });
-      // Keep a chain-replicated database open, but not while this node may still be creating it.
-      // `maker` identifies the creating node. It is reset to '' when the creation is aborted, and
-      // in that case any node, including this one, could be the creator.
+      // Load a chain-replicated database and keep it in memory. Skip this while this node may be
+      // creating the database, because its initial data must be written before it is loaded.
+      // `maker` is the id of the creating node, or '' if the creation was aborted. An aborted
+      // creation may still be running on this node.
       const mayBeMine = record.maker === node.incarnation || record.maker === '';
       if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
       // A database has no name while it is being created. Creation includes an integrity check,
@@ -81,7 +82,8 @@ export class FollowedDatabases {
     this.#nameAll(node, databases);
     const ids = new Set(databases.map(({ id }) => id));
     const here = new Set(this.#byId.keys());
-    // Also check the groups found on disk, in case the node crashed while it was removing one.
+    // Remove the databases that the catalog no longer lists. Include those found only on disk, in
+    // case the node crashed while it was removing one.
     if (isCurrent && !this.#isCurrent) for (const id of node.stored) here.add(id);
     this.#isCurrent = isCurrent;
     for (const id of here) {

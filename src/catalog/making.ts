@@ -124,8 +124,9 @@ export async function makeDatabase(parts: MakingParts, source: Source): Promise<
 /** Deletes a database permanently. @throws {QuorliteError} `unknown-outcome` and others */
 export async function dropDatabase(parts: MakingParts, old: GroupId): Promise<void> {
   await prepare(parts, { replaces: old, like: null }, async (id) => {
-    // Closing needs a leader, which a database may never have again after `quorlite recover`.
-    // Skipping it is safe if there is no other node that could keep using the database.
+    // Close the database first, so that other nodes stop using it. Closing needs a leader, but
+    // `quorlite recover` can leave a database permanently without one. If there is no leader and
+    // the cluster has no other nodes, it is safe to skip this step.
     const hasLeader = parts.followed.get(old)?.group.leader() !== null;
     if (hasLeader || parts.node.members.length > 1) await closeOld(parts, id, old);
     return ['DELETE FROM databases WHERE id = ?', BigInt(id)];

@@ -193,7 +193,7 @@ export class CatalogTable {
   /**
    * Executes statements in one transaction, at most once even if the request is retried.
    *
-   * @throws {QuorliteError} `name-taken`
+   * @throws {QuorliteError} `name-taken` if the change would give two databases the same name
    */
   async change(changes: readonly Change[], timeoutMs: number): Promise<Changed> {
     const statements = [...SCHEMA.map((sql): Change => [sql]), ...changes];
@@ -219,7 +219,7 @@ export class CatalogTable {
   }
 }
 
-/** Parses the result of `READ_RECORDS`. */
+/** Parses the result of `READ_RECORDS`, the query that lists all databases in the catalog. */
 export function recordsIn(body: Uint8Array): Records {
   const [result] = readTyped(body, false);
   if (result?.kind === 'done') return recordsOf(result.values);

@@ -14,7 +14,7 @@ import type { MakingParts } from './making.ts';
  */
 const CHECK_INTERVAL_MS = 3000;
 
-/** If a database was never optimized or vacuumed, that task first runs this long after startup. */
+/** A maintenance task that has never run on a database is due this long after the node starts. */
 const FIRST_MS = 3_600_000;
 
 const STEP_MS = 10_000;
@@ -34,7 +34,12 @@ const OPTIMIZE = 'PRAGMA optimize(0x10002)';
  */
 const VACUUM_BYTES_MAX = 268_435_456;
 
-/** A query that tells whether VACUUM is worthwhile: 'little', 'much' or 'too large'. */
+/**
+ * A query that tells whether VACUUM is worthwhile. It returns one of:
+ * - 'little': less than 10% of the pages are free.
+ * - 'much': at least 10% are free, so VACUUM should run.
+ * - 'too large': at least 10% are free, but the data exceeds `VACUUM_BYTES_MAX`.
+ */
 export const FREE_SPACE: string = `SELECT CASE
     WHEN free * 10 < pages THEN 'little'
     WHEN (pages - free) * size > ${VACUUM_BYTES_MAX} THEN 'too large'
@@ -113,15 +118,16 @@ export class Upkeep {
   }
 
   /**
-   * A database is closed to writes while it is being replaced. This method reopens the database if
-   * the replacement was aborted.
+   * A database rejects requests while a new database is taking its place, as in a restore. If that
+   * operation was aborted, this method makes the old database accept requests again.
    */
   async #reopen({ record, group }: Followed): Promise<void> {
     const { followed, catchUp } = this.#parts;
     const by = group.closedBy;
     await catchUp(STEP_MS);
-    // The database was closed so that group `by` could replace it. Leave it closed if it is no
-    // longer listed (the replacement is done), or if `by` is listed (the replacement is under way).
+    // The old database (`record.id`) was closed so that a new one (`by`) could replace it.
+    // If the old one no longer exists, the replacement is done. If both exist, the replacement
+    // is still in progress. In either case, do not reopen the old database.
     if (followed.get(record.id) === undefined || followed.get(by) !== undefined) return;
     await group.reopen(by, STEP_MS);
   }

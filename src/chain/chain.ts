@@ -98,8 +98,8 @@ export class Chain {
     if (current?.predecessor !== null || layout === null) return 'not-leader';
     if (isShort(layout)) return 'short-chain';
     // Refuse writes if this node's data is wrong or missing (`unfit`), or if the next node in the
-    // chain does not respond. In both cases the chain's members are about to change, or already
-    // have. So return `transferring`, the code that Raft uses while its leader is changing.
+    // chain does not respond. Either problem leads to a change of the chain's members. Here,
+    // `transferring` means that the caller should retry after that change.
     if (fitness === 'unfit' || isBlocked(this.#state)) return 'transferring';
     return log.bytes(commit, log.last) > settings.uncommittedBytesMax ? 'overloaded' : null;
   }
@@ -117,8 +117,10 @@ export class Chain {
 
   /**
    * Requests the log index that this node must apply before it runs a batch of reads. `context`
-   * identifies the batch. After the reads arrive, call `tick` before this method. That updates the
-   * time that is used to check whether this node's read lease has expired.
+   * identifies the batch.
+   *
+   * The caller must first pass the current time to `tick`. With a time from before the reads
+   * arrived, an expired read lease could appear to be valid.
    */
   readIndex(context: number): void {
     registerRead(this.#state, context);

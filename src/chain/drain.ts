@@ -43,8 +43,9 @@ function drive(state: ChainState, place: Place): void {
     if (state.isTail) commit(state, place, durable);
     for (const link of place.links.values()) link.drive(state, durable);
     // The epoch is the version number of the chain's member list. A node that lost log entries has
-    // recovered once it has stored an entry of the current epoch. After a restart, the node's own
-    // epoch may be outdated, so the cluster must also have confirmed it (`confirmedMs` is finite).
+    // recovered once it has stored an entry of the current epoch. A restarted node may have an
+    // outdated epoch, so it must also wait for the cluster to confirm that its epoch is current.
+    // `confirmedMs` is finite once that has happened.
     if (state.isOfEpoch(stored) && Number.isFinite(state.confirmedMs)) state.recovering = false;
   }
   acknowledge(state, place);

@@ -1,7 +1,7 @@
-// A node that restarts may rejoin its chain only in a new epoch (the equivalent of a Raft term),
-// because a restart loses state. The head forwards entries before syncing them, so it could forget
-// an entry and use its log index again. The tail keeps its commit index only in memory, so it could
-// report one that is too low.
+// A node that restarts may rejoin its replication chain only in a new epoch (the equivalent of a
+// Raft term), because a restart loses state. The chain's first node forwards entries before syncing
+// them, so it could forget an entry and reuse that log index. The chain's last node keeps its
+// commit index only in memory, so it could report one that is too low.
 
 import { must } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
@@ -11,8 +11,9 @@ import { Link } from './link.ts';
 import type { ChainState, Place } from './state.ts';
 
 /**
- * A node that was removed from the chain may serve reads until its lease expires. The tail (the
- * last node) waits up to this many lease durations for that. The extra 10% allows for clock drift.
+ * A node that was removed from the chain may serve reads until its lease expires. To keep those
+ * reads from being stale, the chain's last node delays new commits for up to this many lease
+ * durations. The extra 10% allows for clock drift.
  */
 const FENCE_LEASES = 1.1;
 

@@ -15,8 +15,8 @@ interface Envelope {
 export type ChainMessage = Forward | Acknowledge | VersionQuery | VersionReply | Fenced;
 
 /**
- * Carries zero or more log entries to the next node in the chain. The last node (the tail) sends
- * this message to nodes that are joining the chain.
+ * Carries zero or more log entries to the next node in the chain. Nodes that are still joining the
+ * chain also receive this message, from the chain's last node (the tail).
  */
 export interface Forward extends Envelope {
   readonly kind: 'forward';

@@ -104,8 +104,8 @@ export class ChainState {
 
   now: number;
   /**
-   * The latest time at which this node's list of chain members was known to be up to date. The node
-   * trusts that list when serving reads only for a fixed period (its lease) after this time.
+   * The latest time at which this node's list of chain members was known to be up to date. For a
+   * fixed period after this time (the read lease), the node may rely on that list to serve reads.
    */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
   reads: PendingRead[] = [];
@@ -146,9 +146,9 @@ export class ChainState {
   }
 
   /**
-   * This node's position in the chain, or null until its log contains the first entry created under
-   * the chain's current configuration (epoch). Entries arrive in order, so a node that has this
-   * entry also has all earlier ones.
+   * This node's position in the chain, or null until the node has caught up. It has caught up once
+   * it has all log entries up to and including the first one created under the chain's current
+   * configuration (epoch).
    */
   get current(): Place | null {
     const { place } = this;

@@ -110,9 +110,9 @@ test('a history restarts after an unrecorded change', () => {
   history.add([recordOf(4)], 4);
   assert.deepEqual([indexesAfter(history, 2), indexesAfter(history, 3)], [null, [4]]);
   save(history);
-  // `after` is the index after which the history is complete. The saved history holds only change
-  // 4, so `after` is 3 if the database is at index 4. If the database is at index 9, changes 5 to 9
-  // are missing. The saved history is then discarded, and `after` is 9.
+  // The saved history holds only change 4. When reopened with the database at index 4, it has every
+  // change after 3. With the database at index 9, changes 5 to 9 are missing, so the history is
+  // discarded and starts again after 9.
   assert.deepEqual([open(disk, 4).after, open(disk, 9).after], [3, 9]);
 });
 

@@ -8,14 +8,18 @@
  *       text   name
  *       varint number of columns, followed for each column by: text name, varint 2 * K + G
  *         K is the column's 1-based position in the primary key, or 0 if it is not in the key
- *         G is 1 for a generated column, whose values readers omit, and otherwise 0
+ *         G is 1 for a generated column, and otherwise 0
  *     a list of items. Each starts with its type (u8, see `KIND`), followed by:
- *       insert: varint table, rowid after, a value for each column
- *       delete: varint table, rowid before, a value for each column
- *       update: varint table, rowid before, a value for each column, rowid after,
- *         and for each column whose value has changed: varint 1-based column, value; then u8 0
+ *       insert: varint table index, new rowid, the new value of each column
+ *       delete: varint table index, old rowid, the old value of each column
+ *       update: varint table index, old rowid, the old value of each column, new rowid, then:
+ *         for each changed column: varint column number (1-based), new value
+ *         u8 0, which ends the list of changed columns
  *       schema: text SQL that has changed the schema
  *       end:    no data; marks the end of a transaction
+ *
+ * A table index is a 0-based position in the list of table descriptions. Readers must ignore the
+ * values of generated columns.
  *
  * Values and rowids are encoded as described in result/typed-layout.ts. If a transaction spans
  * several log entries, only the last entry has its `end` item.

@@ -215,7 +215,8 @@ export class LiveQueries<Parameters> {
       const rows = rowsOf(await this.#source.read(sql, parameters, index), key);
       if (followed.tables === ALL_TABLES) {
         const tables = await this.#tablesOf(sql, index);
-        // Discard the list of tables if the schema changed during the lookup.
+        // A schema change during the lookup resets `followed.tables` to null. In that case, discard
+        // the lookup's result, which may be out of date.
         if (followed.tables === ALL_TABLES) followed.tables = tables;
       }
       const change = differenceOf(followed.rows, rows);
@@ -264,7 +265,7 @@ export function bytesOf(values: readonly TypedValue[]): number {
   return values.reduce<number>((sum, value) => sum + 8 + sizeOf(value), 0);
 }
 
-/** Indexes the rows of a result by key. @throws {QuorliteError} `too-large` */
+/** Indexes the rows of a result by key. Throws if the result is too large or lacks a key column. */
 function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   const width = columns.length;
   if (width === 0)

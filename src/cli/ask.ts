@@ -60,7 +60,7 @@ export async function chainOf(target: NodeTarget): Promise<ChainView | null> {
   }
 }
 
-/** Whether this node can serve requests and has applied all committed entries. */
+/** Whether the target node can serve requests and has applied all committed entries. */
 export async function isReady(target: NodeTarget): Promise<boolean> {
   try {
     const timeout = `timeout=${target.timeoutMs}ms`;

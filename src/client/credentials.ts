@@ -27,7 +27,8 @@ const TOKEN = /^[\x21-\x7e]+$/;
 /**
  * Returns the value of the `Authorization` header, or an empty string without credentials.
  *
- * @throws {QuorliteError} `configuration`; the message never contains a password or token
+ * @throws {QuorliteError} `configuration` if the credentials are malformed. The error message never
+ *   contains a password or token.
  */
 export function authorizationOf({ user = '', password = '', token }: Credentials): string {
   const refuse = (reason: string): never => {

@@ -45,7 +45,10 @@ export interface Answer {
   readonly text: string;
   /** The response body as raw bytes. Empty if the body is returned in `stream` instead. */
   readonly bytes: Uint8Array;
-  /** The body of a successful streaming request, else null. The caller must read or destroy it. */
+  /**
+   * The response body as a stream, which the caller must read or destroy. Null unless the request
+   * asked for a stream and succeeded.
+   */
   readonly stream: IncomingMessage | null;
   /** The API address of the node that executed the request. Empty if not reported. */
   readonly servedBy: string;

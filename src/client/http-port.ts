@@ -94,7 +94,7 @@ export class HttpPort implements Port, AsyncDisposable {
   /**
    * Replaces the database with a SQLite file, or runs a SQL script in one transaction.
    *
-   * @throws {QuorliteError} `sql` for the first failed statement, `invalid-request`, and others
+   * @throws {QuorliteError} if loading fails. The code is `sql` if a statement in the script fails.
    */
   async load(pieces: AsyncIterable<Uint8Array>): Promise<void> {
     const { results } = JSON.parse(await upload(this.#send, '/db/load', pieces)) as {

@@ -74,7 +74,7 @@ test('idempotency keys report which responses the client has received', async ()
   await assert.rejects(first, { name: 'AbortError' });
   // The server records each idempotency key as three numbers. The middle one identifies the
   // oldest write that the client may still retry. The client will not retry write 0, which was
-  // aborted above. Keep writing until the keys show that.
+  // aborted above. Keep writing until the middle number is no longer 0.
   while (server.seen.at(-1)?.key.includes(':0:') === true) await db.execute(WRITE);
   assert.deepEqual(
     server.seen.slice(0, 3).map(({ key }) => key),

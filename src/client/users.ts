@@ -14,9 +14,8 @@ export function usersOf(send: Send): Users {
       body: body === null ? null : JSON.stringify(body),
       signal: null,
       timeoutMs: TIMEOUT_MS,
-      // If a write may or may not have been executed, `send` should report `unknown-outcome`. It
-      // recognizes writes by their idempotency key, so add a key, even though the server ignores
-      // the key for these requests.
+      // The server ignores this idempotency key. The key only tells `send` that the request is a
+      // write, so that `send` can report a lost response as an `unknown-outcome` error.
       ...(method === 'GET' ? {} : { key: randomUUID() }),
     });
     return text === '' ? null : JSON.parse(text);

@@ -12,19 +12,19 @@ export interface RequestKey {
   /** The client has received the responses to all its requests numbered below this value. */
   readonly received: number;
   /**
-   * The index of a log entry that was committed before the client generated its id. All of the
-   * client's requests therefore have higher indexes.
+   * A log index that was already committed when the client generated its id.
    *
-   * Nodes store responses for retries, and evict old ones. If no response with a higher index has
-   * been evicted, a node can be sure that an unknown client is new, rather than forgotten.
+   * A node stores responses in order to recognize retries, and evicts old ones. If it has evicted
+   * only responses up to this index, it cannot have forgotten any request of this client.
    */
   readonly since: number;
   /**
-   * A hash of the request. A retry gets the stored response only if it has the same hash.
+   * A hash of the request and of the user's table permissions. A retry gets the stored response
+   * only if it has the same hash.
    *
-   * Requests from quorlite's client library need no check of their SQL, because the library never
-   * reuses a key for different SQL. For these requests, only the user's table permissions are
-   * hashed. If the user may access all tables, the string is empty.
+   * For requests from quorlite's client library, only the permissions are hashed, because the
+   * library never reuses a key for different SQL. If the library's user has no table restrictions,
+   * there is nothing to hash and `digest` is empty.
    */
   readonly digest: string;
 }

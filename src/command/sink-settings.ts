@@ -5,7 +5,7 @@ export interface SinkSettings {
   /** The destination URL: `http://…`, `https://…`, `nats://…`, `file:NAME` or `stdout:`. */
   readonly url: string;
   readonly envelope: Envelope;
-  /** Send changes to these tables only. Empty means all tables. */
+  /** The tables whose changes are sent. Empty means all tables. */
   readonly tables: readonly string[];
   /** Send changes only for table names that match this regular expression. Empty matches all. */
   readonly match: string;

@@ -69,8 +69,8 @@ export function hostOptions(
     peerTls: null,
     electionTimeoutMs,
     heartbeatIntervalMs: electionTimeoutMs / 10,
-    // This idle timeout has no effect here. The node runs only the cluster's main Raft group, which
-    // is never put to sleep.
+    // This required option has no effect here. It is the idle timeout for any additional Raft logs
+    // on a node, and this node has only one log.
     sleepAfterMs: 60_000,
     compactBytes,
     trailingBytes: compactBytes / 2,

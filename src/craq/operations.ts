@@ -13,8 +13,8 @@ export const KEY_BYTES_MAX = 1024;
 export const VALUE_BYTES_MAX: number = 1024 * 1024;
 
 /**
- * Maximum number of comparisons, writes or reads in a transaction. With this limit, the largest
- * reply fits in one message between nodes.
+ * Maximum length of each of a transaction's three lists: comparisons, writes and reads. With this
+ * limit, the largest reply fits in one message between nodes.
  */
 const SET_MAX = 16;
 

@@ -96,8 +96,8 @@ export class Closing {
       run: () => {
         const now = machine.closedBy;
         const opened = by === 0 || by === now ? 0 : now;
-        // `now` and `by` are ids of replication groups that hold a replacement for this database.
-        // If both groups close the database, record the newer one, which has the higher id.
+        // Two attempts to replace this database may both close it. Record the newer attempt, which
+        // has the higher replication group id.
         return Uint8Array.of(Number(machine.setClosedBy(closes ? Math.max(now, by) : opened)));
       },
       done: (outcome) => {

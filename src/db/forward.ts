@@ -23,7 +23,8 @@ import { readKey, type RequestKey, writeKey } from '../command/request-key.ts';
  *     the statements (see command/layout.ts)
  *
  * To add a field, append it to the header and increment VERSION. Older nodes ignore the field. If
- * that would be wrong for a request, send it with the new version, which older nodes reject.
+ * a request depends on the field, set its minimum format version to the new VERSION, so that older
+ * nodes reject the request.
  *
  * A reply:
  *

@@ -91,7 +91,7 @@ export interface RunningNode {
   readonly peerAddress: Address;
   /** Resolves when the node is part of a cluster; never rejects. */
   readonly entered: Promise<void>;
-  /** Resolves with the reason if the node stops on its own. Never rejects. */
+  /** Resolves with the error that stopped the node, or with null after `stop()`. Never rejects. */
   readonly stopped: Promise<Error | null>;
   /** Returns another node's gRPC address, or '' if it has none or does not respond. */
   grpcAddressOf(id: NodeId): Promise<Address>;

@@ -127,7 +127,8 @@ export class OpenTransactions<State> {
 
   /**
    * Aborts a transaction. If one of its requests is running, the abort is delayed until that
-   * request ends. `token` may be any token of the transaction, not only the latest.
+   * request ends. The client gets a new token with each reply, but this method also accepts the
+   * transaction's older tokens.
    */
   abandon(token: string): void {
     const held = this.#held.get(parseToken(token).id);

@@ -215,15 +215,15 @@ export class DatabaseNode {
   }
 
   /**
-   * Delays the removal of node `id` from the cluster until `knowsGroupsOf(id)` returns true. The
-   * callback tells whether all replication groups of that node are known. They must be known
-   * because a node has to leave its groups before it leaves the cluster.
+   * A member must leave its replication groups before it is removed from the cluster. This method
+   * delays the removal of member `id` until `knowsGroupsOf(id)` returns true, meaning that the
+   * local node knows which groups the member is in.
    */
   keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
     this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
   }
 
-  /** Whether this node has not yet received a Raft group's log up to the entry that adds it. */
+  /** Whether this node is still waiting for the log entry that makes it a member of `group`. */
   isJoining(group: GroupId): boolean {
     return this.#node.host.groups.isJoining(group);
   }

@@ -23,7 +23,10 @@ interface NodeState {
   closedBy?: number;
 }
 
-/** Starts a read on a simulated node. Its rows or error code are added to the list `ended`. */
+/**
+ * Starts a read on a simulated node. The returned object has an array, `ended`, that receives the
+ * read's result or error code.
+ */
 function read(
   level: ReadLevel,
   state: NodeState,

@@ -75,8 +75,9 @@ interface Deadlines {
 }
 
 /**
- * Clients that are restricted to certain tables may use only this fraction of the limit on pinned
- * snapshots, so that they cannot lock out other clients.
+ * Read transactions need snapshots, and the number of snapshots is limited. Clients that are
+ * restricted to certain tables may use only this fraction of the limit, so that they cannot lock
+ * out other clients.
  */
 const SHARE_WITH_RIGHTS = 0.5;
 
@@ -227,7 +228,7 @@ export class ReadService {
       return;
     }
     // Under Raft, reject the read if the leader has been silent for more than `bound` ms. Chain
-    // replication has no leader heartbeats, so there the age of the data is checked instead, below.
+    // replication has no leader heartbeats. For a chain, `bound` limits the age of the data.
     if (bound > 0 && !replica.isChain && this.#options.leaderContactAgeMs() > bound) {
       open.reject(new QuorliteError('stale-read', 'stale read'));
       return;

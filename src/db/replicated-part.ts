@@ -10,8 +10,10 @@ export interface ReplicationView {
 }
 
 /**
- * Returns the fraction of voters that have a group's whole log. Witnesses (voters that store no
- * database) are counted as having it only once every connected non-witness voter has it.
+ * Returns the fraction of voters that have caught up with the leader's log.
+ *
+ * A witness is a voter that stores no database. As long as any connected non-witness voter is
+ * behind, all witnesses count as behind too.
  */
 export function replicatedPart({ members, voters }: Config, view: ReplicationView): number {
   const isWaitedFor = (id: NodeId): boolean => view.isConnected(id) && !view.has(id);

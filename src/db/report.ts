@@ -14,7 +14,7 @@ export const REPORTED_MAX = 100;
 export interface NodeReport {
   readonly measures: Measures;
   readonly syncs: Histogram;
-  /** Total size of the journal files. */
+  /** Total size of the journal files, which hold the replication logs of this node's databases. */
   readonly journalBytes: number;
   readonly diskFreeBytes: number;
   /** Whether writes are being rejected because the disk is full. */

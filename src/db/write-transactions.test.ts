@@ -36,9 +36,9 @@ function setUpLeader(known: Uint8Array | QuorliteError = NO_BYTES): {
     clock: group.clock,
     execute: (work, _deadline, { key }) => {
       if (key !== null) return known;
-      // Simulate a slow write. The tests' own writes contain no statements, so a statement can only
-      // be an automatic ROLLBACK. Pass it to the fake state machine as 'ended', which is that
-      // machine's command for ending a transaction.
+      // Simulate a slow write. `countSlowly` leaves the transaction open if it gets no arguments,
+      // and ends it otherwise. In these tests, `work.statements` is empty except when the leader
+      // issues a ROLLBACK.
       return leader.machine.countSlowly(...work.statements.map(() => 'ended'))();
     },
   });

@@ -65,7 +65,7 @@ export type Execute = (
   terms: ExecutionOptions,
 ) => Uint8Array | QuorliteError | null;
 
-/** Timeout for rolling back an abandoned transaction, which blocks other writes. */
+/** Timeout for rolling back an abandoned transaction. While it is open, other writes must wait. */
 const ROLLBACK_MS = 10_000;
 
 /** The result of a request, and the node that executed it. */
@@ -150,8 +150,8 @@ export class Writes {
           settle.resolve(replyOf(outcome, token));
         } else {
           if (transaction !== null) this.#rollBack(transaction);
-          // If a request moved to a worker thread, the changes of its first statements can be in an
-          // earlier log entry. That entry may be committed although the last one was superseded.
+          // A request that moved to a worker thread can span several log entries. Its first entry
+          // may have been committed even if a new leader replaced its last entry (`superseded`).
           const mayBeSplit = !command.isDone && write.key === null && mayCommitParts(write.work);
           if (outcome.kind === 'superseded' && mayBeSplit) {
             const reason = 'the leader changed, and the first statements may have been committed';

@@ -29,7 +29,7 @@ export async function addressesOf({ host, port }: HostPort): Promise<readonly Ad
  */
 export async function addressesOfServices(name: string): Promise<readonly Address[]> {
   const addresses: Address[] = [];
-  // Create a resolver for each lookup, because it reads the system's DNS settings only once.
+  // A resolver reads the system's DNS settings only once. Create a new one to pick up any changes.
   const resolver = new Resolver();
   for (const fullName of fullNames(name, resolverConfiguration())) {
     const records = await orNone(resolver.resolveSrv(fullName));

@@ -1,7 +1,9 @@
 /**
- * Builds small WebAssembly modules that forward calls and convert 64-bit integers to doubles and
- * back on the way: JavaScript would otherwise see a BigInt, which costs an allocation per call.
- * Doubles are exact up to 2^53. The binary format: https://webassembly.github.io/spec/core/binary/.
+ * Builds small WebAssembly modules that forward calls and convert between 64-bit integers and
+ * doubles. Without the conversion, JavaScript would receive each 64-bit integer as a BigInt, which
+ * costs an allocation. Doubles represent integers exactly up to 2^53.
+ *
+ * For the binary format, see https://webassembly.github.io/spec/core/binary/.
  */
 
 import './webassembly.ts';

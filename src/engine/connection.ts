@@ -177,8 +177,8 @@ export class Connection {
   }
 
   /**
-   * Sets one of SQLite's limits and returns the old value; a negative `value` changes nothing. For
-   * the numbers see https://www.sqlite.org/c3ref/c_limit_attached.html.
+   * Sets one of SQLite's limits and returns the old value; a negative `value` changes nothing.
+   * `limit` is one of the codes in https://www.sqlite.org/c3ref/c_limit_attached.html.
    */
   setLimit(limit: number, value: number): number {
     return this.#instance.c.sqlite3_limit(this.#open(), limit, value);

@@ -99,7 +99,7 @@ export interface Functions extends Int64Functions {
 /** Looks up a column of the row being changed, and writes a pointer to its value to `result`. */
 export type GetChanged = (db: number, column: number, result: number) => number;
 
-/** If `release` is 0 (SQLITE_STATIC), the caller must keep the bytes valid until the next reset. */
+/** `release` is 0 (SQLITE_STATIC), so the bytes must stay valid while the statement uses them. */
 type BindParameters = [
   statement: number,
   index: number,

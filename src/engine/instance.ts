@@ -18,8 +18,8 @@ export class Instance {
   /** Whether row values can be read directly from the heap, as `value-layout.ts` describes. */
   valuesAreReadable = false;
   /**
-   * Whether a page read failed while SQLite was reporting a changed row. SQLite ignores that error
-   * and reports the value as NULL, so our code must fail the statement. Each `run()` resets this.
+   * Whether our pre-update hook got an I/O error while reading a changed row. SQLite ignores that
+   * error, so our code must fail the statement. Each `run()` resets this flag.
    */
   hasUnreadableRow = false;
   /** Scratch space for two output pointers of a C function. */

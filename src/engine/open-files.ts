@@ -46,7 +46,7 @@ export class OpenFiles {
   readonly #instance: Instance;
   readonly #files: (VirtualFile | undefined)[] = [];
   readonly #methods: number;
-  /** The address of the string `HINT` in SQLite's heap. */
+  /** The heap address of the name of the PRAGMA that SQLite issues before a write transaction. */
   readonly #hint: number;
 
   constructor(instance: Instance) {
@@ -111,7 +111,8 @@ export class OpenFiles {
         at(address).unlock(level);
         return RESULT.ok;
       },
-      // Always reports that no RESERVED lock is held. SQLite asks only if it finds a journal file.
+      // When SQLite finds a rollback journal file, it calls this method to ask whether a writer is
+      // still using the journal. This implementation always answers no.
       xCheckReservedLock: (_address, result) => {
         heap.int32[result >> 2] = 0;
         return RESULT.ok;

@@ -44,7 +44,7 @@ export class RowChange {
   set(connection: number, kind: number, database: number, table: number): void {
     const { heap, c } = this.#instance;
     this.kind = kind;
-    // The name may be at an unaligned address, so `heap.word` cannot read it.
+    // Use `readInt32LE`, because the database name may be at an unaligned address.
     const isMain = heap.buffer.readInt32LE(database) === MAIN;
     this.table = isMain ? this.#nameAt(table) : '';
     if (!isMain) return;

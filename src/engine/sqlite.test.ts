@@ -20,7 +20,7 @@ test('a statement that needs too much heap ends with SQLITE_NOMEM and changes no
   }
   assert.throws(() => select(connection, 'SELECT ?', 'x'.repeat(2 ** 24)), { code: 7 });
   assert.throws(() => connection.prepare(`SELECT '${'x'.repeat(2 ** 24)}'`), { code: 7 });
-  // SQLite allocates a zeroblob only when its value is read.
+  // SQLite allocates a zeroblob lazily, so this runs out of memory while the result is being read.
   assert.throws(() => select(connection, `SELECT zeroblob(${2 ** 24})`), { code: 7 });
   assert.deepEqual(select(connection, 'SELECT count(*), sum(length(a)) FROM t'), [sum]);
   assert.deepEqual(select(connection, 'PRAGMA integrity_check'), [['ok']]);
@@ -47,7 +47,7 @@ test('the heap may grow while values and pages are written', () => {
 test('savepoints and ROLLBACK work with a journal in memory', () => {
   const connection = openEmpty();
   connection.exec(`PRAGMA journal_mode=MEMORY; PRAGMA locking_mode=EXCLUSIVE; ${FILL}`);
-  // Pages that do not fit into the cache are written before the transaction ends.
+  // The small cache forces SQLite to write uncommitted pages to the file. ROLLBACK must undo that.
   connection.exec('PRAGMA cache_size = 10; BEGIN; DELETE FROM t WHERE id % 2; SAVEPOINT one');
   connection.exec("UPDATE t SET a = 'x' || a; INSERT INTO t (a) SELECT a FROM t; ROLLBACK TO one");
   const look = 'SELECT count(*), min(CAST(a AS INT)), max(length(a)) FROM t';

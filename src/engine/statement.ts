@@ -242,7 +242,7 @@ export class Statement implements RowSource {
     if (this.start === 0 && this.length > 0) throw new SqliteError(RESULT.nomem, 'out of memory');
   }
 
-  /** SQLite's heap. After `locate`, `start` and `length` give the value's position in it. */
+  /** SQLite's heap. `locate(column)` sets `start` and `length` to that column's bytes in it. */
   get bytes(): Uint8Array {
     return this.#instance.heap.bytes;
   }

@@ -1,6 +1,6 @@
 import type { GrowingHeap } from './heap.ts';
 
-/** Return value of unimplemented system calls: ENOSYS in the module's C library. */
+/** The error code (-ENOSYS) that unimplemented system calls return to the WebAssembly module. */
 const NO_SUCH_CALL = -52;
 
 const DAY_MS = 86_400_000;

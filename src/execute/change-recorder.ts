@@ -95,7 +95,10 @@ export class ChangeRecorder {
     this.#statement = this.#writer.length;
   }
 
-  /** Call after a statement has succeeded. */
+  /**
+   * Call after a statement has succeeded, so that the recorder can track schema changes, savepoints
+   * and the end of the transaction.
+   */
   done(
     statement: Pick<Statement, 'sql'>,
     { control, savepoint }: Pick<Observed, 'control' | 'savepoint'>,

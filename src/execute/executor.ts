@@ -41,8 +41,10 @@ export class Executor {
    * is the one to run. `used` is the number of positional parameter values that the preceding
    * statements have consumed. Returns `used` plus the number that this statement consumes.
    *
-   * @throws {SqliteError} if the statement fails; a part of its result may have been written
-   * @throws {OverBudget} if it exceeds the budget; a part of its result may have been written
+   * If this method throws, part of the result may already have been written.
+   *
+   * @throws {SqliteError} if the statement fails
+   * @throws {OverBudget} if the request must move from the main thread to a worker thread
    */
   execute(compiled: Compiled, given: Statement, used: number): number {
     const { isRead, pragma, statement } = compiled;

@@ -16,7 +16,7 @@ const OK = 0;
 const DENY = 1;
 const IGNORE = 2;
 
-/** Action codes of https://www.sqlite.org/c3ref/c_alter_table.html. */
+/** SQLite's authorizer action codes. See https://www.sqlite.org/c3ref/c_alter_table.html. */
 const ACTION = {
   createTable: 2,
   insert: 18,
@@ -185,8 +185,8 @@ export class Guard {
   }
 
   /**
-   * Rejects double-quoted string literals in views that the last statement uses to reach tables
-   * forbidden to the client.
+   * Checks the views that the last statement uses. If a view reads tables that the client may not
+   * read directly, the view must not contain a double-quoted string literal.
    *
    * Such a literal could let the client bypass the view's filter. SQLite reads "x" as a column name
    * whenever a column x is in scope. By defining a column x in an outer query, the client could
@@ -301,8 +301,9 @@ export class Guard {
     if (!this.#watch.isIdle) return OK;
     this.isStale = true;
     // The schema has changed, so the earlier checks of this statement are outdated. That matters if
-    // the request has a work budget or the client is restricted to certain tables. In those cases,
-    // deny the action, so that the caller prepares and checks the statement again.
+    // the request runs on the main thread, where only cheap statements are allowed. It also matters
+    // if the client is restricted to certain tables. In both cases, deny the action, so that the
+    // caller prepares and checks the statement again.
     return this.#watch.giveUp() || this.#rights !== null ? DENY : OK;
   }
 

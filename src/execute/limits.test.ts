@@ -101,8 +101,9 @@ test('run() detects slow functions in triggers, constraints and generated column
       client.try([['INSERT INTO t(a) VALUES (?)', 'a'.repeat(length)]], { budget: PLENTY }).kind;
     assert.equal(insert(2000), 'done');
     client.run([schema]);
-    // After the schema change, the INSERT calls instr(), which is slow on long text. This must be
-    // detected even though the INSERT was prepared and cached before the change.
+    // After the schema change, the INSERT calls instr(), which is slow on long text. The long
+    // INSERT must now be left unfinished, so that it cannot block the main thread. This applies
+    // even though the statement was prepared and cached before the change.
     assert.deepEqual([insert(1), insert(2000)], ['done', 'unfinished'], schema);
   }
 });
@@ -309,7 +310,8 @@ test('run() returns the same results however often a request is suspended and re
         let text = -1;
         while (outcome.kind === 'unfinished') {
           client = new Client(client.files);
-          // If two attempts in a row ran out of budget in the same statement, retry with no limit.
+          // `budget` limits the work per attempt. If two attempts in a row stopped in the same
+          // statement, make the next attempt without a limit.
           const isStuck = text === outcome.place.text;
           ({ text } = outcome.place);
           outcome = client.try(

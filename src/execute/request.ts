@@ -2,9 +2,10 @@
  * Executes one client request on one connection. A request is a list of SQL texts, and each SQL
  * text may contain several statements.
  *
- * Another connection may have to take over an unfinished request. It continues at the "resume
- * point", which is the most recent position in the request where no transaction was open. All work
- * before that point is committed, and all work after it can still be rolled back.
+ * A request can be suspended, for example because it takes too long for the main thread. A worker
+ * thread then continues from the "resume point": the most recent position in the request where no
+ * transaction was open. All work before that point is committed, and all work after it can still be
+ * rolled back.
  */
 
 import { must } from '../base/assert.ts';
@@ -75,7 +76,7 @@ export class Request {
   #used = 0;
   /** The number of result bytes that were written before the current SQL text started. */
   #length = 0;
-  /** The last point from which another connection can resume the request. */
+  /** Where execution resumes if the request is suspended, for example to move to a worker. */
   #resumePoint: ResumePoint | null = null;
   /**
    * Where the client's open transaction began, or null if none is open. `text` is the index of the
@@ -302,10 +303,11 @@ export class Request {
   #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
-      // A transaction may stay open only on a worker thread, where `budget` is null. Its BEGIN must
-      // also be the statement at which execution started or resumed. If either condition fails,
-      // throw `OverBudget`. The transaction is then rolled back, and the request resumes from the
-      // BEGIN on a worker thread.
+      // The transaction can stay open only if both of these conditions hold:
+      // - This is a worker thread (`budget` is null).
+      // - Execution started or resumed at the BEGIN, so no earlier write still awaits replication.
+      // Otherwise, throwing `OverBudget` rolls the transaction back. A worker thread then resumes
+      // the request at the BEGIN.
       const place = this.#resumePoint?.place ?? this.#start;
       const isFirst = place.text === this.#start.text && place.from === this.#start.from;
       if (budget !== null || !isFirst) throw new OverBudget();

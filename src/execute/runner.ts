@@ -15,8 +15,8 @@ const STATEMENT_LENGTH = 20;
 
 /**
  * Runs clients' requests on a connection. The runner installs its own SQLite authorizer, progress
- * handler and limits on that connection. If a request exceeds its budget, `run` returns it
- * unfinished, and another runner (`other` below) can resume it.
+ * handler and limits on that connection. If a request exceeds its time or size budget, `run`
+ * returns it unfinished, and another runner (`other` below) can resume it.
  *
  * ```ts
  * const runner = new Runner(sqlite.open('main.db', { readOnly: false }));
@@ -56,8 +56,9 @@ export class Runner {
   run(work: Work, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
     this.#session.enter(limits.budget, work.rights ?? null);
     const outcome = new Request(this.#session, work, limits, from).run();
-    // Without a budget, an unfinished request resumes on this connection. It still needs its
-    // temporary tables and PRAGMAs.
+    // Keep the client's temporary tables and PRAGMAs if its work continues on this connection. That
+    // is so if a transaction is still open, or if the request will resume here. A request with a
+    // `budget` (a limit on its use of the main thread) resumes on a worker thread instead.
     const continuesHere = outcome.kind === 'unfinished' ? limits.budget === null : outcome.isOpen;
     if (!continuesHere) this.#session.leave();
     return outcome;

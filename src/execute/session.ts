@@ -81,9 +81,9 @@ export class Session {
   enter(budget: Budget | null, rights: TableRights | null): void {
     this.watch.reset(budget);
     this.guard.rights = rights;
-    // By default, SQLite prepares some statements again for each new parameter value. If the
-    // request has resource limits or restricted table access, each preparation would have to be
-    // checked against them. Avoid that by keeping the first query plan for such requests.
+    // By default, SQLite prepares some statements again for each new parameter value. Turn that off
+    // for a request with resource limits or restricted table access. In such a request, the
+    // authorizer rejects any statement that SQLite prepares again by itself.
     this.connection.hasFixedPlans = budget !== null || rights !== null;
     this.limitValues(budget?.valueBytesMax ?? this.valueBytesMax);
   }
@@ -143,7 +143,7 @@ export class Session {
     return this.#pragmas;
   }
 
-  /** Turns the PRAGMAs in `names` on, and the request's other PRAGMAs off. */
+  /** Turns off the PRAGMAs that the current request has turned on, then turns on `names`. */
   restorePragmas(names: readonly string[]): void {
     for (const name of this.#pragmas) this.#pragma(name, false);
     for (const name of names) this.#pragma(name, true);

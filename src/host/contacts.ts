@@ -18,7 +18,7 @@ export class Contacts {
   #plan: JoinPlan;
   /** The cluster members listed in the join response. */
   #hosts: readonly Member[] = [];
-  /** Whether this node has seen a leader, and so has current member addresses. */
+  /** Whether this node has seen a leader since it started. */
   #hasLeader = false;
 
   constructor(

@@ -77,7 +77,10 @@ export function foundersOfCopy(config: Config, self: Member, isChain: boolean): 
 export interface JoinPlan {
   /** Addresses of the nodes to join, or to bootstrap a cluster with. */
   readonly join: readonly Address[];
-  /** The initial members' addresses (see `foundersOf`); empty if the node joins or runs alone. */
+  /**
+   * The comma-separated addresses of a new cluster's initial members. Empty if the node runs alone
+   * or joins an existing cluster.
+   */
   readonly founders: string;
   /** Whether the node creates a single-node cluster. */
   readonly isAlone: boolean;
@@ -89,7 +92,8 @@ export const EMPTY_JOIN_PLAN: JoinPlan = { join: [], founders: '', isAlone: fals
 /**
  * Builds the join settings from the node's options.
  *
- * @throws {QuorliteError} as `foundersOf`
+ * @throws {QuorliteError} `configuration` if `expect`, the expected number of initial members, is
+ *   not 0 and differs from the number of distinct addresses, including this node's own
  */
 export function planJoin(options: Parameters<typeof foundersOf>[0]): JoinPlan {
   const { join, expect } = options;

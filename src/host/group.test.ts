@@ -29,7 +29,7 @@ test('a restarted node recovers every group and reports which may have lost entr
   before.stop();
   const { members } = leader.replica(SECOND).raft.config;
   // Drop all messages from `c` except its connection handshake. The handshake alone must tell the
-  // other nodes which groups may have lost entries.
+  // other nodes that `c` may have lost log entries of the Raft group `SECOND`.
   cluster.network.drop = (from) => from === 'c';
   const after = cluster.start('c', { join: [], bootstrapExpect: 0 }, before.disk);
   after.open(SECOND, members);

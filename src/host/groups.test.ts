@@ -207,7 +207,7 @@ test('a group that goes to sleep during a checkpoint is not damaged when it wake
   const cluster = withSecond();
   cluster.settled(SECOND);
   for (const node of cluster.all()) {
-    // This checkpoint is still running when the state machine is closed.
+    // Start a checkpoint that never finishes, so it is still running when the state machine closes.
     mock.method(node.machine(SECOND), 'persist', () => {}, { times: 1 });
     node.replica(SECOND).compact(0, () => {});
   }

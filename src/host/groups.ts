@@ -45,9 +45,9 @@ export interface GroupsPort {
   readonly isWitness: boolean;
   /** Idle time after which a group sleeps (is unloaded from memory). */
   readonly sleepAfterMs: number;
-  /** Returns a group's log as recovered from the journal at startup; null if it had none. */
+  /** Returns a group's log as read from disk at startup, or null if the group had no log. */
   restored(group: GroupId): RestoredGroup | null;
-  /** Writes the first log entry of a new group to the journal. */
+  /** Writes the first log entry of a new replication group to disk. */
   found(group: GroupId, write: Write): void;
   openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
   /** Closes a state machine; calls `done` once its files can be reopened. */
@@ -56,7 +56,7 @@ export interface GroupsPort {
   open(group: GroupId, machine: Machine, log: RestoredGroup | null): Group;
   /** Deletes a group's log and files. The group must not be open. */
   remove(group: GroupId): void;
-  /** Stops a group. Its state machine is closed afterwards. */
+  /** Stops a group. The caller must then close the group's state machine. */
   close(group: Group): void;
   /** Passes a queued network packet to the node's packet handler again. */
   deliver(from: NodeId, packet: Packet): void;
@@ -76,7 +76,7 @@ const SETTLE_LOOKS = 100;
 
 /**
  * Maximum number of groups that one periodic check processes. For each group, the check applies
- * pending log entries or tries to unload the group. This can block the thread for a millisecond.
+ * pending log entries or tries to unload the group. Each group can block the thread for 1 ms.
  */
 const KEPT_UP_PER_LOOK = 128;
 
@@ -259,7 +259,7 @@ export class Groups {
     return [...this.#groups.values()].flatMap(settledMembersOf).some((one) => one.id === id);
   }
 
-  /** Whether this node has not yet received a Raft group's log up to the entry that adds it. */
+  /** Whether this node is still waiting for the log entry that makes it a member of `group`. */
   isJoining(group: GroupId): boolean {
     const hosted = this.#groups.get(group);
     return hosted === undefined || isJoining(hosted, this.#port.incarnation);
@@ -271,7 +271,7 @@ export class Groups {
     this.#alignTimer?.cancel();
   }
 
-  /** Wakes the groups whose members differ from the cluster's, a few at a time. */
+  /** Opens groups with outdated member lists, a few at a time, so that the lists get updated. */
   #align(): void {
     const now = this.#port.clock.now();
     const chosen = this.#alignment.choose(this.#groups.values(), this.#members, now);
@@ -436,7 +436,7 @@ export class Groups {
     } else done(null);
   }
 
-  /** Saves a group to disk. `done` gets the last log position, or null if the group is busy. */
+  /** Saves a Raft group's state. `done` gets the log's end, or null if the group is busy. */
   #settle(hosted: HostedGroup, done: (at: Position | null) => void): void {
     const { open } = hosted;
     const { clock } = this.#port;

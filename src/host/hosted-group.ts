@@ -63,8 +63,9 @@ export function isBehind({ open, isUsed }: HostedGroup): boolean {
 }
 
 /**
- * Returns the index at which a state machine will reopen after it is closed. Returns null if `log`
- * has commands that are not in a checkpoint yet, because closing may or may not save them.
+ * Returns the log index up to which a state machine will be saved on disk once it is closed.
+ * Returns null if `log` has commands that are not in a checkpoint yet, because closing may or may
+ * not save them.
  */
 export function durableAfterClose(
   log: RestoredGroup | null,
@@ -90,7 +91,10 @@ function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
   return log === null ? plan.founders : membersIn(log);
 }
 
-/** Like `membersOf`, but prefers the committed configuration of an open group. */
+/**
+ * Returns the committed member list of a Raft group. If the group is not open or has no such list,
+ * returns the newest list that this node knows.
+ */
 export function settledMembersOf(hosted: HostedGroup): readonly Member[] {
   const core = hosted.open?.group.replica.core;
   const settled = core?.protocol === 'raft' ? core.settledConfig?.members : undefined;
@@ -98,8 +102,10 @@ export function settledMembersOf(hosted: HostedGroup): readonly Member[] {
 }
 
 /**
- * Whether this node, `self`, is missing from its own copy of a Raft group's member list. A node
- * that has lost the group's log is not joining: after `quorlite recover`, no other node has it.
+ * Whether this node, `self`, is still waiting for the log entry that adds it to a Raft group.
+ *
+ * Returns false if this node has lost the group's log, because the wait might never end. After
+ * `quorlite recover` has reduced the cluster to this node, no other node can resend the log.
  */
 export function isJoining(hosted: HostedGroup, self: Incarnation): boolean {
   if (hosted.open?.group.replica.core.status().recovering === true) return false;

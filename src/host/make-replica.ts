@@ -57,7 +57,7 @@ export interface ReplicaParts {
   readonly events: ReplicaEvents;
 }
 
-/** Creates a group's replica from the log and state machine recovered from disk. */
+/** Creates this node's replica in a replication group, using the state recovered from disk. */
 export function makeReplica(parts: ReplicaParts): MadeReplica {
   const { group, machine, options, ports, host, measures, events } = parts;
   const { clock, logger, transport, journal, snapshots } = ports;
@@ -120,7 +120,7 @@ function packetOf(group: GroupId, message: CoreMessage): Packet {
   return { kind: 'note', group, topic, body: encodeChainMessage(message) };
 }
 
-/** The state of a group at startup. */
+/** The state of a replica at startup. */
 export interface Start {
   readonly restored: Restored;
   /** The snapshot that must still be loaded into the state machine, or null. */

@@ -55,9 +55,9 @@ export class Membership {
   #closed = false;
   /** The time of the last configuration change or leader change. */
   #changedAt = 0;
-  /** The members that this group should have, or null if `follow` has not been called. */
+  /** The members that this group should have, or null if no such list has been set. */
   #wanted: readonly Member[] | null = null;
-  /** Whether a membership change started by `#follow` is in progress. */
+  /** Whether a member is being added, updated or removed to make the group match `#wanted`. */
   #isFollowing = false;
 
   constructor(options: {

@@ -69,7 +69,7 @@ export class NodeHost implements TransportEvents {
   #refusesWrites = false;
   /** Whether this node started without belonging to a cluster. */
   #isNew = false;
-  /** The log of the first database, if this node just created it with initial data. */
+  /** If this node just created the cluster from initial data: the resulting database's log. */
   #first: RestoredGroup | null = null;
   /** Callbacks waiting for the first cluster configuration. */
   readonly #unconfigured: (() => void)[] = [];
@@ -258,8 +258,8 @@ export class NodeHost implements TransportEvents {
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
     if (code === 'not-member') this.#roster.onRefused();
-    // All recognized rejections stop this node, except `wrong-cluster` in a multi-node cluster.
-    // There the cause may be harmless: an unrelated node may have taken over a member's address.
+    // A peer rejected this node, so stop. The exception is `wrong-cluster` if this cluster has
+    // other members: the peer may just be an unrelated node that took over a member's address.
     const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
     if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
   }

@@ -72,7 +72,7 @@ export interface OpenNodeOptions extends Participation {
   readonly version: string;
   /** The newest log entry format that the state machine understands. */
   readonly entryFormat: number;
-  /** Opens the database of a group. Its directory already exists. */
+  /** Opens the database of a replication group. The database's directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   readonly events: NodeHostEvents;
   readonly ports?: Partial<SystemPorts>;
@@ -109,7 +109,7 @@ export interface OpenedNode {
   readonly transport: Transport;
   readonly storage: NodeStorage;
   readonly space: SpaceWatch;
-  /** Returns the groups that have files on this node, including groups that are not in use. */
+  /** Returns the replication groups that have files on this node, including unused groups. */
   groupsStored(): readonly GroupId[];
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
   checkFreeSpace(bytes: number): void;
@@ -119,8 +119,8 @@ export interface OpenedNode {
    */
   start(): boolean;
   /**
-   * Ends this node's membership of the cluster and of every database's replication group, unless it
-   * is the only member. Call `stop` afterwards. At its next start, a removed node starts empty.
+   * Removes this node from the cluster. Does nothing if the cluster has no other member. Call
+   * `stop` afterwards. A removed node deletes its data at its next start.
    *
    * Returns null on success. Otherwise returns an error as `code: message`, and the node may still
    * be a member.
@@ -288,8 +288,8 @@ function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
   const self = ownAddress(options);
   const plan = planJoin({ self, join, expect });
   const { rejoin } = storage.directory;
-  // If this node has left a cluster, `rejoin` holds the addresses of that cluster's members. The
-  // node must then join them again, even if its options tell it to create a single-node cluster.
+  // If this node has left a cluster, `rejoin` holds the addresses of that cluster's members. Join
+  // them again if the options would otherwise make this node create a second, empty cluster.
   const isAlone = plan.isAlone || plan.founders === self;
   if (isAlone && rejoin.length > 0) return { ...EMPTY_JOIN_PLAN, join: rejoin };
   if (!plan.isAlone || options.role !== 'witness') return plan;
@@ -326,8 +326,8 @@ function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId
 }
 
 /**
- * Removes a group from disk. Its directory is deleted last, because an interrupted removal is
- * retried as long as the directory exists.
+ * Removes a replication group from disk. Its directory is deleted last, because an interrupted
+ * removal is retried as long as the directory exists.
  */
 function removeGroup({ directory, journal }: NodeStorage, store: SnapshotStore, group: GroupId) {
   journal.forget(group, () => {
@@ -401,8 +401,8 @@ async function makeTransport(
       zone,
       version,
       entryFormat,
-      // The cluster's initial members. Set them now rather than wait for `host.start()` to do it. A
-      // peer may connect before that call, and the handshake is sent only once per connection.
+      // The handshake tells each peer the cluster's initial members. `host.start()` also sets them,
+      // but that is too late for a peer that has already connected.
       founders: parts.founders,
       recovering: [],
       peerAddress: ownAddress(options),

@@ -16,8 +16,8 @@ export interface StoredNode {
 }
 
 /**
- * Reads the catalog of a stopped node, after applying every entry in its log. The entries are
- * applied to a temporary copy of the catalog, because some of them may not be committed.
+ * Reads a stopped node's catalog (its list of databases). All entries in the catalog's Raft log are
+ * applied first. Some entries may not be committed, so this is done on a temporary copy.
  *
  * @throws {QuorliteError} `corrupt` if this node's catalog is damaged or incomplete
  */

@@ -10,7 +10,10 @@ import { Reaper } from './reaper.ts';
 
 const LIMIT_MS = 60_000;
 
-/** Creates a `Reaper` on the leader `a` of a three-node cluster, and records whom it removes. */
+/**
+ * Creates a `Reaper`, which removes members that stay unreachable for too long. It runs on node
+ * `a`, the leader of a three-node cluster. The removals are recorded in `removed`.
+ */
 function setup() {
   const clock = new ManualClock();
   const away = new Set<NodeId>();

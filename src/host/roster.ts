@@ -18,7 +18,7 @@ export class Roster {
     this.#self = self;
   }
 
-  /** The members of the committed configuration last passed to `note`. */
+  /** The members of the latest committed configuration that this node has seen. */
   get members(): readonly Member[] {
     return this.#members;
   }

@@ -160,8 +160,9 @@ export class SnapshotTraffic {
   }
 
   /**
-   * Returns the applied index, not counting no-op and configuration entries at the end. They do not
-   * advance the index of a database's snapshot, so an idle leader has no snapshot that covers them.
+   * Returns the log index of the last write that this node has applied. A snapshot that repairs
+   * this node must reach that index. Later no-op and configuration entries are ignored, because the
+   * leader's snapshots also end at the last write.
    */
   #lastCommand(): Index {
     const { applied, core } = this.#replica;

@@ -59,7 +59,7 @@ export class SpaceWatch {
   }
 
   /**
-   * Measures free space now and then periodically.
+   * Measures free space immediately, and schedules periodic measurements.
    * @throws {QuorliteError} `disk` if the first measurement fails
    */
   start(): void {

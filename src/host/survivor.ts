@@ -53,8 +53,9 @@ const TIME = { clock: new SystemClock(), random: new SystemRandom() };
 
 /**
  * Opens and inspects the data directory of a stopped node.
- * @throws {QuorliteError} `configuration` if it holds no cluster data; `locked`, `corrupt`,
- * `wrong-version`, `disk`, `disk-full`
+ * @throws {QuorliteError} `configuration` if the directory holds no cluster data
+ * @throws {QuorliteError} `locked`, `corrupt`, `wrong-version`, `disk` or `disk-full` if the
+ * directory cannot be opened
  */
 export function openSurvivor<M extends Machine>(options: SurvivorOptions<M>): Promise<Survivor> {
   return Undo.onFailure((undo) => open(options, undo));

@@ -84,7 +84,8 @@ function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: Option
   needVerifyClient(server.tls, names.httpVerifyClient);
   needAdvertise(server.listen, server.advertise, names.httpAdvertise);
   const { tls } = server;
-  // Without a CA or a common name, anybody can get an accepted certificate from a public CA.
+  // Client certificates count as authentication only if `ca` or `verifyCommonName` is set.
+  // Otherwise the server accepts any certificate from a public CA, and anybody can get one.
   const knowsClients = tls?.verifyClient === true && (tls.ca ?? tls.verifyCommonName) !== null;
   const authenticates = auth !== null || knowsClients;
   if (isLoopback(server.listen) || authenticates || server.allowAnonymous) return;

@@ -64,8 +64,8 @@ export class NodePort implements Port {
       forward,
       acknowledge,
     };
-    // An idempotency key keeps a retry from committing twice. A request that may leave its
-    // transaction open is sent without one.
+    // If the request cannot leave a transaction open, send it with an idempotency key, so that a
+    // retry does not commit it twice.
     const reply = mayStayOpen
       ? await database.execute(request)
       : await this.#names.send((key) => database.execute({ ...request, key }));

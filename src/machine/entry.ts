@@ -2,20 +2,20 @@
  * An entry of the log, little endian:
  *
  *     u8     format                2 if the entry has optional fields, otherwise 1
- *     u8     flags                 1 begins a transaction, 2 ends a transaction,
+ *     u8     flags                 bit mask: 1 begins a transaction, 2 ends a transaction,
  *                                  4 nodes take a snapshot here, to compare their databases
  *     u8     compression           0 none, 1 zstd
  *     u8     cipher                0 none; others are not defined yet
  *     u53    clock                 milliseconds since 1970 on the leader, in eight bytes
- *     u8     settings              flags in effect after the entry: 1 foreign_keys,
+ *     u8     settings              bit mask, in effect after the entry: 1 foreign_keys,
  *                                  2 recursive_triggers, 4 the database is being replaced
  *     16 B   state                 digest of the previous entry
  *     varint header bytes          total length of the optional fields, which are indented below;
  *                                  readers skip any further fields that they do not know
  *       replies                    stored replies for retries (kept-replies.ts); format 2 only
- *       varint group               group id of the replacement database; only with setting 4
+ *       varint group               group id of the replacement database; only if `settings & 4`
  *       u8     compression         compression of the changed rows; absent if not recorded
- *       varint rows                the changed rows (changes/layout.ts), possibly compressed
+ *       rows                       a varint length, then the changed rows (changes/layout.ts)
  *     body                         changed byte ranges (pages/ranges.ts), possibly compressed
  *
  * The digest of an entry is the first half of the SHA-256 of its bytes, 32 hexadecimal digits. As
@@ -44,7 +44,7 @@ const DIGEST_BYTES = 16;
 /** The encoding of an empty list of optional header fields: just a length byte of 0. */
 const NO_FIELDS = Uint8Array.of(0);
 
-/** The empty reply list, for entries in which no request has an idempotency key. */
+/** An entry can store replies, to answer clients that retry. This is the empty reply list. */
 export const NO_REPLIES: readonly KeptReply[] = [];
 
 /** The body of an entry that changes nothing. */

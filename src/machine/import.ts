@@ -72,7 +72,7 @@ class PlainPages implements BaseFile {
   readonly pageCount: number;
   readonly #file: DiskFile;
 
-  /** @throws {QuorliteError} `invalid-request` */
+  /** @throws {QuorliteError} `invalid-request` unless `file` is a complete, supported database */
   constructor(file: DiskFile) {
     const header = Buffer.alloc(HEADER_BYTES);
     const size = file.size();

@@ -5,8 +5,8 @@
  *
  * If no replies are stored for a client, the client is either new or was evicted. To tell which,
  * each request carries a log index from just before its client was created. All of that client's
- * writes come after this index. So if no writes after the index were evicted, the client is new.
- * Otherwise it may have been evicted, and its request is rejected.
+ * writes come after this index. So if no evicted client wrote after the index, this client is new.
+ * Otherwise this client may have been evicted, and its request is rejected.
  */
 
 import type { ByteReader } from '../base/bytes.ts';
@@ -51,8 +51,8 @@ export class KeptReplies {
   #bytes = 0;
 
   /**
-   * `forgotten` is the log index up to which replies may have been discarded. A client that existed
-   * before that index may have executed requests, even if no reply is stored for it.
+   * `forgotten` is the log index up to which replies may have been discarded. A request that was
+   * executed at or before that index may therefore have no stored reply.
    */
   constructor(forgotten: Index = 0) {
     this.#forgotten = forgotten;

@@ -120,8 +120,8 @@ export class LocalSqlite {
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
     this.#maxBytes = maxBytes;
     this.#records = changes;
-    // Several writes can share one log entry. Remember whether any of them ran without recording
-    // its changed rows (`changes` is false). Earlier writes count only if they left modified pages.
+    // If `changes` is false, this write does not record which rows it changes. Several writes can
+    // share one log entry, so keep `#hasUnrecorded` set while earlier writes wait to be logged.
     this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
     return this.#run(this.#writing, work, this.#writeLimits, settings);
   }

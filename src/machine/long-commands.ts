@@ -73,8 +73,8 @@ export class LongCommands {
   }
 
   /**
-   * Runs the command that was passed to `give` on the worker thread. If `drop` is called in the
-   * meantime, `done` is never called.
+   * Makes the worker thread run the command that was set with `give`. Calls `done` with the result,
+   * unless `drop` abandons the command first.
    */
   run(context: WriteContext, done: (written: Written, command: LongCommand) => void): void {
     const command = must(this.#next, () => 'No command is waiting for a worker thread');

@@ -214,12 +214,12 @@ export class DatabaseMachine implements Machine {
     }
   }
 
-  /** The group id of a database that is replacing this one, which blocks writes. 0 if none. */
+  /** The id of this database's replacement, or 0 for none. If there is one, writes are rejected. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
   }
 
-  /** Records that database `by` is replacing this one (0: none). Returns false if unchanged. */
+  /** Sets the id of this database's replacement, or 0 for none. Returns whether the id changed. */
   setClosedBy(by: GroupId): boolean {
     const isChanged = by !== this.closedBy;
     this.#settings = withCloser(this.#settings, by);
@@ -334,7 +334,7 @@ export class DatabaseMachine implements Machine {
    * Backs up the committed data. The last chunk goes to `settle`, all earlier ones to `channel`.
    * The backup reads from a snapshot, and fails if the node discards that snapshot to free memory.
    *
-   * @throws {QuorliteError} `overloaded`
+   * @throws {QuorliteError} `overloaded` if too many snapshots are in use
    */
   backup(
     { content, channel }: Pick<LongBackup, 'content' | 'channel'>,

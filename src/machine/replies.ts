@@ -11,7 +11,7 @@ export class Replies {
   readonly #kept: KeptReplies;
   /** Replies to requests that this node executed and whose entry is not committed yet. */
   readonly #uncommitted = new Map<string, KeptReply>();
-  /** Replies that are not part of an entry yet. */
+  /** Replies that are waiting to be stored in the next log entry. */
   #forNextEntry: KeptReply[] = [];
 
   constructor(kept: KeptReplies) {

@@ -223,10 +223,9 @@ test('an idle thread yields its slot to another database, unless it holds state'
     [idle, keeper, waiting].map(({ threads }) => threads.count),
     [0, 1, 1],
   );
-  // The pools `idle`, `keeper` and `waiting` share a limit of two threads. To run the next job,
-  // `idle` stops the thread of `waiting` and starts its own. Both remaining threads have then run a
-  // 'keep' job, which leaves state in a thread so that it cannot be stopped. Job 'c' therefore gets
-  // no thread and times out.
+  // The pools `idle`, `keeper` and `waiting` share a limit of two threads. A thread that has run a
+  // 'keep' job holds state and cannot be stopped. `keeper` already has such a thread, and the next
+  // line gives `idle` one too. No thread is left for `waiting`, so job 'c' times out.
   assert.match(await idle.run('keep'), /^keep 2 /);
   const late = waiting.run('c');
   waiting.clock.advance(100);

@@ -23,7 +23,7 @@ export class TimeLimitedBase implements BaseFile {
     return this.#base.pageCount;
   }
 
-  /** Sets the time limit for a new request. The time is measured from the request's first read. */
+  /** Sets the time limit for a new request. Timing starts when the request first reads a page. */
   setLimit(ms: number): void {
     this.#ms = ms;
     this.#since = null;

@@ -49,7 +49,8 @@ test('isBody() rejects truncated bodies and nonexistent pages', () => {
   const body = writeSample();
   assert.equal(isBody(body, 3), true);
   assert.equal(isBody(body, 2), false);
-  // A truncated body is valid only if it ends between two pages. The first page takes 13 bytes.
+  // `body` encodes the changes to two pages. A truncated copy is valid only if it ends right after
+  // the first page's changes, which take 13 bytes.
   for (let length = 1; length < body.length; length++) {
     assert.equal(isBody(body.subarray(0, length), 3), length === 13, `${length} bytes`);
   }

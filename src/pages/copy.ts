@@ -21,7 +21,7 @@ export interface WrittenCopy {
   readonly bytes: number;
 }
 
-/** Durably writes a snapshot to the new file `path`. Removes the file on failure. */
+/** Durably writes a snapshot to a new file at `place.path`. Removes the file on failure. */
 export function* writeCopy(place: StatePlace, pages: BaseFile, mark: StateMark): Task<WrittenCopy> {
   return yield* writeNew(place, mark.index, function* (writer) {
     const sums = new PageSums();

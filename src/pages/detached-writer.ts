@@ -29,8 +29,8 @@ const COUNTER_AT = 24;
 
 /**
  * Provides the database file for long write transactions on a worker thread. It collects the
- * changed pages privately. After each transaction, the caller sends the changes to the thread that
- * owns the `PageVersions`, which applies them.
+ * changed pages privately. After each transaction, the caller sends the changes to the main thread.
+ * The main thread applies them to the database.
  *
  *     const writer = new DetachedWriter({ reader, spillPath, memory });
  *     reader.begin(pin);

@@ -196,8 +196,8 @@ export class Draft {
    * the number of the memory slot with that content. For a new or damaged page, returns slot 0,
    * which holds zeros.
    *
-   * A damaged page is not an error here. Reading it would have failed, so SQLite must have
-   * overwritten it without using its old content.
+   * Damage to the old content is not an error, because the new content cannot depend on it. If
+   * SQLite had tried to read the damaged page before overwriting it, that read would have failed.
    */
   #loadBase(page: number): number {
     if (page > this.#keptPages) return 0;

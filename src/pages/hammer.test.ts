@@ -1,5 +1,6 @@
 /**
- * The main stress test of page versions. It runs for a few seconds. To set the duration and seed:
+ * A stress test which checks that readers see a consistent database while a writer changes its
+ * pages. It runs for a few seconds. To set the duration and seed:
  *
  *     HAMMER_SECONDS=3600 HAMMER_SEED=7 npm test -- src/pages/hammer.test.ts
  */

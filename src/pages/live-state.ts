@@ -11,9 +11,9 @@ import { type StateMark, type StoredState, writeState } from './state-record.ts'
 import { StoredPages } from './stored-pages.ts';
 
 /**
- * The cost of leaving one unused page at the end of `main.db`, where writing one page costs 1. A
- * checkpoint uses these costs to choose the cheaper of two methods: writing only the changed pages,
- * or rewriting the whole file, which also removes the unused pages.
+ * A checkpoint either writes only the changed pages or rewrites all of `main.db`, whichever costs
+ * less. Only a rewrite removes unused pages from the end of the file. In the cost comparison,
+ * keeping one unused page counts as this many page writes.
  */
 const UNUSED_WEIGHT = 4;
 

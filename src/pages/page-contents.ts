@@ -25,7 +25,7 @@ export class PageContents {
     this.spill = new SpillFile(spillPath);
   }
 
-  /** Copies `length` bytes of one page to position `at` of the buffer `into`. */
+  /** Copies `length` bytes of a stored page, starting at `position`, to offset `at` of `into`. */
   read(position: number, length: number, into: Uint8Array, at: number): void {
     // `Buffer.copy` is twice as fast as `Uint8Array.set`, which copies shared memory word by word.
     if (position < this.bytes.length) this.bytes.copy(into, at, position, position + length);

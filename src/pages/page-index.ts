@@ -115,8 +115,8 @@ export class PageIndex {
   }
 
   /**
-   * Returns the database version that is in use and still needs the old page content in `slot`.
-   * Returns -1 if no such version is recorded.
+   * Old page content is kept while an older version of the database is still in use. Returns the
+   * database version for which `slot` is being kept, or -1 if none is recorded.
    */
   retainingPin(slot: number): number {
     return this.#doubles[slot * DOUBLES + RETAINING_PIN] ?? 0;

@@ -23,8 +23,8 @@ export class Pruner {
   readonly #quarantine: Quarantine;
   #committed: State = { version: 0, pageCount: 0 };
   /**
-   * Maps a database version that is still being read to the numbers of the pages whose old content
-   * it needs. Content that several versions need is listed only under the oldest of them.
+   * The pages whose old content is kept for readers. The key is the oldest database version whose
+   * readers need that content. The value is a list of page numbers.
    */
   readonly #held = new Map<number, number[]>();
 
@@ -64,7 +64,8 @@ export class Pruner {
       slot = older;
     }
     // The oldest remaining version of the page may have been moved from memory to a temporary file.
-    // Drop that version if the database file has the same content, since either file is as fast.
+    // If the database file has the same content, drop the temporary copy, because both files are
+    // equally fast to read.
     if (oldest !== 0 && !this.#slots.isMemory(oldest) && index.isSaved(oldest)) {
       this.remove(oldest);
     }

@@ -1,8 +1,8 @@
 import type { Readers } from './readers.ts';
 
 /**
- * How many times `forceFree` checks whether a reader has finished reading a page. After that, the
- * read is made to fail. Reading a page normally takes microseconds.
+ * Before freeing a page's memory, `forceFree` polls until no thread is reading that page. A read
+ * normally takes microseconds. If it is still running after this many polls, it is made to fail.
  */
 const POLLS_MAX = 1000;
 
@@ -24,8 +24,8 @@ export class Quarantine {
   }
 
   /**
-   * Quarantines `slot`, which holds a version of `page`. The caller must first make sure that new
-   * reads can no longer find the slot.
+   * Queues a memory slot to be freed once no thread is reading `page`. The slot holds an obsolete
+   * version of that page. The caller must first make sure that new reads cannot find the slot.
    */
   add(slot: number, page: number): void {
     this.#slots.push(slot);

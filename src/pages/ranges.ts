@@ -132,8 +132,7 @@ export function endOfRanges(bytes: Uint8Array, at: number): number {
   let next = at;
   let written = 0;
   while (next < bytes.length) {
-    // If the input is truncated, its missing bytes read as 0. The loop then ends, and -1 is
-    // returned.
+    // A truncated range moves `next` past the end of `bytes`, so the function returns -1.
     let length = bytes[next++] ?? 0;
     if (length === 0) return next;
     if (length >= 128) length += ((bytes[next++] ?? 0) - 1) * 128;

@@ -1,21 +1,26 @@
 /**
- * A lock-free protocol that tells the *owner*, the thread that changes the page index, which pages
- * readers on other threads still need. The shared memory holds 32-bit words, which are accessed
- * with `Atomics`, and doubles, each of which is guarded by one of those words.
+ * One thread, the *owner*, adds and frees versions of database pages. Readers on other threads use
+ * this lock-free protocol to tell the owner which versions they still need.
+ *
+ * Each reader has its own slot in shared memory. The slot holds the reader's transaction number,
+ * the database version and page count that it sees, and the number of the page that it is reading.
  *
  * **Pins.** A pin keeps one database version readable. On each commit, the owner writes the new
  * version and page count into a ring buffer, and then increments the commit counter TICKET. A
- * reader copies the newest ring entry into its own cache line, stores its transaction number there,
+ * reader copies the newest ring entry into its slot, stores its transaction number there,
  * and reads TICKET again. If TICKET is unchanged, every later commit will see the pin before it
  * frees anything. Otherwise the reader retries.
  *
- * **Lookups.** Before a reader looks up a page in the index, it stores the page number in its
- * LOOKUP field. It clears the field after copying the page. The owner reuses the storage of an old
+ * **Lookups.** Before a reader looks up a page's location, it stores the page number in its
+ * slot. It clears that number after copying the page. The owner reuses the storage of an old
  * page version only when no reader is looking up that page.
  *
  * **Revocation.** The owner revokes a pin by setting the reader's transaction number to 0. The
  * reader checks that number after copying each page, and discards the copy if it has changed. So
  * the reader never uses a page that was freed or overwritten after the revocation.
+ *
+ * Versions and page counts are doubles, which `Atomics` cannot access. To detect a change while
+ * reading them, a reader checks TICKET again, and the owner checks the transaction number again.
  */
 
 import { assert } from '../base/assert.ts';
@@ -59,7 +64,7 @@ const PAGE_COUNT = 2;
 
 /**
  * Tracks the readers of a database and the versions that they have pinned. It runs on the thread
- * that owns the page index, and shares the buffer `control` with the reader threads.
+ * that commits new versions, and shares the buffer `control` with the reader threads.
  */
 export class Readers {
   readonly control: SharedArrayBuffer = new SharedArrayBuffer(

@@ -48,8 +48,8 @@ export const DETACHED_SETTINGS: FixedSettings = fix({
 
 /**
  * Settings of read connections. With normal locking, SQLite locks the file at the start of each
- * transaction. Our VFS needs that call: it then selects the newest database version and keeps that
- * version readable during the transaction.
+ * transaction. The lock request tells our VFS that a transaction has begun. The VFS then selects
+ * the newest database version and keeps it readable until the transaction ends.
  */
 export const READER_SETTINGS: FixedSettings = fix({ ...COMMON, locking_mode: ['normal'] });
 

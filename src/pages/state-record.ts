@@ -13,7 +13,7 @@ import { PAGE_BYTES } from './base-file.ts';
 import { PageSums } from './page-sums.ts';
 import type { PieceWriter } from './piece-writer.ts';
 
-/** Format version of the trailer. */
+/** Format version of the trailer that ends the file `main.state` and every snapshot file. */
 const STATE_VERSION = 1;
 
 const RECORD_BYTES = 64;

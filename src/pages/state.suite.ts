@@ -181,7 +181,7 @@ export function save(main: MainFile, versions: RecordedVersions, version: number
 
 /**
  * Checks that the database file `main` exactly matches the version that was last checkpointed.
- * `versions` provides the expected pages. Returns the number of that version.
+ * `versions` provides the expected pages. Returns the number of the checkpointed version.
  */
 export function checkPages(main: MainFile, versions: RecordedVersions): number {
   const index = main.mark?.index ?? 0;

@@ -37,7 +37,7 @@ export class StoredPages implements BaseFile {
     try {
       return this.#file.read(this.#bytes, (page - 1) * PAGE_BYTES) === PAGE_BYTES;
     } catch (error) {
-      // Running out of file descriptors does not mean that the file is damaged.
+      // `overloaded` means that no file descriptor is available, not that the file is damaged.
       if (error instanceof QuorliteError && error.code === 'overloaded') throw error;
       return false;
     }

@@ -64,7 +64,8 @@ export class TestFile implements BaseFile {
 }
 
 /**
- * Writes the pages that changed after database version `saved` to `file`. Yields before each page.
+ * Brings `file` up to date by writing the changed pages. `saved` is the database version that the
+ * file already holds. Yields before writing each page.
  */
 export function* checkpointSteps(
   versions: PageVersions,

@@ -64,9 +64,10 @@ const PAGE_COUNT_AT = 28;
  * the Raft index of the log entry that made the change. Only one thread, the *owner*, may use this
  * object. Other threads read through a `PageReader`.
  *
- * On the leader, SQLite writes to the file from `openWriter`, `seal` encodes the changes as an
- * entry body, and `sealed` assigns its log index. On followers, `apply` makes the same changes from
- * that body. Readers see no change before `commit`; until then `dropAfter` can undo it.
+ * On the leader, SQLite writes to the file that `openWriter` returns. Then `seal` encodes the
+ * changes as the body of a log entry, and `sealed` records that entry's index. On followers,
+ * `apply` replays the entry. Readers see the changes only after `commit`. Until then, `dropAfter`
+ * can undo them.
  *
  *     const body = versions.seal();
  *     if (body.length > 0) versions.sealed(propose(body));
@@ -324,9 +325,9 @@ export class PageVersions {
 
   /**
    * Call before `page` of `main.db` is overwritten or truncated. Copies its old content to memory
-   * if a pinned database version still needs it.
+   * if a reader still needs it. If that content is damaged, the affected reads are aborted.
    *
-   * @throws {DamagedPage} if the page is damaged and a version pinned with `pin()` needs it
+   * @throws {DamagedPage} if an affected read uses `pin()`, because such a read cannot be aborted
    */
   preserve(page: number): void {
     this.#overwritten.add(page);

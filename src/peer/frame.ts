@@ -12,7 +12,7 @@ import type { GroupId } from '../base/ids.ts';
  *   9  flags    boolean fields of the payload
  *   10 fold     header checksum: the XOR of length, kind, flags and group. With it, the receiver
  *               can detect a damaged length without waiting for the payload.
- *   12 group    the group id, or 0
+ *   12 group    the id of the replication group that the frame is for, or 0 if there is none
  *
  * docs/wire.md describes the payloads.
  */

@@ -69,7 +69,8 @@ function accept(socket: Socket, stream: TunnelStream): void {
     call.on('error', () => undefined);
     if (isTaken || call.closed || call.destroyed) call.close(constants.NGHTTP2_REFUSED_STREAM);
     else if (headers.origin !== undefined) {
-      // Reject browsers. Without a cluster secret, one POST could contain the whole handshake.
+      // Reject browsers, which send an Origin header. If the node has no cluster secret, a web
+      // page could otherwise connect to it as a peer.
       call.respond({ ':status': 403 }, { endStream: true });
     } else if (headers[':path'] === METHOD.path) {
       isTaken = true;

@@ -39,8 +39,8 @@ export class Peer implements ConnectionOwner {
   /** For how many ping intervals this node has been waiting for the peer to connect back. */
   #oneWayIntervals = 0;
   /**
-   * Packets that arrived before all four sockets were open. The list stays short, because a socket
-   * is paused as soon as it delivers such a packet.
+   * Packets that arrived before all sockets to and from the peer were open. The list stays short,
+   * because a socket is paused as soon as it delivers such a packet.
    */
   #held: Packet[] = [];
 

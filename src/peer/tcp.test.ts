@@ -296,7 +296,7 @@ test('an idle connection stays open', async () => {
   const [a, b] = await nodes.pair();
   while (clock.now() < 200) {
     clock.advance(10);
-    // The pings arrive during this round trip on another connection.
+    // This unrelated request only gives the nodes time to receive each other's keepalive pings.
     await readAll(dial(a.address).end('GET / HTTP/1.1\r\n\r\n'));
   }
   assert.deepEqual([a.log, b.log], [['+b'], ['+a']]);

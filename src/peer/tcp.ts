@@ -40,7 +40,7 @@ export interface TcpOptions {
   readonly limits?: Partial<PeerLimits>;
   /** Receives incoming HTTP/2 connections, so that an HTTP/2 server can share the peer port. */
   readonly onHttp2?: OnHttp2;
-  /** Wraps every connection in WebSocket or gRPC. `loadTransport` sets this option. */
+  /** If set, every connection is wrapped in WebSocket or gRPC. */
   readonly tunnel?: Tunnel;
 }
 

@@ -9,8 +9,9 @@ export type ChangeOutcome =
 
 /**
  * Computes the next configuration. Adding or removing one voter is safe in one step, because the
- * old and new majorities overlap (thesis 4.1). Larger changes go through a joint configuration
- * (thesis 4.3), which the leader ends automatically. The change is rejected if `config` is joint.
+ * old and new majorities overlap (Raft thesis 4.1). Larger changes go through a joint configuration
+ * (Raft thesis 4.3), which the leader ends automatically. The change is rejected if `config` is
+ * already joint.
  */
 export function changeConfig(config: Config, change: ConfigChange): ChangeOutcome {
   if (isJoint(config)) return refuse('the previous membership change is still in progress');

@@ -11,7 +11,7 @@ interface Point {
 
 /**
  * Tracks the configurations in the log. The current one is the last one appended, whether or not it
- * is committed (thesis 4.1).
+ * is committed (Raft thesis 4.1).
  *
  * Compaction keeps the configuration that is in effect at the start of the remaining log. If a
  * truncation later removes all newer configurations, the node reverts to the kept one (see

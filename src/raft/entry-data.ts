@@ -25,7 +25,7 @@ interface Part {
 export class EntryData {
   readonly #parts: Part[] = [];
   #end = 0;
-  /** The position at which the newest buffer is full. */
+  /** The newest buffer is full when `#end` reaches this byte offset in the log. */
   #limit = 0;
 
   /** Adds data at the end. */

@@ -1,7 +1,7 @@
 /** An election term. Terms only increase, and each has at most one leader (Raft §5.1). */
 export type Term = number;
 
-/** A position in a group's sequence of entries; the first entry has index 1. */
+/** The position of an entry in a replicated log. The first entry has index 1. */
 export type Index = number;
 
 /** The type of an entry: a state machine command, a configuration, or a new leader's no-op. */

@@ -28,7 +28,7 @@ export class Log {
   readonly #terms: Term[] = [];
   /** The kind of each entry as an index into `KINDS`, in log order. */
   readonly #kinds: number[] = [];
-  /** The byte position at which the first entry's data begins. */
+  /** Where the first entry begins in `#data`, which holds the bytes of all entries. */
   #dataStart = 0;
   /**
    * The last result of `entries()`. It is cached because the disk write and the appends to all

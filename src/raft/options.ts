@@ -7,8 +7,8 @@ export interface RaftOptions {
   readonly group: GroupId;
   /**
    * Minimum time without a message from the leader before a follower starts an election. The actual
-   * wait is random, up to twice this value. It should exceed ten heartbeat intervals and the
-   * longest event loop stall, and must be equal on all nodes of a group. Default: 1000.
+   * wait is random, up to twice as long. This setting should exceed both ten heartbeat intervals
+   * and the longest event loop stall. It must be equal on all nodes of a group. Default: 1000.
    */
   readonly electionTimeoutMs?: number;
   /** Interval between the leader's heartbeats. Default: 100. */

@@ -11,13 +11,13 @@ export function appendCommands(state: State, payloads: readonly Uint8Array[]): I
 
 /**
  * Appends a new leader's no-op entry. Committing it also commits the entries left over from earlier
- * terms (thesis 6.4).
+ * terms (Raft thesis 6.4).
  */
 export function appendNoop(state: State): Index {
   return append(state, 'noop', [NO_BYTES]);
 }
 
-/** Appends a configuration, which takes effect at once (thesis 4.1). */
+/** Appends a configuration, which takes effect at once (Raft thesis 4.1). */
 export function appendConfig(state: State, config: Config): Index {
   return append(state, 'config', [encodeConfig(config)]);
 }

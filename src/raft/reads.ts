@@ -65,7 +65,7 @@ export function startReadRound(state: State, leader: Leader): void {
   leader.reads.start(++state.readSequence, state.commit);
 }
 
-/** Answers the reads of every round that a quorum has confirmed. */
+/** Answers each batch (round) of reads for which a quorum has confirmed this node's leadership. */
 export function confirmReads(state: State, leader: Leader): void {
   const { reads } = leader;
   if (reads.rounds.length === 0) return;

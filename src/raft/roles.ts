@@ -30,7 +30,7 @@ export function becomePreCandidate(state: State): void {
   redrawTimer(state);
 }
 
-/** Becomes a candidate in the next term. Its vote for itself counts once it is synced to disk. */
+/** Becomes a candidate in the next term. The node's own vote counts only once synced to disk. */
 export function becomeCandidate(state: State): void {
   assert(state.role.kind !== 'leader', () => 'A leader cannot start an election');
   assert(state.promotable, () => `${state.id} is not allowed to start an election`);

@@ -272,7 +272,7 @@ export class State {
     return isVoter(this.config, this.id);
   }
 
-  /** Whether a configuration is appended and not committed. */
+  /** Whether the log contains a membership change that is not committed yet. */
   get configPending(): boolean {
     return this.configs.currentIndex > this.commit;
   }

@@ -14,9 +14,9 @@ export type TransferOutcome =
     };
 
 /**
- * Transfers leadership to the node `to` (thesis 3.10). If `to` is null, picks the most up-to-date
- * follower. The leader rejects proposals during the transfer, because new entries could keep the
- * target from ever catching up (hashicorp/raft #581).
+ * Transfers leadership to the node `to` (Raft thesis 3.10). If `to` is null, picks the most
+ * up-to-date follower. The leader rejects proposals during the transfer, because new entries could
+ * keep the target from ever catching up (hashicorp/raft #581).
  *
  * If this node is not the leader, the call fails immediately. (In hashicorp/raft #413, such a call
  * blocked forever.)

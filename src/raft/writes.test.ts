@@ -79,7 +79,7 @@ function append(
 
 function check(log: Log, writes: Writes, model: Model, step: number): void {
   const entries = log.entries(0, log.last);
-  // Compare the data too: a rewritten entry can have the same index and term.
+  // Compare entries by their data, because in this test a rewritten entry keeps its index and term.
   const same = (at: number): boolean => {
     const [onDisk, inLog] = [model.disk[at], entries[at]];
     return onDisk !== undefined && inLog !== undefined && equalBytes(onDisk.data, inLog.data);

@@ -2,7 +2,7 @@ import type { GroupId } from '../base/ids.ts';
 import type { Deferred, Effects, Write } from '../raft/effects.ts';
 import type { CoreMessage } from './core.ts';
 
-/** The network and disk operations that `Carry` performs on behalf of the consensus core. */
+/** The network and disk operations that the consensus algorithm needs. */
 export interface CarryPort {
   readonly group: GroupId;
   /** Queues a message for the network; it may be lost. */

@@ -188,7 +188,7 @@ for (const isFinished of [false, true]) {
     group.clock.settle();
     const after = leader.propose(() => assert.fail('executed'));
     if (isFinished) {
-      // Drop replies to appends, so that the leader cannot commit the long command's entries.
+      // Drop replies to appends, so that the leader cannot commit any more entries.
       group.loses = ({ kind, from, to }) => kind === 'append-reply' && (from === 'a' || to === 'a');
       machine.finishLong();
       group.clock.advance(100);

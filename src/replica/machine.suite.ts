@@ -81,7 +81,7 @@ export class CountingMachine implements Machine {
   #added: { readonly index: Index; readonly text: string }[] = [];
   /** The changes collected from the entries of an incomplete transaction. */
   #open: Record<string, number> = {};
-  /** The names of the counters that the command from `countSlowly` increments. */
+  /** The names of the counters to increment when the simulated slow command finishes. */
   #slow: readonly string[] = [];
   #finish: ((outcome: Finished) => void) | null = null;
 

@@ -37,8 +37,8 @@ export interface Machine {
    * Completes the current command on a worker thread. Called when the command could not finish on
    * the main thread (`Pending.run` returned null).
    *
-   * `done` receives the resulting log entries, and no other command runs until then. All their
-   * changes take effect together when the last entry is applied. If this node loses leadership
+   * No other command runs until `done` is called with the resulting log entries. These entries
+   * take effect together, when the last one is applied. If this node loses leadership
    * before the command finishes, `done` is never called.
    */
   finish(done: (outcome: Finished) => void): void;

@@ -18,7 +18,10 @@ function entryAt(index: number, term: number): Entry {
   return { index, term, kind: 'normal', data: NO_BYTES };
 }
 
-/** Registers an executed command that waits for entry `index` of `term`. */
+/**
+ * Registers one executed command for each of `results`. The commands are answered when the log
+ * entry `at` is applied. Returns an array that collects their outcomes.
+ */
 function executed(
   proposals: Proposals,
   at: { readonly index: number; readonly term: number; readonly deadline?: number },

@@ -99,7 +99,7 @@ export class Proposals {
     return taken;
   }
 
-  /** Returns unexecuted commands to the front of the queue. */
+  /** Puts unexecuted commands back at the front of the queue. */
   putBack(pending: readonly Pending[]): void {
     this.#inbox = [...pending, ...this.#inbox];
   }

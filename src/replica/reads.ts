@@ -53,7 +53,7 @@ export class Reads {
     return this.#lastTaken <= 1 && this.outstanding <= 1;
   }
 
-  /** Whether a read waits for an index to be applied. */
+  /** Whether any read is waiting for this node to apply more log entries. */
   get waitsForApply(): boolean {
     return this.#confirmed.length > 0;
   }

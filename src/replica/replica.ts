@@ -108,9 +108,10 @@ export class Replica {
     return this.core.protocol === 'chain' && this.core.isOutside;
   }
 
-  /** Whether this node is at most `versions` committed entries behind. Always false for Raft. */
+  /** Whether this node may serve reads and has at most `versions` log entries left to apply. */
   isWithin(versions: number): boolean {
     const { core } = this;
+    // Only chain replication supports this check.
     if (core.protocol !== 'chain') return false;
     this.#port.needLease?.();
     return core.isReadable(this.#options.clock.now()) && core.last - this.applied <= versions;
@@ -159,7 +160,7 @@ export class Replica {
     return this.#proposals.outstanding;
   }
 
-  /** Number of requests waiting for a leader, a read index, or an entry to be applied. */
+  /** Counts unanswered reads, plus callers waiting for a leader or for an entry to be applied. */
   get waiting(): number {
     return this.#leaderChanges.waiting + this.#appliedWaits.size + this.#reads.outstanding;
   }
@@ -313,7 +314,7 @@ export class Replica {
     this.#compaction.unpin(key);
   }
 
-  /** Reports the result of a snapshot transfer to `peer`. */
+  /** Tells the consensus algorithm whether sending a snapshot to `peer` succeeded. */
   snapshotStatus(peer: string, ok: boolean): void {
     this.core.snapshotStatus(peer, ok);
     this.#port.schedule();
@@ -339,7 +340,7 @@ export class Replica {
     this.#applier.pause();
   }
 
-  /** Resumes applying entries after `hold`, unless the state is damaged. */
+  /** Resumes applying entries after `hold`, unless the database is damaged. */
   release(): void {
     if (this.#damaged) return;
     const { applied } = this.#options.machine;
@@ -374,7 +375,7 @@ export class Replica {
     });
   }
 
-  /** Makes the state durable and compacts the log. `done` gets false if no entry was removed. */
+  /** Saves the database to disk, then trims the log. `compacted` is true if the log shrank. */
   compact(trailingBytes: number, done: (compacted: boolean, durable: Index) => void): void {
     this.#compaction.compact(trailingBytes, done);
   }
@@ -491,7 +492,7 @@ export class Replica {
     this.#appliedWaits.reached(this.applied);
   }
 
-  /** The highest index that reads may see, or -1 while the state is damaged. */
+  /** The highest log index that reads may see, or -1 while the database is damaged. */
   get #readable(): Index {
     return this.#damaged ? -1 : this.applied;
   }

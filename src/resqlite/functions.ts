@@ -13,15 +13,16 @@ import { StatementMachine } from './statement-machine.ts';
 const FINGERPRINT_BYTES = 8;
 
 /**
- * A `StatementMachine` with user-defined SQL functions. Each command starts with a hash of the
- * leader's function module. A node whose module differs stops, because its data could diverge.
+ * A `StatementMachine` with user-defined SQL functions, which each node loads from a local file.
+ * The leader puts a hash of its file in each log entry that contains SQL. A node stops if its own
+ * file has a different hash, because its data could otherwise diverge from the leader's.
  */
 export class MachineWithFunctions extends StatementMachine {
   readonly #fingerprint: Uint8Array;
 
   /**
    * Creates the state machine. `file` is the module that defines the SQL functions, or null.
-   * @throws {QuorliteError} `configuration`
+   * @throws {QuorliteError} `configuration` if the module cannot be loaded or a function is invalid
    */
   static async load(file: string | null): Promise<MachineWithFunctions> {
     if (file === null) return new MachineWithFunctions([], NO_BYTES);
@@ -41,7 +42,10 @@ export class MachineWithFunctions extends StatementMachine {
     this.#fingerprint = createHash('sha256').update(source).digest().subarray(0, FINGERPRINT_BYTES);
   }
 
-  /** Encodes SQL text as a command for the log, prefixed with the hash of the function module. */
+  /**
+   * Encodes SQL text as a command for the log. The command starts with a hash of the file that
+   * defines the user's SQL functions.
+   */
   commandOf(sql: string): Uint8Array {
     return Buffer.concat([this.#fingerprint, Buffer.from(sql)]);
   }

@@ -93,9 +93,9 @@ export class StatementMachine implements StateMachine {
       this.#foreignKeys = Number(execute(connection, 'PRAGMA foreign_keys')[0]?.[0]);
       return { rows };
     } catch (error) {
-      // An ordinary SQL error occurs on every node, so it is a valid result. Other errors may occur
-      // on this node only, including a `SqliteError` that has a `cause`. Rethrow those, so that the
-      // node stops before its data diverges.
+      // An ordinary SQL error occurs on every node, so it is a valid result. Any other error may
+      // occur on this node only, so rethrow it to stop the node before its data diverges. A
+      // `SqliteError` with a `cause` is not ordinary: SQLite crashed or a callback threw.
       if (!(error instanceof SqliteError) || error.cause !== undefined) throw error;
       const isLong = error.primary === RESULT.interrupt;
       return { error: isLong ? `interrupted after ${STEPS_MAX} steps` : error.message };

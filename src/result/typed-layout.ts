@@ -7,8 +7,8 @@
  *       u32    SQLite's extended result code; 0 if the error did not come from SQLite
  *       text   message
  *     if KIND is rows:
- *       text   name and declared type of each column; each string ends with NUL and may be
- *              empty
+ *       text   all columns in one string. For each column: name, NUL, declared type, NUL.
+ *              A name or a type may be empty.
  *       for each row: u8 MARK.row, and for each column u8 TAG, value
  *       u8     MARK.end
  *     then, if KIND is rows or changes:

@@ -27,7 +27,7 @@ export interface Sender {
   readonly authorization: string | null;
 }
 
-/** The hosts, origins and users that the gate accepts. */
+/** The host names, web origins and users that this node accepts in requests. */
 export interface GateOptions {
   /**
    * The names to accept in the `Host` header, or `*` for any. IP addresses and private names such

@@ -87,7 +87,7 @@ test('HttpServer answers 503 when a connection pipelines too many requests', asy
   client.write(post('["a"]'));
   await held(1);
   // Send four more requests. The server will run one of them, queue two, and reject the last.
-  // Our own HTTP parser does not support the TE header, so it passes them to node:http.
+  // The TE header makes the server parse all four with node:http instead of its own parser.
   client.write(post('["a"]', 'TE: trailers\r\n').repeat(4));
   await setup.arrived();
   for (let at = 0; at < 4; at++) {

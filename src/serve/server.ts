@@ -69,7 +69,7 @@ export interface HttpServerOptions extends GateOptions {
   readonly sections: StatusSources['sections'];
   /** Performs the TLS handshake with clients. If null, the server uses unencrypted HTTP. */
   readonly tls: TlsAcceptor | null;
-  /** Returns the counters of automatic backups, or null if they are not configured. */
+  /** Returns the counters of automatic backups, or null if automatic backups are disabled. */
   readonly backupCounts: () => BackupCounts | null;
   readonly writeMetrics?: MonitoringSources['writeMore'];
   /** The server's size, connection and time limits. Usually `DEFAULT_HTTP_LIMITS`. */
@@ -88,8 +88,9 @@ const NOT_SECURE = { status: 400, text: 'this port speaks HTTPS: use a URL with 
 /**
  * Serves rqlite's HTTP API.
  *
- * Every request goes through one `Router`. `PlainConnections`, the fast path, parses simple
- * requests for frequently used routes. Any other request moves its connection to Node's server.
+ * Simple requests for frequently used routes are read by our own fast parser, `PlainConnections`.
+ * When any other request arrives, its connection is handed over to `node:http`. Both parsers pass
+ * their requests to the same `Router`.
  */
 export class HttpServer {
   /** All routes, keyed by path. */
@@ -192,8 +193,9 @@ export class HttpServer {
   }
 
   /**
-   * Stops accepting connections, closes idle ones, and gives running requests `graceMs` to finish
-   * before closing the rest. `/readyz` fails meanwhile. Repeated calls wait for the same shutdown.
+   * Stops accepting connections and closes idle ones. Running requests get `graceMs` to finish, and
+   * then all remaining connections are closed. `/readyz` fails during the shutdown. Repeated calls
+   * wait for the same shutdown.
    */
   stop(graceMs: number): Promise<void> {
     this.#stopped ??= this.#stop(graceMs);

@@ -32,11 +32,12 @@ const COLLECT_MS = 100;
 /**
  * Manages the application's database file as a replica. This class never contacts the cluster.
  *
- * A local write waits in the change log until the sidecar assigns it a version (a timestamp).
- * Received rows are merged only while the change log is empty. This gives two guarantees:
+ * Triggers record each local write in a change log. The sidecar then takes the write from that log
+ * and gives it a timestamp higher than any it has seen. A write is therefore newer than every row
+ * that the application could have read before it.
  *
- * - During a merge, the stored version of every local row is up to date.
- * - A local write gets a later timestamp than any row that the application could have read.
+ * Rows from the cluster are merged into the file only while the change log is empty. This ensures
+ * that the merge sees an up-to-date timestamp for every local row.
  */
 export class FileReplica {
   readonly file: AppFile;
@@ -169,9 +170,9 @@ export class FileReplica {
       this.scan(recaptured);
       this.#openTables(revisions);
       this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
-      // Local writes move from the change log to the outbox (the send queue). The outbox may still
-      // be waiting for the last write of a transaction, but dropping a table can delete that write
-      // from the log. If the log is empty, tell the outbox that the transaction is complete.
+      // The outbox (the send queue) holds back a transaction until its last write arrives from the
+      // change log. That write may never arrive, because dropping a table can delete logged writes.
+      // So if the log is empty, mark the transaction as complete.
       if (!this.log.observe()) this.outbox.end();
       if (restored.size > 0) this.#collect(Infinity);
       for (const slot of restored) forgetVersions(this.file, slot);

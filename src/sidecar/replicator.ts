@@ -185,9 +185,9 @@ export class Replicator {
       const after = applied[shard] ?? 0;
       try {
         const part = await this.#store.receive(shard, { after, sender });
-        // `resolve` may be waiting for this shard's changes up to the log index `#barrier[shard]`.
-        // A shard skips log entries that change no rows, so that index might never arrive. End the
-        // wait as soon as the shard has nothing more to send.
+        // The method `resolve` waits for the log entry with index `#barrier[shard]`. That entry may
+        // never arrive, because a shard sends only entries that change rows. So when the shard has
+        // nothing more to send, end the wait by setting the index to 0.
         if (part.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
         applied[shard] = part.through;
         parts.push(part);

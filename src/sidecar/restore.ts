@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import { programFile } from '../package/files.ts';
 
-/** The paths of the application's file and of the SQLite file to restore rows from. */
+/** `path` is the application's database file. `dump` is the SQLite file to restore rows from. */
 export interface Restore {
   readonly path: string;
   readonly dump: string;

@@ -13,10 +13,11 @@ const WAIT_MS = 10_000;
 const POLL_MS = 20;
 
 /**
- * Resumes replication of a stopped table or other object. Returns false if no sidecar handled the
- * request in time; the request then stays in the file until one does.
+ * Asks the sidecar to resume replicating the schema object `name`, such as a table or view, and
+ * waits for the result. Returns false on timeout. The request then stays in the database at `path`
+ * until a sidecar handles it.
  *
- * @throws {QuorliteError} `invalid-request` if the object is not stopped, or cannot be resumed
+ * @throws {QuorliteError} `invalid-request` if replication is not stopped, or cannot be resumed
  */
 export async function resume(path: string, name: string, keep: Keep): Promise<boolean> {
   const file = openExisting(path);
@@ -36,7 +37,10 @@ export async function resume(path: string, name: string, keep: Keep): Promise<bo
   }
 }
 
-/** Stores a request in `file` to resume replicating the object `name`. Returns the object's id. */
+/**
+ * Asks the sidecar to resume replicating the schema object `name`, such as a table or view. The
+ * request is stored in the database `file`. Returns the object's id.
+ */
 export function requestResume(file: AppFile, name: string, keep: Keep): Promise<number> {
   return file.write(() => {
     const stopped = isInstalled(file)

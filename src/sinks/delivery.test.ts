@@ -36,7 +36,7 @@ test('run() ends a batch after 4 MiB of changes', async () => {
   writer.end();
   const [bytes = new Uint8Array()] = writer.take();
   const end = new AbortController();
-  // The rqlite format omits schema changes, so nothing is printed.
+  // This test sends only schema changes. The rqlite format omits those, so the sink prints nothing.
   const sink = { ...DEFAULT_SINK, url: 'stdout:', envelope: 'rqlite' } as const;
   const delivery = new Delivery({
     changes: ({ after }) => {

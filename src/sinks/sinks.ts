@@ -20,7 +20,7 @@ const STEP_MS = 5000;
 export interface SinksOptions {
   /** The data directory. */
   readonly directory: string;
-  /** The sink for the main database from this node's configuration, or null. */
+  /** The sink in this node's startup configuration, or null. It applies to the main database. */
   readonly own: Partial<SinkSettings> | null;
   readonly logger: Logger;
 }

@@ -1,7 +1,7 @@
 import type { SinkSettings } from '../command/sink-settings.ts';
 import type { Encoded } from './envelopes.ts';
 
-/** A receiver of changes. */
+/** A destination for a database's row changes, such as an HTTP server or a file. */
 export interface Target {
   /** Resolves when the receiver has accepted the whole batch. */
   send(batch: Encoded, signal: AbortSignal): Promise<void>;

@@ -39,7 +39,10 @@ export interface ScriptStatement {
   readonly end: number;
 }
 
-/** What an incomplete script ends inside. An interactive shell shows this in its prompt. */
+/**
+ * The SQL construct that is still open at the end of an incomplete script. An interactive shell
+ * shows it in the prompt.
+ */
 export type Pending = 'statement' | 'trigger' | 'string' | 'name' | 'comment';
 
 /**
@@ -131,7 +134,7 @@ export class StatementSplitter {
     this.#final = false;
   }
 
-  /** Returns what the input so far ends inside, such as a string. Null between statements. */
+  /** Returns the construct that is still open, such as a string, or null between statements. */
   pending(): Pending | null {
     if (this.#mode === 'quoted') return this.#close === "'" ? 'string' : 'name';
     if (this.#mode === 'block-comment' || this.#mode === 'line-comment') return 'comment';
@@ -246,7 +249,7 @@ export class StatementSplitter {
     if (end === piece.length) {
       this.#mode = 'word';
       this.#word = '';
-      // The word is classified once it is complete, but the statement's start is recorded now.
+      // The word may continue in the next piece. If it starts a statement, record its offset now.
       if (this.#start < 0) this.#start = this.#base + at;
       return this.#continueWord(piece, at);
     }

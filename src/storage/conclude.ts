@@ -6,7 +6,7 @@ import type { Meta } from './meta.ts';
 import type { GroupSummary } from './record.ts';
 import type { Recovered } from './recover.ts';
 
-/** A group's state as recovered from the journal. */
+/** The state of one replication group, as recovered from the journal. */
 export interface RecoveredGroup {
   readonly hardState: HardState;
   /** Describes the snapshot that precedes `entries`. Null if the log starts at entry 1. */

@@ -274,8 +274,9 @@ function syncAncestors(disk: Disk, path: string): void {
       disk.syncDirectory(above);
     } catch (error) {
       if (isIoError(error)) throw error;
-      // Syncing this ancestor is forbidden or unsupported. A process can sync the directories that
-      // it creates, so this ancestor already existed. The directories above it need no sync.
+      // Syncing this ancestor is forbidden or unsupported. This process therefore did not create
+      // it, because a process can sync the directories that it creates. The directories above it
+      // are then unchanged and need no sync.
       return;
     }
     below = above;

@@ -56,7 +56,7 @@ export interface Placement {
   readonly last: boolean;
 }
 
-/** A batch of fully encoded frames, ready to be written to a segment. */
+/** A batch of fully encoded frames, ready to be written to a journal file. */
 export interface SealedFrames {
   /** The encoded frames. This view of the writer's buffer is valid until the writer is reset. */
   readonly bytes: Uint8Array;

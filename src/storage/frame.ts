@@ -9,11 +9,11 @@
  *   header's first and last eight bytes are never zero, and a payload that would fill a sector with
  *   zeros is XORed with a mask.
  * - A flush group ends with a pad frame, whose last eight bytes are not zero. Zeros in their place
- *   mean that a write stopped in the middle of a sector (scan.ts).
+ *   mean that a write call stored only the first part of its data (scan.ts).
  */
 import { checksum } from './crc.ts';
 
-/** Size of a disk sector. A disk writes each sector either completely or not at all. */
+/** Size of a disk sector. A power failure leaves each sector fully written or unchanged. */
 export const SECTOR_BYTES = 512;
 
 /** Size of a frame header. */
@@ -73,7 +73,7 @@ export const FRAME_MASKED = 2;
  */
 export const FRAME_COPIED = 4;
 
-/** The group id used for frames that do not belong to any group. */
+/** The group id of frames that belong to no replication group, such as padding frames. */
 export const NODE_FRAME = 0xffffffff;
 
 /** Byte offsets of the fields in a frame header. */

@@ -34,7 +34,7 @@ const OPTIONS = [
   { spares: 1, sync: 'background' },
 ] as const;
 
-/** The states that the group went through before the crash. */
+/** The states that the journal's content went through before the crash. */
 interface History {
   /** The initial state, followed by the state after each write. */
   readonly models: ModelGroup[];

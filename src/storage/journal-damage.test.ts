@@ -20,7 +20,7 @@ import { decodeSegmentHeader, SEGMENT_BYTES_MIN, SEGMENT_HEADER_BYTES } from './
 
 type Models = Map<GroupId, ModelGroup>;
 
-/** Builds a compacted journal with acknowledged writes of several groups in several segments. */
+/** Builds a journal that spans several segment files and holds the logs of three Raft groups. */
 function smallJournal(close: boolean): { readonly disk: MemoryDisk; readonly models: Models } {
   const clock = new TestClock();
   const disk = testDisk(clock);

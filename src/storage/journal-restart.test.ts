@@ -1,4 +1,7 @@
-/** After a crash, startup must sync the files it relies on and must not report false damage. */
+/**
+ * Tests reopening the journal after a crash. The journal must sync the files that it relies on, and
+ * must not mistake an interrupted write for corruption.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -161,7 +164,7 @@ test('a segment that ends in a torn write is deleted once its entries are copied
 
 /**
  * Builds a journal with one acknowledged write. Returns the disk, the offset at which the written
- * data ends, and a description of the expected group state.
+ * data ends, and a description of the Raft state that the journal should hold.
  */
 function oneGroup(entryBytes: number): {
   readonly disk: MemoryDisk;

@@ -1,7 +1,7 @@
 /**
- * The journal is a single sequence of frames on disk, shared by all groups of a node. Invariants:
- *
- * - When a write's `done` is called, that write and all earlier ones are durable.
+ * The journal stores the logs of all Raft groups of a node as one sequence of checksummed records,
+ * called frames. Frames are written and synced to disk in batches. Invariants:
+ * - When a write's `done` callback runs, that write and all earlier ones are durable.
  * - A sector with acknowledged bytes is never rewritten: each batch ends on a sector boundary.
  * - At most one sync runs at a time, and nothing is written during it. So a valid frame proves that
  *   every earlier batch of frames was durable. Recovery relies on this.
@@ -30,7 +30,7 @@ import { type Identity, type OpenSegment, SEGMENT_HEADER_BYTES } from './segment
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
 
-/** The sync mode depends on the batch size. `status()` shows the mode for this many entries. */
+/** `status()` reports whether a batch of this many entries would be synced in the background. */
 const MANY_ENTRIES = 64;
 
 /** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
@@ -46,7 +46,7 @@ interface Flush {
   entries: number;
 }
 
-/** A node's journal. `done` callbacks may append and flush. `onFatal` must not use the journal. */
+/** A write's callback may append and flush. The fatal-error callback must not use the journal. */
 export class Journal {
   /** Durations of all disk syncs, whether they blocked this thread or ran in the background. */
   readonly syncs: Histogram = new Histogram();
@@ -108,8 +108,8 @@ export class Journal {
    * Opens or creates the journal and recovers its contents. All returned state is durable, and new
    * writes go to a new segment.
    *
-   * @throws {QuorliteError} `corrupt` if the files are too damaged to recover, `wrong-version`,
-   * `wrong-incarnation`, `disk`, `disk-full`
+   * @throws {QuorliteError} `corrupt` if the files are too damaged to recover; `wrong-incarnation`
+   * if they belong to another node or data directory; `wrong-version`; `disk`; `disk-full`
    */
   static open(options: JournalOptions): {
     readonly journal: Journal;
@@ -158,9 +158,9 @@ export class Journal {
   }
 
   /**
-   * Writes and syncs all appended data as one batch. With an inline sync, the `done` callbacks run
-   * before this returns. With a background sync, data appended meanwhile is flushed automatically
-   * afterwards. A call from a `done` callback only schedules another flush.
+   * Writes and syncs all appended data as one batch. The writes' callbacks run before this method
+   * returns, unless the sync runs in the background. Data appended during a background sync is
+   * flushed automatically. Calling this method from a write's callback only schedules a flush.
    */
   flush(): void {
     this.#flushWanted = true;
@@ -355,7 +355,7 @@ export class Journal {
 
   #resume(flush: Flush): void {
     this.#acknowledge(flush);
-    // Flush any writes appended during the sync, even if `flush` was not called.
+    // Flush any writes appended during the sync, even if no caller has requested a flush.
     if (this.#pending.dones.length > 0) this.#flushWanted = true;
     this.#run();
   }
@@ -399,8 +399,8 @@ export class Journal {
   #acknowledge(flush: Flush): void {
     this.#activity++;
     for (const done of flush.dones) done();
-    // Allow copying entries out of old segments only if this flush had a caller's write. Copying
-    // causes a flush of its own, and if that flush could copy too, the cycle might never end.
+    // Freeing an old segment may require copying its entries, which causes another flush. To avoid
+    // an endless cycle, allow copying only after a flush that contained a caller's write.
     if (this.#collect) this.#collectSegments(flush.dones.length > 0);
     if (this.#idleTimer === null) this.#watchIdle();
   }

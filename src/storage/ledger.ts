@@ -216,7 +216,7 @@ export class Ledger {
     } else list.push({ first, last, bytes });
   }
 
-  /** Removes the group's entries from `first` onward from the ranges of all segments. */
+  /** Trims the group's entry ranges in every segment, so that only indexes below `first` remain. */
   #cut(group: GroupId, first: Index): void {
     for (const { ranges } of this.#segments.values()) {
       const list = ranges.get(group);

@@ -32,7 +32,7 @@ export interface MetaGroup {
   readonly hardState: HardState;
 }
 
-/** The contents of a meta slot. */
+/** The contents of one of the meta file's two slots. */
 export interface Meta {
   /** Incremented each time a slot is written. */
   readonly version: number;
@@ -100,8 +100,9 @@ export class MetaFile {
    * Opens the meta file and checks that it belongs to this node. The file has two slots, which are
    * written alternately. This method rewrites and syncs the newer one.
    *
-   * The sync is needed because a killed process may have left that slot only in the page cache. A
-   * power failure during the next write, which goes to the other slot, could then damage both.
+   * The sync is needed because a killed process may have left the newer slot unsynced. The next
+   * write goes to the older slot. Both slots would then be unsynced, and a power failure could
+   * damage both.
    *
    * The rewrite is needed because an earlier sync may have failed. The kernel then marks the
    * unwritten pages as clean, so another sync alone would skip them. The rewrite is safe, because

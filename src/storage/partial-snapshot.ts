@@ -16,7 +16,7 @@ export interface SnapshotChunk {
 
 /** A snapshot that is being received. After a restart, the transfer resumes at the file's end. */
 export class PartialSnapshot {
-  /** The most recent offer of this file. */
+  /** The snapshot's metadata, as most recently announced by a sender. */
   offer: SnapshotOffer;
   readonly path: string;
   readonly #disk: Disk;

@@ -1,6 +1,7 @@
 /**
- * Encoders and decoders for frame payloads (docs/formats.md). Decoders receive only payloads with a
- * valid checksum, so a malformed payload indicates a version mismatch or a bug, and they throw.
+ * Encodes and decodes the payloads of journal records. A record is also called a frame
+ * (docs/formats.md). A decoder throws if a payload is malformed. The checksum has already been
+ * verified at that point, so the cause is a version mismatch or a bug.
  */
 import { assert } from '../base/assert.ts';
 import { ByteReader, type ByteWriter } from '../base/bytes.ts';
@@ -30,7 +31,7 @@ export interface GroupSummary {
   readonly recovering: string | null;
 }
 
-/** The first frame of a segment. It holds the state needed to start replay there. */
+/** The first record of each journal file. It holds the state needed to start replay there. */
 export interface Checkpoint {
   /**
    * Sequence number of the last frame (journal record) to replay from older segment files. If those
@@ -80,7 +81,7 @@ export function encodeHardState(out: ByteWriter, vote: string | null, commit: In
   if (vote !== null) out.text(vote);
 }
 
-/** Decodes a hard state payload. Like all decoders here, throws `corrupt` if it is malformed. */
+/** Decodes the vote and the commit index. Throws a `corrupt` error if the payload is malformed. */
 export function decodeHardState(
   payload: Uint8Array,
   term: number,
@@ -111,12 +112,12 @@ export function decodeMark(
   return { index: header.first, term: header.term, config };
 }
 
-/** Encodes why a group is recovering, or an empty string if it has recovered. */
+/** Encodes the reason why a group may have lost log entries. Pass null if its log is intact. */
 export function encodeRecovering(out: ByteWriter, reason: string | null): void {
   out.text(reason ?? '');
 }
 
-/** Decodes why a group is recovering. Returns null if it has recovered. */
+/** Decodes the reason why a group may have lost log entries. Returns null if its log is intact. */
 export function decodeRecovering(payload: Uint8Array): string | null {
   const reader = new ByteReader(payload);
   const reason = reader.text();
@@ -141,7 +142,7 @@ export function decodeCommitHints(payload: Uint8Array): CommitHint[] {
   return hints;
 }
 
-/** Encodes a checkpoint, which summarizes all older segments. */
+/** Encodes a checkpoint, which summarizes the state stored in all older journal files. */
 export function encodeCheckpoint(out: ByteWriter, checkpoint: Checkpoint): void {
   const { previousEnd, previousSegment, groups } = checkpoint;
   out.u16(CHECKPOINT_VERSION).u53(previousEnd).u53(previousSegment).varint(groups.length);

@@ -56,8 +56,8 @@ export interface Recovered {
   readonly durableSeq: number;
   readonly findings: readonly Finding[];
   /**
-   * Describes damage that may have destroyed synced data, if it is unknown which groups are
-   * affected. Null if no such damage was found.
+   * Describes damage that may have destroyed synced data and cannot be traced to a specific
+   * replication group. Null if no such damage was found.
    */
   readonly lossy: string | null;
 }
@@ -225,8 +225,8 @@ class Recovery {
    */
   #start(scan: Scan, piece: Exclude<Piece, { kind: 'damage' }>, place: Place): void {
     const { frame } = piece;
-    // If the checkpoint is damaged and not known to have been synced, skip the checks below. The
-    // caller will treat this frame as the end of the journal.
+    // If this frame is damaged and not known to have been synced, skip the checks below. The caller
+    // will stop replaying the journal at this frame.
     if (piece.kind === 'bad-payload' && frame.seq > this.#survey.durableSeq) return;
     let previousEnd = frame.seq - 1;
     if (piece.kind === 'frame') {

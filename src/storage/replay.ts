@@ -22,8 +22,8 @@ export class Replay {
   /** Groups whose log was deliberately deleted and has not been created again. */
   readonly forgotten: Set<GroupId> = new Set();
   /**
-   * Describes the damaged journal record of each affected group. Damage to log entries and votes is
-   * tracked separately, in `logs` and `voteLost`.
+   * Groups with a damaged metadata record, such as the record of a snapshot. Each value describes
+   * the damage. Damaged log entries are tracked in `logs` instead, and damaged votes in `voteLost`.
    */
   readonly damaged: Map<GroupId, string> = new Map();
   /** Groups whose newest term or vote was lost. */

@@ -36,7 +36,8 @@ export function hasSegments(disk: Disk, directory: string): boolean {
  * ones. Deletes leftover `.tmp` files.
  *
  * @throws {QuorliteError} `corrupt` if a segment is missing, has the wrong size, or has a damaged
- * header. Other possible codes are `wrong-version` and `wrong-incarnation`.
+ * header; `wrong-version` if its format is not supported; `wrong-incarnation` if it belongs to
+ * another node or data directory
  */
 export function findSegments(disk: Disk, directory: string, identity: Identity): SegmentFiles {
   const seqs: number[] = [];
@@ -105,8 +106,8 @@ function checkNumbers(directory: string, used: readonly SegmentFile[]): void {
 }
 
 /**
- * Returns the spare segments whose numbers continue those of the used segments without a gap.
- * Deletes any other spare segments.
+ * Returns the spares (preallocated empty segments) that are numbered consecutively after the last
+ * used segment. Deletes all other spares.
  */
 function consecutiveSpares(
   disk: Disk,

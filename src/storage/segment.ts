@@ -13,7 +13,7 @@ import { isBlank } from './frame.ts';
 
 /** Size of the header block at the start of a segment. */
 export const SEGMENT_HEADER_BYTES = 4096;
-/** Minimum segment size: enough for a header, a checkpoint and a frame. */
+/** Minimum segment size: enough for the header, a summary of older segments, and one record. */
 export const SEGMENT_BYTES_MIN = 8192;
 /** Segment sizes must be a multiple of this page size. */
 export const SEGMENT_BYTES_UNIT = 4096;

@@ -148,8 +148,8 @@ export class SnapshotStore {
     if (have !== null && have.id === offer.id) return { have };
     const known = this.#partials.get(offer.id);
     if (known !== undefined) {
-      // Forks of one database can have equal snapshots, and then share the partial file. The
-      // snapshot belongs to the group that receives the last chunk.
+      // Partial files are named by content hash, so two databases with identical snapshots share
+      // one file. The completed snapshot is stored for the database named in the latest offer.
       known.offer = offer;
       if (known.failure === null) return { have: null, partial: known };
       // An earlier sync of the partly received file failed. Delete the file and throw that error.

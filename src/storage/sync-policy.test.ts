@@ -16,8 +16,8 @@ test('SyncPolicy syncs inline on a fast disk and in the background on a slow one
   assert.equal(policy.isInline(MANY), true);
   assert.equal(record(policy, 50, 0.05).isInline(MANY), true);
   assert.equal(record(policy, 50, 0.5).isInline(MANY), false);
-  // The disk becomes fast again, but the policy is slow to notice. It averages only the durations
-  // of inline syncs, and it now runs only one sync in 33 inline.
+  // The disk becomes fast again, but the policy is slow to notice. Its average counts only inline
+  // (blocking) syncs, and 32 of every 33 syncs now run in the background.
   assert.equal(record(policy, 60, 0.05).isInline(MANY), false);
   assert.equal(record(policy, 600, 0.05).isInline(MANY), true);
   assert.ok(policy.averageMs <= LIMITS.syncInlineMaxMs);

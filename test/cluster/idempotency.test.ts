@@ -43,7 +43,7 @@ test('a write retried with its Idempotency-Key gets the same response on any nod
   const next = (leader + 1) % 3;
   assert.deepEqual(await execute(next, insert, 'one'), first);
   assert.deepEqual(await execute(next, 'INSERT INTO t VALUES (1, 2)', 'two'), failed);
-  // Two Hrana streams that send the same batch with the same key get the same response.
+  // Two libSQL clients that send the same batch with the same key get the same response.
   const batch = { requests: [{ type: 'execute', stmt: { sql: insert } }, { type: 'close' }] };
   const streams = [next, next].map((at) => post(`${cluster.url(at)}/v2/pipeline`, batch, 'three'));
   const [one, two] = await Promise.all(streams);

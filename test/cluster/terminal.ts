@@ -60,7 +60,7 @@ export class Terminal implements AsyncDisposable {
     return (await this.#tmux('capture-pane', '-p')).trimEnd();
   }
 
-  /** Waits until the screen content ends with `end`, and returns it. */
+  /** Waits until the screen content ends with `end`. Returns the whole screen content. */
   async shows(end: string): Promise<string> {
     let screen = '';
     const look = async (): Promise<string | null> => {

@@ -58,7 +58,7 @@ export function* conversationOf(seed: number, number: number): Generator<ApiRequ
   for (let at = 0; at < count; at++) {
     const request = requestOf(draw, schema);
     yield request;
-    // rqlite leaves the transaction open if a statement fails, so roll back on both systems.
+    // rqlite leaves the transaction open if a statement fails, so follow up with a ROLLBACK.
     if (request.statements.some(({ sql }) => /^(?:BEGIN|SAVEPOINT)/.test(sql))) {
       yield dataRequest('/db/execute', [{ sql: 'ROLLBACK', parameters: [] }]);
     }

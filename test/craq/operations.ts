@@ -14,8 +14,8 @@ export function upTo(count: number): number[] {
 }
 
 /**
- * Declares the tests shared by both CRAQ backends, SQL tables and key-value stores. `kv` returns
- * the client with the given index.
+ * Declares the tests shared by the two CRAQ backends (SQL tables and key-value stores). `kv`
+ * returns the client with the given index.
  */
 export function testOperations(kv: (at: number) => KeyValue): void {
   testValues(kv);

@@ -1,16 +1,16 @@
 /**
- * Runs tests that change the network or mount file systems in their own Linux namespaces. The host
- * is not affected, and the changes disappear when the processes exit. Root is not required if the
- * kernel allows user namespaces.
+ * Runs a test in its own Linux namespaces, where it can change the network or mount file systems.
+ * The host is not affected, and the changes disappear when the test's processes exit. Root is not
+ * required if the kernel allows user namespaces.
  *
- * Each test starts its own file again as a child process inside the namespaces. This inner process
+ * Each test starts its own file again as a child process inside the namespaces. The child process
  * runs only that test's scenario.
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
-/** The environment variable that tells the inner process which scenario to run. */
+/** The environment variable that tells a child process which test to run. */
 const INSIDE = 'QUORLITE_FAULT_INSIDE';
 
 /** The `unshare` flags to try: first as the real root, then as root of a user namespace. */
@@ -74,7 +74,7 @@ async function runOutside(
   way: readonly string[],
   what: { readonly file: string; readonly name: string; readonly signal: AbortSignal },
 ): Promise<void> {
-  // Remove NODE_TEST_CONTEXT, or the inner process would report to the outer test runner.
+  // Remove NODE_TEST_CONTEXT, or the child process would report to the parent's test runner.
   const { NODE_TEST_CONTEXT: _, ...environment } = process.env;
   const child = spawn('unshare', [...way, process.execPath, what.file], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -95,7 +95,7 @@ async function runOutside(
 }
 
 function runInside(scenario: () => Promise<void>): void {
-  // Exit when the outer process exits for any reason. The nodes then exit too.
+  // Exit when the parent process exits. Any nodes that the scenario started then exit too.
   process.once('disconnect', () => process.exit(1));
   process.channel?.unref();
   scenario().catch((error: unknown) => {

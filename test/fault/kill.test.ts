@@ -92,7 +92,8 @@ test('R10: a killed follower still has the entries that it acknowledged', async 
     const answer = await write(cluster.url(leader), [`INSERT INTO t VALUES (${id})`]);
     assert.ok(isAcknowledged(answer), answer.text);
   }
-  // The leader stays down, so the rows can be recovered only from the follower's disk.
+  // The leader stays down and `sleeper` missed the writes, so the rows must come from the disk of
+  // `follower`.
   await cluster.kill(follower, leader);
   cluster.signal(sleeper, 'SIGCONT');
   await cluster.restart(follower, sleeper);

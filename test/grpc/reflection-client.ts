@@ -1,4 +1,4 @@
-// A gRPC client that has no .proto file of ours, and learns the services from the server:
+// A gRPC client that fetches the service definitions from the server (gRPC reflection). Usage:
 //
 //   node test/grpc/reflection-client.ts localhost:50051
 //   echo "{ query: 'select 1' }" |

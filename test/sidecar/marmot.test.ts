@@ -12,8 +12,8 @@ import { openApp, TIMEOUT_MS, shows } from './machines.ts';
 import { series, TABLE } from './sql.ts';
 
 /**
- * The command-line arguments of three nodes. The first two are from Marmot's README. The test runs
- * them unchanged, except that it substitutes its own ports and temporary directory.
+ * The command-line arguments of three nodes. The arguments of nodes 1 and 2 are from Marmot's
+ * README. The test replaces only the ports and the temporary directory.
  */
 const SESSION = [
   '-bootstrap 2@127.0.0.1:8162 -bind 127.0.0.1:8161 -bind-pane localhost:6001 ' +

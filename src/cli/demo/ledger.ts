@@ -18,7 +18,7 @@ export interface FoundWrite extends WriteId {
   readonly copies: number;
 }
 
-/** The result of comparing the database with the ledger. */
+/** The result of checking the database against the recorded outcomes of all writes. */
 export interface Audit {
   readonly acknowledged: number;
   readonly unknown: number;
@@ -72,7 +72,10 @@ export class Ledger {
     });
   }
 
-  /** Compares the ledger with the writes found in the database. No write may be in progress. */
+  /**
+   * Compares the recorded outcomes with the writes found in the database. Call this method only
+   * when no write is in progress.
+   */
   audit(found: Iterable<FoundWrite>): Audit {
     const copies = this.#outcomes.map((outcomes) => new Uint32Array(outcomes.length));
     let unexpected = 0;

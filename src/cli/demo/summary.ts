@@ -16,7 +16,7 @@ export interface Summary {
   /** Why the demo did not finish, or null if it did. */
   readonly problem: string | null;
   readonly reads: number;
-  /** One message per inconsistent read or wrong total. */
+  /** One message per inconsistency found, such as account balances that do not add up. */
   readonly violations: readonly string[];
   readonly kills: number;
   readonly longestOutageMs: number;

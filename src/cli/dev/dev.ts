@@ -92,7 +92,10 @@ function onExit(exit: NodeExit, nodes: readonly NodeProcess[], stop: AbortContro
   }
 }
 
-/** Waits for the cluster, sets the protocol of database `main`, and prints example commands. */
+/**
+ * Waits until the cluster is ready, and prints example commands. If `protocol` is given, the
+ * database `main` is switched to that replication protocol before the commands are printed.
+ */
 async function announce(
   nodes: readonly NodeProcess[],
   { protocol }: DevOptions,

@@ -35,14 +35,17 @@ const TABLE = {
   verbose: option(flag(), { about: '', default: 'false' }),
 };
 
-/** `quorlite marmot`: runs a sidecar with the flags of Marmot 0.3. Resolves with the exit code. */
+/**
+ * Runs the `quorlite marmot` command, which replicates another program's SQLite file. The command
+ * accepts the flags of Marmot 0.3, a tool with the same purpose. Resolves with the exit code.
+ */
 export async function marmot(given: readonly string[]): Promise<number> {
   const options = optionsOf(given);
   if (options.cleanup) return await cleanUpFile(options);
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
   const all = settingsOf(options, logger);
-  // The HTTP API is off unless QUORLITE_HTTP is set. Marmot has no flag for its address, so two
-  // nodes on one machine would both try to use the default port.
+  // The HTTP API is off unless QUORLITE_HTTP is set. This command has no flag for the HTTP address.
+  // If the API were on by default, two nodes on one machine would try to use the same port.
   const settings = (process.env['QUORLITE_HTTP'] ?? '') === '' ? { ...all, http: null } : all;
   const names = Object.keys(FLAGS).map((name) => [name, variableName('QUORLITE_', name)] as const);
   checkSettings(settings, { ...FLAGS, ...Object.fromEntries(names) }, true);

@@ -91,9 +91,10 @@ export class ControlPane {
     const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
     if (key === '' || !timingSafeEqual(digest(key), digest(request.headers.authorization ?? '')))
       return [401, 'The Authorization header must equal the environment variable AUTH_KEY'];
-    // Prevent cross-site request forgery. Once a user has logged in, the browser also attaches the
-    // Authorization header to requests that other sites trigger. Over plain HTTP, browsers send
-    // Sec-Fetch-Site only to loopback addresses, but they send Origin with every POST.
+    // Reject requests that another site triggers in a browser (cross-site request forgery), because
+    // the browser may add the user's Authorization header to them. Checking Sec-Fetch-Site is not
+    // enough: browsers omit that header over plain HTTP, except to localhost. So also reject any
+    // request with an Origin header, which browsers send with every POST.
     const { origin, 'sec-fetch-site': site = '' } = request.headers;
     if (origin !== undefined || /^(?:cross|same)-site$/.test(site))
       return [403, 'Cross-origin requests from browsers are refused'];

@@ -15,7 +15,7 @@ Flags for the client, which runs if -nodes is not given:
 There is no login and no encryption. See docs/resqlite.md.
 `;
 
-/** Adds `resqlite`, which takes Go-style flags. */
+/** Adds the `resqlite` subcommand. Its flags start with a single dash, as in Go programs. */
 export function addResqliteCommand(program: Command, onExit: (code: number) => void): void {
   addGoCommand(
     program,

@@ -36,7 +36,7 @@ export function peerTlsOf(options: ServeOptions): PeerTlsSettings | null {
 }
 
 /**
- * Adds the certificate and key to the other TLS options. Returns null if no TLS option is set.
+ * Merges `cert` and `key` with the TLS options in `rest`. Returns null if no TLS option is set.
  *
  * @throws {QuorliteError} `configuration` if the certificate or its key is missing
  */

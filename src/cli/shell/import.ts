@@ -51,7 +51,8 @@ export async function importCsv(
     return Math.max(0, count);
   } catch (error) {
     const isPlaced = error instanceof ScriptError;
-    // After a malformed record, still send the buffered records that precede it.
+    // A `ScriptError` means that a statement failed. After any other error, such as a malformed
+    // record, still insert the records that were buffered before the error.
     if (!isPlaced) await session.flush();
     const text = `Cannot import${isPlaced ? ` line ${error.line}` : ''}: ${messageOf(error)}`;
     throw new QuorliteError('sql', text, { cause: error });

@@ -146,8 +146,8 @@ function isPlan({ columns }: RowSet): boolean {
 function formatPlan({ rows }: RowSet): string {
   const steps = rows.map(([id, parent, , detail = null], at) => ({ id, parent, detail, at }));
   const under = (parent: Cell | undefined, after: number, indent: string): string => {
-    // Look for children only in the rows after their parent, where a real plan has them. An
-    // ordinary result can be mistaken for a plan, and a cycle in its rows would recurse forever.
+    // In a query plan, children come after their parent. Search only the later rows, so that the
+    // recursion ends even if the rows are not a real plan and contain a cycle.
     const parts = steps.filter((step) => step.at > after && step.parent === parent);
     const lines = parts.map(({ id, detail, at }) => {
       const isLast = at === parts.at(-1)?.at;

@@ -26,8 +26,8 @@ export interface Script {
 /**
  * Runs a script up to its end, a `.quit`, or its first error.
  *
- * @throws {QuorliteError} `sql`, with the script name and line number of the failed statement.
- *   Later statements are not applied.
+ * @throws {QuorliteError} with code `sql` if a statement fails. The message gives the script name
+ *   and line number. Later statements are not applied.
  */
 export async function runScript(session: Session, script: Script): Promise<void> {
   const reader = new ScriptReader();

@@ -12,7 +12,10 @@ import { ATTEMPT_MS } from './protocol.ts';
 /** The replication chain's settings. As in go-craq, it accepts writes even with one node left. */
 const POLICY = { ...DEFAULT_POLICY, minimum: 1 };
 
-/** Returns whether a process is a coordinator. Coordinators store no objects. */
+/**
+ * Returns whether a process is a coordinator. Coordinators decide which nodes form the replication
+ * chain. They store no client data.
+ */
 export function isCoordinator({ role }: { readonly role: string }): boolean {
   return role === 'voter';
 }

@@ -141,7 +141,10 @@ async function run(open: OpenStore, check: Case): Promise<void> {
   }
 }
 
-/** Runs a node's storage code on a store, without replication. The test commits the entries. */
+/**
+ * A stand-in for a node that keeps its data in the `Store` under test. There is no replication, so
+ * the test itself commits log entries.
+ */
 class Member {
   readonly store: Store;
   readonly directory: string;

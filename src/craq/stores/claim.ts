@@ -12,7 +12,7 @@ const FORMAT = 1;
  * log in the directory holds only recent writes, and relies on this store for all older ones. With
  * an empty store or another node's store, the node would therefore have wrong data.
  *
- * @throws {QuorliteError} `configuration`
+ * @throws {QuorliteError} `configuration` if the store and the directory do not belong together
  */
 export function claim(store: Store, incarnation: string, { disk, directory }: StateOptions): void {
   const refuse = (reason: string): never => {

@@ -90,7 +90,7 @@ export class Chains {
 
   /**
    * Returns how many more members a chain needs to reach its target length. Only `reachable`
-   * members count. Returns null if the group is not a chain, or has no layout yet.
+   * members count. Returns null if the group is not a chain, or no members have been chosen yet.
    */
   missing(group: GroupId, cluster: readonly Member[], reachable: readonly NodeId[]): number | null {
     const record = this.#catalog.records.get(group);

@@ -39,9 +39,9 @@ interface Watched {
 }
 
 /**
- * Removes failed nodes from the replication chains and adds new nodes. It runs on the leader of the
- * catalog, the internal database that lists all databases. The coordinator keeps all its durable
- * state there, so a new leader can take over as soon as each node has sent it a status report.
+ * Removes failed nodes from the replication chains and adds new nodes. The coordinator runs on the
+ * leader of the catalog, the internal database that lists all databases. Its durable state is all
+ * in the catalog, so a new leader can take over as soon as each node has sent a status report.
  */
 export class Coordinator {
   readonly #port: CoordinatorPort;

@@ -8,7 +8,7 @@ export interface ChainRecord {
   readonly policy: ChainPolicy;
   /** The chain's members and their order, or null if no members have been chosen yet. */
   readonly layout: Layout | null;
-  /** If the database is being created from existing data, the node doing that. Otherwise null. */
+  /** The node that is currently creating this chain's database from existing data, or null. */
   readonly maker: Incarnation | null;
 }
 

@@ -27,7 +27,7 @@ const FLAGS = [
  */
 const EPOCH_MAX = 2 ** 31;
 
-/** Encodes the reports as a message body for the coordinator (docs/wire.md). */
+/** Encodes status reports as a message body. docs/wire.md describes the format. */
 export function encodeReports(reports: Reports): Uint8Array {
   const writer = new ByteWriter().u8(FORMAT);
   for (const [group, report] of reports) {

@@ -180,7 +180,7 @@ export class Cluster {
     this.now = end;
   }
 
-  /** Elects `id` and runs until all members know the leader and its first commit. */
+  /** Elects member `id` as leader, and runs the cluster briefly so that the followers catch up. */
   elect(id: NodeId): Member {
     this.timeout(id);
     this.stabilize();
@@ -257,7 +257,7 @@ export class Cluster {
     }
   }
 
-  /** Transfers a snapshot between two members, as the real driver would. */
+  /** Transfers a snapshot between two members. Returns whether the receiver installed it. */
   snapshot(from: NodeId, to: NodeId): boolean {
     const [sender, receiver] = [this.get(from), this.get(to)];
     sender.wantedSnapshots = sender.wantedSnapshots.filter((request) => request.to !== to);

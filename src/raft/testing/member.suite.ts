@@ -56,7 +56,7 @@ export class Member {
   wantedSnapshots: SnapshotRequest[] = [];
   #starts = 0;
   #done = 0;
-  /** A received snapshot. It replaces `machine` once its installation is durable. */
+  /** A received snapshot. It replaces the state machine once the snapshot is stored on disk. */
   #incoming: Entry[] = [];
 
   constructor(options: RaftOptions, image: Image, port: MemberPort, now: number) {

@@ -72,7 +72,8 @@ export class Follower {
   /**
    * Waits for the next changes. Returns an empty batch on timeout, and null after `leave`.
    *
-   * @throws {QuorliteError} `not-kept`, `unauthorized`
+   * @throws {QuorliteError} `not-kept` if the changes were not recorded or have been deleted;
+   * `unauthorized` if the client may no longer read the whole database
    */
   async next(timeoutMs: number = KEEP_ALIVE_MS): Promise<ChangeBatch | null> {
     const { database, name, access } = this.#followed;

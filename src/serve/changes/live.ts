@@ -85,7 +85,12 @@ export class LiveResult {
     this.#wake();
   }
 
-  /** Returns the next update, or null on timeout or after `leave`. @throws if the query failed */
+  /**
+   * Returns the next update. Returns null if none arrives before the timeout expires or the client
+   * unsubscribes.
+   *
+   * @throws if the query failed
+   */
   async next(timeoutMs: number): Promise<LiveChange | null> {
     if (this.#waiting.length === 0 && this.#error === null && !this.#isOver) {
       const { promise, resolve } = Promise.withResolvers<void>();

@@ -1,4 +1,4 @@
-/** Handles the requests of a Hrana stream, for both HTTP and WebSocket. */
+/** Handles requests in Hrana, the protocol of libSQL's clients, for both HTTP and WebSocket. */
 
 import type { HranaResult } from '../../result/hrana-results.ts';
 import { JsonBytes } from '../../result/json-bytes.ts';

@@ -58,8 +58,8 @@ export function readBatch(given: unknown, texts: StoredTexts): Batch {
 }
 
 /**
- * Parses a Hrana `Stmt` into a batch with one element. If it sets `script`, which is a quorlite
- * extension, its SQL text may contain several statements.
+ * Parses a Hrana `Stmt` into a batch with one element. The SQL text may contain several statements
+ * if the `Stmt` has `script: true`, which is a quorlite extension.
  *
  * @throws {HranaError}
  */

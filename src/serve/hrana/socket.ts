@@ -64,14 +64,17 @@ export class HranaSocket {
   readonly #options: HranaSocketOptions;
   readonly #streams = new Map<number, OpenStream>();
   readonly #cursors = new Map<number, Cursor>();
-  /** The client's stored SQL. Copied on write, so later changes do not affect queued requests. */
+  /**
+   * The SQL texts that the client has stored so that its requests can refer to them by id. Each
+   * change is made to a new copy, so that it does not affect requests that are already queued.
+   */
   #texts = new StoredTexts();
   #waiting = 0;
   /** The number of pending requests, plus the responses not yet written to the socket. */
   #backlog = 0;
   /**
-   * Resolves when the newest message may be parsed. Parsing a large message is delayed to let other
-   * work run. Later messages wait for this promise, so that they are parsed in order of arrival.
+   * A promise chain that ensures messages are parsed in order of arrival. Parsing a large message
+   * is delayed to let other work run, and later messages must not overtake that message.
    */
   #readyToParse: Promise<void | null> = Promise.resolve();
   #isGone = false;

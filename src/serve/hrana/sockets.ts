@@ -85,6 +85,7 @@ export class HranaSockets {
       // Many clients log in only after the WebSocket is open, so their permissions are checked
       // later, on each request.
       const access = await gate.admit(senderOf(request), false);
+      // If this node has not loaded its users yet, it cannot check a login, so fail now.
       if (access.isPending === true) checkPermissions(access, ['query'], name);
       const isMain = name === MAIN;
       const database = isMain
@@ -230,8 +231,8 @@ function mayAsk(access: Access, name: string): boolean {
 }
 
 /**
- * Returns the `Authorization` header for a token. The limit for headers applies, because the
- * connection keeps the token outside of any memory budget.
+ * Returns the `Authorization` header for a token. The token must fit the size limit for HTTP
+ * headers. The connection keeps the token in memory, and no other memory limit counts it.
  *
  * @throws {QuorliteError} `unauthorized`
  */

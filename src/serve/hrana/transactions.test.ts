@@ -16,7 +16,7 @@ function statement(sql: string, condition?: Condition): Statement {
 
 /**
  * Returns the SQL statements without the BEGIN and COMMIT or ROLLBACK that enclose them. Returns
- * null if the list uses those commands in another pattern.
+ * null if those commands are present but do not form one transaction around the whole list.
  */
 function inside(...texts: readonly string[]): readonly string[] | null {
   return insideOf(texts.map((sql) => statement(sql)))?.map(({ sql }) => sql) ?? null;

@@ -133,8 +133,10 @@ export function endsInAutocommit(
 }
 
 /**
- * Returns whether a COMMIT or ROLLBACK is certain to run. It must have no condition, or run
- * whenever another one did not succeed, as in the batches of libSQL's clients.
+ * Returns whether at least one COMMIT or ROLLBACK in a batch is certain to run. Two cases count:
+ * - A COMMIT or ROLLBACK runs unconditionally.
+ * - One is the fallback for another, as in "ROLLBACK unless the COMMIT succeeded". libSQL's clients
+ *   end their batches this way.
  */
 function alwaysEnds(statements: readonly Statement[]): boolean {
   const ends = statements.map(({ sql }) => END.test(sql));

@@ -23,7 +23,7 @@ export function databaseRoutes(
       answers.json(response, await databases.create(name, timeoutMs), pretty);
       return;
     }
-    // With a body, PUT creates the database with these settings, or configures an existing one.
+    // The body holds settings. Create the database with them, or apply them if it already exists.
     const settings = checkSettings(parseObject(body));
     const info = await databases.create(name, timeoutMs, settings).catch((cause: unknown) => {
       if (!(cause instanceof QuorliteError) || cause.code !== 'name-taken') throw cause;

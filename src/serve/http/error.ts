@@ -33,8 +33,8 @@ const before =
     `${text}: ${message}`;
 
 /**
- * Defines an error that the routes for executing SQL report in the body of an HTTP 200 response, as
- * rqlite does. All other routes respond with the HTTP status `status`.
+ * Defines an error whose HTTP status depends on the route. Routes that execute SQL respond with 200
+ * and put the error in the body, as rqlite does. All other routes respond with `status`.
  */
 function inside(status: number, text: (message: string) => string): Wording {
   return { inResults: true, status, text };

@@ -51,7 +51,7 @@ export interface Exchange {
 /** An authorized request that matched a route and a method. */
 export interface Admitted extends Exchange {
   readonly parameters: Parameters;
-  /** The client's permissions. `bodyOf` updates them when the body has arrived. */
+  /** The client's permissions. They are looked up again after the request body has been read. */
   access: Access;
   /**
    * Repeats the checks of credentials and permissions. Without this, a client could delay its body
@@ -120,14 +120,15 @@ function pathStart(url: string): number {
 /** Parsing a body or message of this size noticeably blocks the event loop. */
 const LONG_BODY_BYTES = 262_144;
 
-/** Resolves when the last large request body in the queue may be parsed. */
+/** Large request bodies wait in a queue to be parsed. Resolves when the last one gets its turn. */
 let readyToParse: Promise<void> = Promise.resolve();
 
 /** Total size of the large request bodies that have fully arrived and are waiting to be parsed. */
 let waitingBytes = 0;
 
 /**
- * Reads the whole request body, and then updates `exchange.access`.
+ * Reads the whole request body. The client's permissions may have changed while the body was
+ * arriving, so they are checked again and stored in `exchange.access`.
  *
  * @throws {QuorliteError} `too-large`, `overloaded`, `unauthorized`
  */
@@ -166,7 +167,8 @@ export async function receiveBody({ readBody }: Pick<Exchange, 'readBody'>): Pro
 }
 
 /**
- * Returns a promise to await before parsing a large body, or null for a small one.
+ * Limits parsing to one large request body per event loop iteration. Returns a promise that
+ * resolves when the caller may parse its body, or null if the body is small and need not wait.
  *
  * @throws {QuorliteError} `overloaded`
  */

@@ -54,7 +54,7 @@ export class FakeDatabase implements Database {
   readonly calls: Call[] = [];
   readonly abandoned: string[] = [];
   readonly backups: BackupRequest[] = [];
-  /** The `reader` of the latest request. Tests use it to detect that the client disconnected. */
+  /** The client that sent the latest request. Tests use this object to detect a disconnect. */
   reader: Reader | undefined;
   /** Produces the replies of `execute` and `query`. Tests may replace it to delay a reply. */
   onData: (call: Call & { kind: 'execute' | 'query' }) => Promise<Reply> = (call) =>

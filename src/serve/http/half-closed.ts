@@ -5,8 +5,9 @@ const BEGINNING = 'HTTP/1.1 ';
 
 /**
  * To find out whether a client is still connected, the server sends it the nine bytes of
- * `BEGINNING` one at a time, at this interval. A write fails only after the client has rejected an
- * earlier byte. The nine writes must therefore span more than a round trip on a slow network.
+ * `BEGINNING` one at a time, at this interval. If the client is gone, its machine answers with a
+ * TCP reset. Writes fail only after that reset has arrived, so the nine writes must span more than
+ * a round trip on a slow network.
  */
 const BYTE_MS = 250;
 

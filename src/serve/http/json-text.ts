@@ -16,7 +16,7 @@ const STRINGS_MAX = 2_000_000;
 /** Maximum number of distinct object keys in a request. V8 spends a few microseconds on each. */
 const NAMES_MAX = 100_000;
 
-/** Maximum key length. If many keys exceed 16,383 characters, V8 parses them in quadratic time. */
+/** Maximum length of an object key. V8 takes quadratic time to parse many very long keys. */
 const NAME_LENGTH_MAX = 1_000;
 
 /**

@@ -28,7 +28,7 @@ const MATTERS = /-?(?:\d{1,15}[.eE]|\d{16})[-+.eE\d]{0,1000}/g;
  *
  *     sourceOf(JSON.parse(markNumbers('[2.0]'))[0]); // '2.0'
  *
- * @throws {QuorliteError} `too-large`
+ * @throws {QuorliteError} `too-large` if there are too many such numbers, or if one is too long
  */
 export function markNumbers(json: string): string {
   const parts: string[] = [];

@@ -62,7 +62,7 @@ export type ParsedParameters =
   | { readonly parameters: Parameters; readonly error?: undefined }
   | { readonly parameters?: undefined; readonly error: string };
 
-/** rqlite's `defaultTimeout`. */
+/** The default time limit for a request. It equals rqlite's `defaultTimeout`. */
 export const TIMEOUT_MS = 30_000;
 
 /** Timeouts are capped at one hour, so that abandoned requests eventually end. */

@@ -64,8 +64,8 @@ export class PlainAnswer implements StreamPort, Reader {
   end(rest: string): void {
     const { socket, onEnd } = this.#options;
     this.writableEnded = true;
-    // `#left` is the listener for this response's 'close' event. As the write callback, it runs
-    // once the data has been written or the socket has closed.
+    // If this response has a 'close' listener (`#left`), call it once the data has been written or
+    // the socket has closed.
     if (this.#left === null) socket.write(this.#takeHead() + rest, 'latin1');
     else socket.write(this.#takeHead() + rest, 'latin1', this.#left);
     onEnd(this.shouldKeepAlive);

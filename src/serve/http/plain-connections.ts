@@ -14,12 +14,12 @@ import type { HttpLimits } from './limits.ts';
 import { PlainConnection } from './plain-connection.ts';
 import type { PlainHead } from './plain-head.ts';
 
-/** The server components that the fast path uses. */
+/** The server components needed to serve requests directly from a socket, without `node:http`. */
 export interface PlainConnectionsOptions {
   readonly limits: HttpLimits;
   readonly tracker: ConnectionTracker;
   readonly budget: BodyBudget;
-  /** Decides from the request line and headers whether the fast path handles a request. */
+  /** Decides from the request line and headers whether to serve a request without `node:http`. */
   readonly takes: (head: PlainHead) => boolean;
   readonly handle: (exchange: Exchange) => void;
   /** Hands the connection to Node's HTTP server, which has not read from it yet. */

@@ -5,7 +5,7 @@ import { type Socket, connect } from 'node:net';
 export class RawClient implements AsyncDisposable {
   readonly socket: Socket;
   #received = Buffer.alloc(0);
-  /** The unused memory that directly follows `#received`. */
+  /** How many bytes can be appended to `#received` without allocating a larger buffer. */
   #spareBytes = 0;
   #ended = false;
   #wake: () => void = () => undefined;

@@ -9,7 +9,10 @@ import { post, setUp } from './server.suite.ts';
 
 const tokens = [{ name: 'a', hash: hash('sha256', 't') }];
 
-/** Sends the headers with all permissions, and the body after `change` is applied to the user. */
+/**
+ * Sends a request's headers as a user who has all permissions. Then applies `change` to that user's
+ * account, and sends the request's body.
+ */
 async function sendLate(
   target: string,
   body: string,

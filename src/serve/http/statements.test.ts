@@ -135,8 +135,8 @@ test('parseStatements() rejects JSON that is slow to parse, and names the limit'
     refusal(`[["a",${values}]]`),
     'too-large: more than 2000000 parameters in one request',
   );
-  // The bytes in a blob's array do not count toward the limit on parameters. Brackets inside a
-  // string do not count as arrays.
+  // An array of bytes is a blob, and counts as a single parameter. Brackets inside a string do not
+  // count toward the limit on the number of JSON arrays.
   const text = JSON.stringify(many('["a"]', 400_000));
   assert.equal(refusal(`[["a",[${values}],${text}]]`), 'none');
 });

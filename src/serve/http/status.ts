@@ -17,7 +17,7 @@ export interface StatusSources {
   readonly version: string;
   /** Where the HTTP server listens. */
   readonly address: string;
-  /** Returns additional top-level sections, supplied by other components of the node. */
+  /** Returns extra top-level sections to include in the `/status` response. */
   readonly sections: () => Document;
   /** The server's TLS settings, or null if it does not use TLS. */
   readonly tls: Pick<TlsAcceptor, 'files' | 'verifiesClients'> | null;

@@ -64,7 +64,7 @@ export function nodeShards(
       const found = shardNames(databases).flatMap((_, shard) => infoOf(shard) ?? []);
       for (const [shard, { id, name, settings }] of found.entries()) {
         if (id === groups[shard]) continue;
-        // Give each shard its own output file, because each sink rotates its file independently.
+        // Each shard rotates the file that it writes its changes to, so shards cannot share a file.
         const url = shard > 0 && sink?.startsWith('file:') === true ? `${sink}.${name}` : sink;
         if (!settings.changes) await databases.configure(name, { changes: true }, STEP_MS);
         if (url !== null && settings.sinks['sidecar']?.url !== url)

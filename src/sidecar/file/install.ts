@@ -16,7 +16,8 @@ const CACHE_KIB = 65_536;
 /**
  * Opens the application's file, or creates it.
  *
- * @throws {QuorliteError} `configuration` or `wrong-version`; the message suggests a fix
+ * @throws {QuorliteError} `wrong-version` if a newer version of quorlite has used the file
+ * @throws {QuorliteError} `configuration` if the file cannot be used for any other reason
  */
 export function openFile(path: string): AppFile {
   let file: AppFile | null = null;
@@ -39,7 +40,11 @@ export function openFile(path: string): AppFile {
   }
 }
 
-/** Locks an existing file against other sidecars. @throws {QuorliteError} `locked` */
+/**
+ * Locks an existing file, so that no other sidecar can use it.
+ *
+ * @throws {QuorliteError} `locked` if another sidecar holds the lock
+ */
 export function lockFile(path: string): Disposable {
   try {
     return DirectoryLock.acquire(lockPathOf(path));
@@ -50,7 +55,7 @@ export function lockFile(path: string): Disposable {
   }
 }
 
-/** Adds the sidecar's tables unless they exist. Needs the write lock. */
+/** Adds the sidecar's tables unless they exist. Must be called inside a write transaction. */
 export function install(file: AppFile): void {
   if (isInstalled(file)) return;
   // Marmot, another replication tool, may have left tables and triggers in this file. Remove them,
@@ -82,7 +87,7 @@ export async function cleanUp(path: string): Promise<void> {
   }
 }
 
-/** Opens an existing file without requiring WAL mode. Throws `configuration` if it is missing. */
+/** Opens an existing file without requiring WAL mode. Throws if the file is missing. */
 export function openExisting(path: string): AppFile {
   if (existsSync(path)) return new AppFile(path);
   throw new QuorliteError('configuration', `Cannot open ${path}: there is no such file`);

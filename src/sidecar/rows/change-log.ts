@@ -48,8 +48,8 @@ export class ChangeLog {
   /** Records the current end of the log and returns whether entries are pending. Needs no lock. */
   observe(): boolean {
     const last = this.#file.number(`SELECT max(id) FROM ${LOG}`);
-    // `#ends` lists ids at which a transaction ends, so a batch may end there too. To keep the list
-    // short, replace its newest id with `last` if `last` is less than one batch past the id before.
+    // `#ends` lists the ids at which transactions end. It is used to split the log into batches.
+    // About one id per batch is enough, so drop an id whose neighbours are less than a batch apart.
     if (last - (this.#ends.at(-2) ?? -Infinity) < BATCH.rows) this.#ends.pop();
     if (last > (this.#ends.at(-1) ?? this.#after)) this.#ends.push(last);
     return last > this.#after;

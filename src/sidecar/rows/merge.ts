@@ -191,8 +191,8 @@ function isCurrent(table: Table, row: Row): boolean {
 
 /**
  * Returns the local row that a received row would overwrite, so that the conflict can be reported.
- * This applies only if the rows differ and at least one of them was written before replication
- * began. Otherwise returns null.
+ * Returns null if there is no local row, if the two rows are equal, or if both were written after
+ * replication began.
  */
 function ownRow(table: Table, { key, time, data }: Row): readonly Cell[] | null {
   const cells = table.read(key);

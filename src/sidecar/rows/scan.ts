@@ -32,7 +32,10 @@ export interface Scanned {
   readonly next: ScanPosition | null;
 }
 
-/** Scans the next batch of a table's rows for unlogged changes. Does not need the write lock. */
+/**
+ * Scans the next batch of a table's rows for changes that no trigger has logged. The caller does
+ * not need to hold the database's write lock.
+ */
 export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition): Scanned {
   const { slot, needsResend } = table.tracked;
   if (phase === 'deleted') {

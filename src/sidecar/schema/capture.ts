@@ -79,8 +79,9 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
  * Returns a function that computes a digest of a table's schema. When the digest changes, the
  * sidecar recreates its capture triggers, which log changed rows.
  *
- * The digest also covers the application's triggers. The capture triggers must fire before those,
- * and SQLite fires the newest trigger first, so the capture triggers must be created last.
+ * The capture triggers must fire before the application's triggers, and SQLite fires the newest
+ * trigger first. So the digest also changes when the application adds a trigger. The recreated
+ * capture triggers are then the newest again.
  */
 function readDigests(file: AppFile): (table: SchemaObject) => string {
   // Read all tables in one query. sqlite_schema has no index, so each lookup would be a full scan.

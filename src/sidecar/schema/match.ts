@@ -13,12 +13,12 @@ import {
   type Tracked,
 } from './tracked.ts';
 
-/** A schema object of the file, paired with its revisions in the cluster. */
+/** A local schema object, such as a table, with the history of its definition in the cluster. */
 export interface Match {
   readonly tracked: Tracked;
   /** The object's revisions in the cluster; empty if the cluster does not have the object. */
   readonly history: readonly Revision[];
-  /** The revisions that the file has not applied yet. */
+  /** The revisions that have not been applied to the local database yet. */
   readonly newer: readonly Revision[];
   /** Whether the application has changed the object since it last matched the cluster. */
   readonly isChanged: boolean;
@@ -126,8 +126,8 @@ function compare(file: AppFile, tracked: Tracked, history: readonly Revision[]):
     const base = history.find(({ number }) => number === tracked.revision);
     return !isSameSql(tracked.object.sql, base?.sql ?? null);
   };
-  // If the application altered the table, it may have written to new columns that our triggers did
-  // not cover yet. To find those writes, make the next scan check every row.
+  // If the application altered the table, it may have written to new columns before the sidecar
+  // began to track them. To find those writes, check every row of the table again.
   if (isChanged()) tracked.scanFrom = 0;
   const accepted = acceptedOf(tracked, newer());
   if (accepted !== undefined) bind(tracked, accepted, 'proposedAs');

@@ -194,8 +194,8 @@ export class Reconciliation {
     const hasOtherKey = isForced && keyOf(before.columns) !== keyOf(target.columns);
     if (exists && target.sql !== null && target.kind === 'table' && !hasOtherKey) {
       rename(file, before, target);
-      // Renames are detected by reading the SQL of the table's change-recording triggers, which
-      // SQLite updates on a rename. Detect them now, as rebuilding the table drops the triggers.
+      // Detect renames now, before a rebuild drops the table's change-recording triggers. Detection
+      // reads the SQL of those triggers, which SQLite updates on every rename.
       this.#follow();
       if (isForced) rebuild(file, target, 'IGNORE');
       else reshape(file, target);

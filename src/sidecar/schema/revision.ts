@@ -45,7 +45,7 @@ export function keySignature(columns: readonly SharedColumn[]): string {
  */
 const FORMAT = 1;
 
-/** Matches the statements that a revision may contain. Others, such as ATTACH, are rejected. */
+/** Matches the SQL allowed in the replicated schema. Other SQL, such as ATTACH, is rejected. */
 const DEFINITION =
   /^CREATE (?:(?:VIRTUAL )?TABLE|(?:UNIQUE )?INDEX|VIEW|TRIGGER) |^PRAGMA user_version = -?\d+$/;
 

@@ -39,16 +39,16 @@ export interface Tracked {
    */
   proposed: { readonly sql: string | null; readonly after: number } | null;
   /**
-   * A schema revision number that keeps every node from sending the rows that a migration changed.
+   * The revision number of the last schema change that this table received from the cluster, or 0.
    *
-   * The sidecar scans the table for changes that its triggers missed. A changed row is skipped if
-   * its last recorded write used a schema older than `scanFrom`. Such a change is assumed to come
-   * from the migration, so only the node that first ran the migration sends the row.
+   * The sidecar scans the table for changed rows that it has not sent yet. The scan skips a row
+   * whose last recorded write came before this schema change. It assumes that the schema change
+   * modified the row. The node where the schema change originated sends such rows instead.
    */
   scanFrom: number;
   /**
    * Whether the table still has to be scanned for rows that were written before the sidecar began
-   * to record its changes.
+   * to record writes to the table.
    */
   hasOwnRows: boolean;
   /**
@@ -65,13 +65,13 @@ export interface Tracked {
   stopped: string | null;
 }
 
-/** All tracked objects. */
+/** Loads the sidecar's stored state for each schema object (table, index and so on). */
 export function loadTracked(file: AppFile): Tracked[] {
   const rows = file.all<[string]>(`SELECT state FROM ${OBJECTS}`);
   return rows.map(([state]) => JSON.parse(state) as Tracked);
 }
 
-/** Saves a tracked object. Needs the write lock. */
+/** Saves the sidecar's state for one schema object. The caller must hold the write lock. */
 export function saveTracked(file: AppFile, tracked: Tracked): void {
   const sql = `INSERT INTO ${OBJECTS} VALUES (?, ?)
     ON CONFLICT DO UPDATE SET state = excluded.state WHERE state != excluded.state`;
@@ -108,7 +108,10 @@ export function forgetVersions(file: AppFile, slot: number): void {
   for (const table of [VERSIONS, WAITING]) file.run(`DELETE FROM ${table} WHERE slot = ?`, slot);
 }
 
-/** Deletes all stored state of an object. Its capture triggers must already have been dropped. */
+/**
+ * Deletes the sidecar's stored state for a schema object. If the object is a table, the caller must
+ * first drop the triggers that record writes to it.
+ */
 export function forget(file: AppFile, { slot }: Tracked): void {
   forgetVersions(file, slot);
   for (const table of [LOG, OBJECTS]) file.run(`DELETE FROM ${table} WHERE slot = ?`, slot);

@@ -147,7 +147,7 @@ function replacedRows(file: AppFile, table: Captured): { create: string[]; log: 
   };
 }
 
-/** For each unique index, a condition that finds the row with the same values as NEW. */
+/** For each unique index, builds a SQL condition that finds conflicts with a trigger's NEW row. */
 function uniqueConditions(file: AppFile, table: string, names: ReadonlySet<string>): string[] {
   const indexes = `SELECT name, coalesce(sql, '') FROM ${BUILT_IN}.pragma_index_list(?)
     JOIN sqlite_schema USING (name)

@@ -26,7 +26,7 @@ import { tick } from './tick.suite.ts';
 import { timeout } from './timeout.suite.ts';
 import { transfer } from './transfer.suite.ts';
 
-/** All script commands, by name. */
+/** The commands that the test scripts in src/raft/testdata can use, by name. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   'add-node': addNode,
   'add-nodes': addNodes,

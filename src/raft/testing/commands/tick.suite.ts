@@ -1,6 +1,6 @@
 import type { Command } from '../script.suite.ts';
 
-/** `tick n1 [100]`: advances the time by the given milliseconds and ticks this node. */
+/** `tick NODE [MS]`: advances the time by MS milliseconds, then runs the node's due timers. */
 export const tick: Command = (cluster, words) => {
   cluster.now += Number(words.plain[1] ?? 0);
   cluster.tick(words.word(0));
