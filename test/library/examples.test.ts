@@ -78,7 +78,6 @@ for (const [{ place, code }, isRemote] of examples.flatMap((example) => [
     const context: Context = { ...quorlite, connect, db, other, toLibsql };
     await context.db.execute(TABLE);
     await prepare(context.db);
-    await cluster.catalogApplied();
     const file = join(cluster.root, `${place.replaceAll(/\W/g, '-')}.ts`);
     const names = [...Object.keys(context), 'onlyLarge', 'folder', 'signal'].join(', ');
     writeFileSync(file, `export async function run({ ${names} }) {\n{\n${code}\n}\n}\n`);
