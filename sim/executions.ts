@@ -67,8 +67,8 @@ export class Executions {
   }
 
   /**
-   * Executes one request of a multi-request transaction. `step.op` describes the transaction as a
-   * whole, and is null in all requests but the last.
+   * Executes one request of a multi-request transaction. Only the last request has a `step.op`.
+   * It is the simulated operation that the whole transaction performs.
    */
   step(step: Step, deadline: number): Uint8Array | null {
     const { op } = step;

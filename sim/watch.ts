@@ -92,7 +92,7 @@ export interface RecoveredState {
  */
 export interface Invariant {
   readonly id: string;
-  /** Called when the node passes a write to its journal. `node.submitted` still lacks the write. */
+  /** Called when the node passes a write to its journal. `node.submitted` is updated later. */
   onWrite?(world: World, node: WatchedNode, journalWrite: JournalWrite): void;
   /** Called when the journal reports a write as durable. `node.durable` already includes it. */
   onDurable?(world: World, node: WatchedNode, write: Write): void;

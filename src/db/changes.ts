@@ -147,7 +147,10 @@ export class Changes {
     return Number.isFinite(oldest) ? oldest : 0;
   }
 
-  /** Asks where a new subscriber starts. A witness does not know where transactions end. */
+  /**
+   * Asks another node for the log index at which a new subscription starts. This is needed if this
+   * node stores no data, because it then cannot tell where the last transaction ends.
+   */
   async #newest(): Promise<Index> {
     for (const to of this.#others) {
       const part = await this.#ask(to, NEWEST);

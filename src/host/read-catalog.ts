@@ -55,7 +55,7 @@ async function catchUp(machine: Machine, { storage, snapshots }: StoredNode): Pr
   const entries = restored.entries.filter(({ index }) => index > machine.applied);
   const through = entries.at(-1)?.index ?? machine.applied;
   const normal = entries.filter(({ kind }) => kind === 'normal');
-  if (!machine.apply(normal, through)) throw incomplete('the stored list is damaged');
+  if (!machine.apply(normal, through)) throw incomplete('a page of the database file is damaged');
 }
 
 function incomplete(reason: string): QuorliteError {

@@ -7,8 +7,8 @@ import { PAGE_BYTES } from './base-file.ts';
 import { RangeWriter, applyRanges, endOfRanges } from './ranges.ts';
 
 /**
- * Memory for three pages: `OLD`, `NEW` and `RESULT`. The pages before and after `RESULT` are left
- * unused, so that tests can detect out-of-bounds writes.
+ * Memory for the pages `OLD`, `NEW` and `RESULT`, and for some spare pages. The spare pages
+ * surround `RESULT`, so that tests can detect out-of-bounds writes.
  */
 const memory = new SharedArrayBuffer(6 * PAGE_BYTES);
 const pages = Buffer.from(memory);

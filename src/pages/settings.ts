@@ -38,7 +38,7 @@ export const WRITER_SETTINGS: FixedSettings = fix({
  */
 export const DETACHED_SETTINGS: FixedSettings = fix({
   ...COMMON,
-  // In this mode, SQLite checks before each transaction whether the file has changed.
+  // With normal locking, SQLite checks before each transaction whether the file has changed.
   locking_mode: ['normal'],
   journal_mode: ['truncate'],
   // SQLite drops all temporary tables when `temp_store` changes. We trigger that by briefly

@@ -4,8 +4,8 @@
  * report no possible data loss.
  *
  * A power loss can drop any of the unsynced changes. If there are few, the test tries dropping
- * every subset. Otherwise, for each change, it tries four cases: dropping only that change, all
- * other changes, all earlier changes, or that change and all later ones.
+ * every subset. Otherwise it tries dropping each single change, keeping each single change, and
+ * dropping every prefix and every suffix of the list of changes.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

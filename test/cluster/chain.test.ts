@@ -121,7 +121,6 @@ describe('a database on a chain', () => {
     const tail = await find(2, 'watched');
     const { databases } = cluster.node(0);
     await databases.configure('watched', { sinks: { out: { url: 'file:out' } } }, MS);
-    await Promise.all([1, 2].map((at) => cluster.node(at).databases.list(MS)));
     const end = new AbortController();
     const sinks = [0, 1, 2].map((at) => {
       const options = { directory: `${cluster.root}/sink-${at}`, own: null, logger: silentLogger };
@@ -142,7 +141,8 @@ describe('a database on a chain', () => {
       const order = [`n${head + 1}`, 'n3'];
       await databases.configure('watched', { chain: { order } }, MS);
       await ordered('watched', order.join(' '));
-      // A former head delivers until its next check, and could take the row from the new head.
+      // The former head keeps running the sink for a moment. Wait until it has stopped, so that the
+      // row inserted below is written to the file of the new head.
       await until('only the head to deliver', () =>
         sinks.every(({ status }, at) => (status !== null) === (at === head)) ? true : null,
       );

@@ -144,7 +144,7 @@ function writeCluster(out: Exposition, node: NodeReport): void {
   );
   out.counter(
     'quorlite_chain_version_queries_total',
-    'Requests that asked the last node of a replication chain which data version is committed.',
+    'Requests for the committed data version, sent to the last node of a replication chain.',
     measures.versionQueries,
   );
   out.gauge(

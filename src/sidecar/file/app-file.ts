@@ -94,7 +94,8 @@ export class AppFile implements Disposable {
   /**
    * Runs `work` in a write transaction.
    *
-   * @throws {QuorliteError} `locked` when the application keeps the write lock; `disk-full`, `disk`
+   * @throws {QuorliteError} `locked` if the application keeps the write lock, `disk-full` if there
+   *   is no space, or `disk` for any other I/O error
    */
   async write<T>(work: () => T): Promise<T> {
     await this.#lock();

@@ -150,7 +150,7 @@ export class Merge {
     cells: readonly Cell[],
   ): void {
     table.delete(key);
-    table.report(cells, 'deleted: this row had the same value in a UNIQUE column as a newer row');
+    table.report(cells, 'deleted: a newer row has the same value in a UNIQUE column');
     this.publish(table, { ...table.rowOf(key, null, time), hash: hash + 1 });
   }
 

@@ -20,7 +20,7 @@ export interface Match {
   readonly history: readonly Revision[];
   /** The revisions that have not been applied to the local database yet. */
   readonly newer: readonly Revision[];
-  /** Whether the application has changed the object since it last matched the cluster. */
+  /** Whether the application has changed this schema object since the last synchronization. */
   readonly isChanged: boolean;
 }
 
