@@ -67,8 +67,8 @@ export class Executions {
   }
 
   /**
-   * Executes one request of a multi-request transaction. Only the last request has a `step.op`.
-   * It is the simulated operation that the whole transaction performs.
+   * Executes one request of a multi-request transaction. `step.op` is the simulated operation that
+   * the whole transaction performs. It is set only in the last request.
    */
   step(step: Step, deadline: number): Uint8Array | null {
     const { op } = step;

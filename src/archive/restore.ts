@@ -26,7 +26,8 @@ export async function fetchBackup(
   const signal = AbortSignal.any([stopping, AbortSignal.timeout(plan.timeoutMs)]);
   try {
     const record = await readRecord(target, plan.name, signal);
-    // Do not fall back to the name without a timestamp, which may be a much older backup.
+    // `record` names the newest backup. If it is malformed, fail rather than download `plan.name`,
+    // which may be a much older backup.
     if (record === 'malformed') throw new Error(`${recordName(plan.name)} is malformed`);
     const stored = await target.get(record?.object ?? plan.name, signal);
     if (stored === null) throw new Error('there is no such backup');

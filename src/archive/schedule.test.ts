@@ -21,8 +21,9 @@ test('BackupSchedule.run() only warns if it cannot remove its temporary file', a
 });
 
 /**
- * Runs the schedule of node `self` until one backup has succeeded or failed, and returns the names
- * of the backups. Node `a` leads `main`. `record` is the content of the `.newest.json` of `main`.
+ * Runs the backup schedule on node `self` until one backup has succeeded or failed. Returns the
+ * names of the backup files. Node `a` is the leader of the `main` database. `record` is the initial
+ * content of the JSON file that identifies the newest backup of `main`.
  */
 async function backUpOnce(
   t: TestContext,

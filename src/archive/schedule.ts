@@ -52,8 +52,10 @@ interface Job {
 }
 
 /**
- * Periodically backs up the databases that have changed, one at a time. The leader of the main
- * database does this. That node may not have the data of a chain, so a chain's head backs it up.
+ * Periodically backs up the databases that have changed, one at a time. A chain-replicated database
+ * is backed up by the first node of its chain. All other databases are backed up by the leader of
+ * the `main` database.
+ *
  * Each backup is written to a local file before it is uploaded, so that a slow upload does not
  * block the database.
  */

@@ -1,8 +1,9 @@
 /**
- * A dummy database name, for calling table-valued functions in internal queries. A plain
- * `json_each` would refer to a client's table, if one had that name. `built_in.json_each` cannot
- * match a table, because the database does not exist. It still matches the function, because SQLite
- * ignores the database name for functions. The query must use a column of the function: otherwise,
- * a client request fails with "unknown database".
+ * The name of a database that does not exist. Internal queries use it as a prefix for table-valued
+ * functions, as in `built_in.json_each(...)`. Without the prefix, a user's table named `json_each`
+ * would hide the function. The prefix works because SQLite ignores database names for functions.
+ *
+ * A query that runs as a client request must use at least one column of the function's result.
+ * Otherwise, it fails with "unknown database".
  */
 export const BUILT_IN = 'built_in';

@@ -74,7 +74,8 @@ export class FollowedDatabases {
       if (record.settings.protocol === 'chain' && !mayBeMine) node.keepAwake(record.id, group);
       // A database has no name while it is being created. Creation includes an integrity check,
       // which the configured limits might interrupt, so use the default limits until it is done.
-      // Changes must already be recorded: a node that sees the name first can forward a write here.
+      // Apply all other settings at once, because a forwarded write can arrive before this node
+      // learns that the creation is done.
       const { maxBytes, statementTimeoutMs } =
         record.name === null ? DEFAULT_SETTINGS : record.settings;
       node.limit(record.id, { ...record.settings, maxBytes, statementTimeoutMs });
@@ -100,9 +101,11 @@ export class FollowedDatabases {
   }
 
   /**
-   * Whether `node` is still joining a Raft database, and so does not know its members. A leaving
-   * node may have the only copy, or be needed to elect the first leader of a database that is being
-   * created. Aborted creations, whose `maker` is '', do not count.
+   * Whether `node` is still waiting to become a member of any Raft-replicated database. Databases
+   * whose creation was aborted (`maker` is '') are ignored.
+   *
+   * While this is true, `node` must not let other nodes leave the cluster. It cannot tell yet
+   * whether that database needs their data or their votes.
    */
   isJoining(node: DatabaseNode): boolean {
     return [...this.#byId.values()].some(({ record: { id, maker, settings } }) => {

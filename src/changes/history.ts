@@ -97,7 +97,8 @@ export class ChangeHistory {
     // Otherwise, the files would seem incomplete at the next startup and would be discarded.
     while (this.#saved < through && !(isEmpty && !isKept)) {
       const part = this.#recentFrom(0);
-      // The part may end inside a transaction that was added during this call. Save all of it.
+      // New transactions can arrive while this loop runs. If `part` ends in the middle of one,
+      // raise `through` so that the rest of that transaction is saved too.
       if (part.through > through && this.#continued.has(part.through)) through = this.#through;
       const isLast = part.through >= through;
       const isInTransaction = this.#continued.has(this.#saved);

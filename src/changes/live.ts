@@ -19,7 +19,10 @@ const PAUSE_MS = 20;
 /** Minimum delay between two runs of the same query. */
 const RERUN_DELAY_MS = 50;
 
-/** How long running queries wait for a node that has left its chain to join it again. */
+/**
+ * If this node drops out of the replication chain, live queries wait this long for it to rejoin
+ * before they fail.
+ */
 const REJOIN_MS = 60_000;
 
 /** Maximum number of queries that run concurrently. */

@@ -81,7 +81,10 @@ test('another node can ask for the changes after an entry that is not in the his
   assert.match(errors[1] ?? '', /^not-kept/);
 });
 
-/** Returns the `Changes` of a data node, and of a witness that asks it and has applied entry 9. */
+/**
+ * Returns the `Changes` objects of two simulated nodes: one that stores data, and a witness, which
+ * must fetch changes from the data node. By default, both have applied log entry 9.
+ */
 function withWitness(options: object): { readonly data: Changes; readonly witness: Changes } {
   let onAsked: (from: string, body: Uint8Array, to: Respond) => void;
   const common = {

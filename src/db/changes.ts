@@ -101,8 +101,8 @@ export class Changes {
       index = Math.max(index, part.through);
       if (part.records.length > 0) return unpackSome({ records: part.records, through: index });
       if (index > replica.applied) await this.#checkExists(index);
-      // The history ends before `applied` after an election or a membership change, and during a
-      // large transaction. A wait for `index + 1` would then return at once, in a busy loop.
+      // Wait for an entry that is not applied yet. `index` can be lower than `applied`, for example
+      // after an election. Waiting for `index + 1` would then return at once and cause a busy loop.
       const leftMs = deadline - clock.now();
       const asksAgain = own === null && index < applied && leftMs > ASK_AGAIN_MS;
       const waitMs = asksAgain ? ASK_AGAIN_MS : leftMs;
@@ -148,8 +148,8 @@ export class Changes {
   }
 
   /**
-   * Asks another node for the log index at which a new subscription starts. This is needed if this
-   * node stores no data, because it then cannot tell where the last transaction ends.
+   * Asks another node for the log index at which a new subscription starts. A node that stores no
+   * data must ask, because it cannot tell where the last transaction ends.
    */
   async #newest(): Promise<Index> {
     for (const to of this.#others) {
@@ -164,8 +164,9 @@ export class Changes {
     const { kept, replica, isClosed } = this.#options;
     const part = replica.damaged ? null : (kept?.read(index) ?? null);
     if (part === null || !isClosed()) return part;
-    // The log of a closed database still grows, and its copy uses the same indexes for new writes.
-    // A subscriber that resumed from such an index would skip those writes.
+    // This database is closed and is being replaced by a copy. Both logs keep growing, and use the
+    // same indexes for different entries. Do not advance `through` past the last change, or a
+    // subscriber that resumes on the copy would skip writes.
     return { ...part, through: part.records.at(-1)?.index ?? Math.min(index, part.through) };
   }
 
@@ -203,7 +204,8 @@ export class Changes {
       if (part === 'no-answer') silent.push(to);
       isAnyBehind ||= part === 'behind';
     }
-    // After the leader fails, a witness can be ahead of the nodes with data until they catch up.
+    // This node stores no data, and a node that does has not applied `index` yet. That node will
+    // catch up, so return no changes instead of an error.
     if (isAnyBehind && this.#options.kept === null) return { records: [], through: index };
     if (silent.length > 0) throw notReachable(index, silent);
     const oldest = this.#options.kept?.after ?? null;

@@ -21,7 +21,7 @@ export interface SinkPosition {
   /** The name of the sink. */
   readonly name: string;
   readonly url: string;
-  /** The stored position must be one of these. An empty string stands for no position. */
+  /** Save `to` only if the currently stored position is in this list. '' means none is stored. */
   readonly from: readonly string[];
   readonly to: string;
 }

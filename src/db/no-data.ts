@@ -64,8 +64,8 @@ export function outsideChain({ core }: Replica): QuorliteError {
 }
 
 /**
- * Whether the text alone shows that a statement only reads. A node outside a chain has no schema
- * with which to prepare the statement.
+ * Whether the SQL is a single SELECT or VALUES statement, and therefore read-only. This check is
+ * for nodes that have no copy of the database, and so cannot prepare the statement.
  */
 export function isSingleSelect({ sql }: Statement): boolean {
   return /^\s*(?:select|values)\b[^;]*(?:;\s*)?$/i.test(sql);

@@ -19,7 +19,7 @@ interface NodeState {
   damaged: boolean;
   /** The number of requests that are already waiting. */
   waiting?: number;
-  /** The group that is replacing the database. */
+  /** If the database is closed, the id of the database that replaces it. */
   closedBy?: number;
 }
 

@@ -327,7 +327,8 @@ export class ReadService {
     const { clock, rpc, replica } = this.#options;
     const timeoutMs = Math.max(1, Math.ceil(until.deadline - clock.now()));
     const { transaction = null, mayStayOpen = false } = request;
-    // A node outside a chain receives no entries, so it leaves the wait for `minIndex` to a member.
+    // Pass `minIndex` on if this node has not applied that log entry. This happens when the node is
+    // not a member of the replication chain: it receives no entries, so it cannot wait for one.
     const minIndex = request.minIndex > replica.applied ? request.minIndex : 0;
     const forwarded = { ...request, timeoutMs, transaction, mayStayOpen, minIndex };
     const body = encodeForwardedRead(forwarded);
@@ -378,7 +379,9 @@ export class ReadService {
       open.reject(damagedHere());
       return;
     }
-    // A closed chain lacks the writes to its replacement, so it cannot meet a staleness limit.
+    // If `closedBy` is set, another database replaces this one and receives all new writes. With
+    // chain replication, this node then cannot tell how stale its data is, so it must reject reads
+    // that set a staleness limit.
     const isBounded = replica.isChain && (request.freshnessMs > 0 || request.maxLag !== undefined);
     if (engine.closedBy !== 0 && (request.level !== 'none' || isBounded)) {
       open.reject(moved());

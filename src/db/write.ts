@@ -213,8 +213,9 @@ export class Writes {
     }
     const work = { ...write.work, statements: [] };
     const leaderDeadline = write.deadline;
-    // Always wait for the commit. The head of a chain may have been replaced without knowing it,
-    // and would report a rollback for a transaction that the new head has committed.
+    // Set `isEarly` to false, so that the reply comes only after this lookup has committed.
+    // Otherwise, an outdated head (first node) of a replication chain could reply on its own, and
+    // report a rollback for a transaction that the new head has committed.
     this.write(
       { ...write, work, transaction: null, leaderDeadline, isEarly: false },
       {

@@ -56,8 +56,9 @@ export function foundersIn({ members, voters }: Config): readonly Member[] {
 }
 
 /**
- * Returns the initial members for a new group whose data only `self` has. That node must be able to
- * lead the group, or the others would never receive the data. The head of a chain needs no vote.
+ * Returns the initial members for a new replication group whose data exists only on `self`. The
+ * other members get the data from the leader, so `self` must be able to lead. With Raft, it must be
+ * a voter. With chain replication, any node that stores data can lead.
  *
  * @throws {QuorliteError} `unavailable` if `self` cannot lead the group
  */

@@ -150,7 +150,7 @@ export class Groups {
     // If this node may have lost log entries, open the group so that the leader can resend them.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
     else if (this.#members.length > 0 && isOutdated(hosted, this.#members)) {
-      // Until the list is updated, old members cannot leave, and new ones cannot use the group.
+      // Update the group's member list now. An outdated list blocks nodes that join or leave.
       this.#alignTimer?.cancel();
       this.#alignTimer = this.#port.clock.after(0, () => this.#align());
     }

@@ -37,8 +37,8 @@ export class KeptChanges {
   }
 
   /**
-   * Discards an incomplete transaction whose last entry is `index`. The history must cover that
-   * entry, because a history that ends before the checkpoint is deleted at startup.
+   * Discards an incomplete transaction whose last log entry is `index`. The change history still
+   * advances to `index`. Otherwise, it could seem incomplete at the next startup and be deleted.
    */
   abandon(index: Index): void {
     this.#discard();

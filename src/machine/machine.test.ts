@@ -322,7 +322,7 @@ test('the change history survives a checkpoint right after an abandoned transact
   const before = group.log.length;
   group.append(group.finish().entries);
   group.elect(group.node(1), before + 2);
-  // The new leader abandons the transaction, but its own entry is not committed yet.
+  // The new leader has only part of the transaction in its log. `seal()` discards that part.
   group.leader.machine.seal();
   assert.equal(group.leader.persist(), before + 2);
   assert.equal(group.restart(1).machine.changes.read(0)?.records.length, 1);

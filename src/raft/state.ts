@@ -225,7 +225,7 @@ export class State {
       restored.applied >= mark.index,
       () => `The last applied entry ${restored.applied} is before the log's start at ${mark.index}`,
     );
-    // Any applied entry must have been committed. If the log ends earlier, entries were lost.
+    // Every applied entry was committed. If the log ends before `committed`, entries were lost.
     const told = Math.max(restored.commit, mark.index);
     const committed = Math.max(told, restored.applied);
     this.recovering = restored.recovering || committed > this.log.last;

@@ -167,7 +167,8 @@ export class Delivery {
         parts = [];
         const hasRoom = bytes < BATCH_BYTES && entries.length < sink.batchSize;
         if (hasRoom || transactions.isInTransaction) continue;
-        // Encode first. If that throws, the next attempt must read this batch again.
+        // Call `finish` before setting `#rest`. Otherwise, if `finish` threw, the next attempt
+        // would start from `#rest` and skip this batch.
         const batch = finish(record.index);
         if (at + 1 < records.length) this.#rest = { records: records.slice(at + 1), through };
         return batch;

@@ -65,7 +65,7 @@ test('run() restarts a sink that was given another position between two checks',
   const databases = {
     known: () => [{ id: 1, name: 'main', settings: { sinks: { out } } }],
     find: () => ({ changes, leader: () => ({ id: 'a' }) }),
-    // Saving would overwrite the new position.
+    // The sink must not save its position in this test. If it does, stop early so the test fails.
     saveSinkPosition: () => end.abort(),
   };
   const node = { id: 'a', databases } as unknown as RunningNode;

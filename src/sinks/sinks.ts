@@ -30,7 +30,7 @@ const OWN = 'cdc';
 
 interface Running {
   readonly key: string;
-  /** Whether the sink still exists, and nobody but this delivery has changed its position. */
+  /** Whether the sink still exists, and its stored position has been changed only by `delivery`. */
   readonly isCurrent: (info: DatabaseInfo | undefined) => boolean;
   readonly delivery: Delivery;
   readonly end: AbortController;
@@ -101,7 +101,7 @@ export class Sinks {
   }
 
   #follow(node: RunningNode, wanted: ReadonlyMap<string, readonly [DatabaseInfo, string]>): void {
-    // A delivery may have saved its position since `wanted` was read.
+    // Read the settings again, because the sink positions in `wanted` may be outdated by now.
     const known = new Map(node.databases.known().map((info) => [info.name, info]));
     for (const [id, running] of this.#running) {
       const [info, name = ''] = wanted.get(id) ?? [];
@@ -134,7 +134,8 @@ export class Sinks {
       place: { database: info.name, sinkId: `${info.id}/${name}`, directory },
       save: async (position, timeoutMs) => {
         if (!isCurrent(node.databases.known().find((known) => known.name === info.name))) return;
-        // The catalog checks again, because a user can change the sink while the save is in flight.
+        // A user can still change the sink after the check above. `saveSinkPosition` therefore
+        // saves only if the stored URL and position match `url` and `from`.
         const change = { id: info.id, name, url: sink.url, from: [saved, saving], to: position };
         saving = position;
         if (await node.databases.saveSinkPosition(change, timeoutMs)) saved = position;

@@ -66,7 +66,10 @@ test('a position is saved only if its sink and its database are still the same',
   const set = (sink: object | null) => databases.configure('a', { sinks: { out: sink } }, 20_000);
   const create = () => databases.create('a', 20_000, { sinks: { out } });
   const before = await create();
-  /** Starts and stops a delivery on a node with an outdated catalog. Returns the stored sink. */
+  /**
+   * Starts and stops the sink with the outdated settings in `before`, so that it tries to save its
+   * position. Returns the sink's settings as they are stored afterwards.
+   */
   const save = async (): Promise<unknown> => {
     await (await databases.find('a')).caughtUp(20_000);
     const known = t.mock.method(databases, 'known', () => [before]);

@@ -88,7 +88,8 @@ test('databases: renaming an empty database frees its old name', async () => {
   await databases.create('old', TIMEOUT_MS);
   await databases.rename('old', 'new', TIMEOUT_MS);
   await databases.create('old', TIMEOUT_MS);
-  // `list` waits for the catalog. `find` alone could return the database that had the name before.
+  // `list` waits until node 1 knows the latest database names. Without it, `find('old')` could
+  // return the database that was renamed to `new`.
   await cluster.node(1).databases.list(TIMEOUT_MS);
   for (const name of ['old', 'new']) {
     const found = await cluster.node(1).databases.find(name);

@@ -17,7 +17,7 @@ const ENDLESS = 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c)
 
 /** The timeout for endless statements. */
 const LIMIT_MS = 300;
-/** The timeout of requests with endless statements. `BOUNDED` fails a test long before it. */
+/** A request timeout that is never reached, because the test itself times out first. */
 const NEVER_MS = 3_600_000;
 const BOUNDED = { timeout: 120_000 };
 

@@ -21,8 +21,8 @@ async function voters(cluster: TestCluster, at: number): Promise<string> {
 }
 
 /**
- * Removes node n1 and stops it. Asserts that the leader keeps n1 until `resume` is called. If the
- * leader checks a second time whether n1 may leave, it has kept n1 the first time.
+ * Asks node n1 to leave the cluster, and asserts that the leader does not remove it yet. Then calls
+ * `resume`, which must unblock the removal, and waits until n1 has left and stopped.
  */
 async function removeFirst(
   { mock }: TestContext,
@@ -33,6 +33,7 @@ async function removeFirst(
   let isGone = false;
   const left = cluster.node(0).leaveCluster();
   const gone = left.then(() => cluster.stop(0)).finally(() => (isGone = true));
+  // The leader checks repeatedly whether n1 may leave. A second check means the first said no.
   await until('the leader to decide', () =>
     isGone || checks.calls.filter(({ result }) => result === true).length >= 2 ? true : null,
   );

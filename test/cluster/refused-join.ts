@@ -5,12 +5,13 @@ import { SystemClock } from '../../src/host/system.ts';
 import type { Packet } from '../../src/peer/transport.ts';
 import type { TestOptions } from './nodes.ts';
 
-/** If the error never arrives, the clock starts after this time, so that the test ends. */
+/** The longest that `timeoutAfter` waits for the expected error, so that a test cannot hang. */
 const REFUSAL_MS_MAX = 20_000;
 
 /**
- * Returns options for a node that gives up joining soon after an error that matches `refusal`. The
- * node's clock stands still until then, so it cannot time out before the error arrives.
+ * Returns options for a node whose attempt to join a cluster times out soon after it receives an
+ * error that matches `refusal`. The node's clock is frozen until that error arrives, so the attempt
+ * cannot time out too early.
  */
 export function timeoutAfter(t: TestContext, refusal: RegExp): TestOptions {
   let startMs = performance.now() + REFUSAL_MS_MAX;

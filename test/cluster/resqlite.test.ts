@@ -115,7 +115,8 @@ test('2,000 random statements leave equal files, while a node is killed and repl
 
   await until('the new voter', () => roleOf(added) === 'follower' || null);
   await client.send({ command: 'SELECT 1' });
-  // Stop the leader first, because only the leader is certain to have applied every command.
+  // Each node must apply every command before it stops. Only the leader is certain to have done so
+  // by now, so stop it first.
   for (const [at, address] of [...new Set([await findLeader(), ...nodes.keys()])].entries()) {
     const node = nodes.get(address) ?? assert.fail(address);
     node.signal('SIGTERM');

@@ -37,8 +37,8 @@ const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)
 test('the shell in a terminal: lines, completion, history and .quit', { skip }, async () => {
   await using terminal = await Terminal.start(['shell', url]);
   await terminal.shows('quorlite>');
-  // Send the tab with the text. If the shell read it together with the next text, it would treat
-  // the tab as pasted, and insert it.
+  // Send the tab, and wait for the echo before typing more. If the shell read the tab and later
+  // input at once, it would treat them as pasted text and insert a literal tab.
   await terminal.type('select na\t');
   await terminal.shows('select na');
   await terminal.type('me', 'Enter');

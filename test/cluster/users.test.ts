@@ -342,7 +342,7 @@ test('quorlite user: the examples in docs/security.md take effect on all nodes',
       '  everywhere: all\n',
   );
   assert.match(stdout, /^root .*\n.*: all\nThis is the first user: from now on, all clients must/);
-  // A node applies all changes to the users before it lists them.
+  // Wait until every node knows the new users. Listing the users forces a node to catch up.
   for (const url of cluster.urls) {
     await using root = connect({
       nodes: [url],

@@ -29,7 +29,7 @@ test('serve registers the leader in Consul, and /status shows the registration',
     return value === undefined ? null : (JSON.parse(value) as Record<string, string>);
   });
   assert.equal(registered, url);
-  // Consul has the value before the node receives Consul's response.
+  // Poll, because the node updates /status only after Consul has confirmed the registration.
   await until('the registration in /status', async () => {
     const status = await fetch(`${url}/status?key=disco.leader.api_addr`);
     return (await status.text()).trim() === JSON.stringify(url) || null;

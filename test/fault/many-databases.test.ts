@@ -9,7 +9,7 @@ import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 
 /** Run with `DATABASES=1000` to reproduce the figures in the README. */
 const COUNT = Number(process.env['DATABASES'] ?? 60);
-/** A measurement uses the default timeouts, and a longer idle period. */
+/** Whether this run is a benchmark. If so, it uses the default Raft timeouts and idles longer. */
 const IS_MEASURING = 'DATABASES' in process.env;
 
 /** The number of concurrent clients. */

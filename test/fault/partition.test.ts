@@ -120,7 +120,7 @@ isolatedTest({
       const state = await cluster.state(apart);
       return state !== null && state.leader === '' ? true : null;
     });
-    // The node has started one election, and starts another within two election timeouts.
+    // Give the cut-off node time to start another election. That takes up to two election timeouts.
     await pause(2.5 * ELECTION_MS);
     assert.deepEqual(await cluster.leader(lead.at, bridge), lead);
     await using load = await Load.start([cluster.url(lead.at), cluster.url(bridge)]);

@@ -48,7 +48,8 @@ before(async () => {
   folder = await mkdtemp(join(tmpdir(), 'quorlite-functions-'));
   functions = join(folder, 'mine.mjs');
   await writeFile(functions, MODULE);
-  // With two workers, a read that stalls for a second would be queued behind an endless read.
+  // One read worker is reserved for short reads, and a test blocks another with an endless read.
+  // The third runs ordinary reads that take long because the machine is busy.
   cluster = await LibraryCluster.start(3, { functions, readWorkers: 3 });
   await cluster.node(0).batch(SCHEMA);
 });

@@ -15,7 +15,10 @@ const ROLLBACK: Step = ['ROLLBACK', { kind: 'not', condition: { kind: 'autocommi
 
 const client = new Client();
 
-/** Runs a batch. Returns the outcome of its last step, and what became of its snapshot. */
+/**
+ * Runs a batch. Returns two words: the outcome of the last step, and the state of the snapshot that
+ * a read-only transaction holds between requests (`none`, `kept` or `released`).
+ */
 function run(...steps: readonly Step[]): Promise<string> {
   return runIn(null, steps);
 }

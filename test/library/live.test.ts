@@ -35,7 +35,7 @@ test('live() reports changes to a result, in-process and over HTTP', async () =>
   await db.batch([
     'CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT)',
     'CREATE TABLE other (a)',
-    // Live queries use SQLite's functions with these names.
+    // These tables must not hide the SQLite functions of the same names, which live queries use.
     ...['bytecode', 'tables_used', 'pragma_table_list'].map((name) => `CREATE TABLE ${name} (a)`),
     'CREATE VIEW short AS SELECT name FROM city WHERE length(name) < 5',
     "INSERT INTO city VALUES (1, 'Oslo')",

@@ -67,7 +67,8 @@ export class LibraryCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // One at a time, so that no leader waits for a successor that is also closing.
+    // Close the nodes one at a time. A closing leader hands leadership to another node, and would
+    // wait in vain if that node were closing too.
     for (const node of this.nodes) await node.close();
     await rm(this.root, { recursive: true, force: true });
   }

@@ -118,8 +118,8 @@ class Connection {
         // Prefer an earlier attempt's error, which is more informative than the timeout.
         if (last === null || !signal.aborted) last = error;
       }
-      // Large replies to other requests can make an id expire before it first reaches the chain. A
-      // new id is safe only if no attempt may have been applied.
+      // `forgotten` means that the server rejected the request's id as too old to check for
+      // duplicates. Retry with a new id, unless an earlier attempt may have been applied.
       const needsId = last.code === 'forgotten' && unknown === null;
       // Do not retry if no connection has ever succeeded, because the address is probably wrong.
       const mayRepeat = this.#hasConnected && (needsId || TRANSIENT.includes(last.code));

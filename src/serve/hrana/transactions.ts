@@ -17,12 +17,15 @@ const MAY_BEGIN = /\b(?:begin|savepoint)\b/i;
 const TRUE: Condition = { kind: 'and', conditions: [] };
 const FALSE: Condition = { kind: 'or', conditions: [] };
 
-/** Limits `Autocommit.steps`, because each step enlarges every later `autocommit` test. */
+/**
+ * Maximum number of conditional BEGIN, COMMIT or ROLLBACK statements that an `is_autocommit` test
+ * in a batch may depend on. The test is rewritten to an expression that grows with each of them.
+ */
 const CONDITIONAL_STEPS_MAX = 8;
 
 /** The transaction state at one position in a batch. */
 interface Autocommit {
-  /** Holds if no transaction is open. */
+  /** A condition that is true if no transaction is open. */
   readonly condition: Condition;
   /** The number of statements that `condition` refers to. */
   readonly steps: number;
@@ -161,7 +164,10 @@ function afterConditional(before: Autocommit, step: number, begins: boolean): Au
   return { condition, steps: before.steps + 1 };
 }
 
-/** Replaces each `autocommit` test in `condition`, because a read request cannot evaluate it. */
+/**
+ * Replaces each "is no transaction open?" test in `condition` with `autocommit.condition`. SQLite
+ * cannot answer that test, because a read request does not really run BEGIN, COMMIT or ROLLBACK.
+ */
 function settle(condition: Condition, autocommit: Autocommit): Condition {
   switch (condition.kind) {
     case 'autocommit':
