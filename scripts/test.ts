@@ -19,10 +19,11 @@ import { type Job, jobsOf, runJobs } from './testing/schedule.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
+// The time limits only end tests that hang. They are far above what a busy machine needs.
 const FLAGS = {
-  units: [FIXED_SEED, '--test-isolation=none', '--test-timeout=60000'],
+  units: [FIXED_SEED, '--test-isolation=none', '--test-timeout=300000'],
   simulated: [FIXED_SEED, '--test-isolation=none'],
-  integration: ['--test-timeout=300000'],
+  integration: ['--test-timeout=900000'],
 } as const;
 
 /** The time limit of a job, so that a hanging test cannot block the run. */

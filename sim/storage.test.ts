@@ -60,7 +60,14 @@ test('L12: a node that lost acknowledged entries must not vote', () => {
 
 /** All nodes repeatedly lose power at the same instant, while writes are in progress. */
 function blackout(seed: number): Plan {
-  const busy = { clients: 6, thinkMs: 20, compactBytes: 20_000, sync: 'background' } as const;
+  // With many clients and slow syncs, a power loss often interrupts a large write.
+  const busy = {
+    clients: 16,
+    thinkMs: 20,
+    syncMs: 20,
+    compactBytes: 20_000,
+    sync: 'background',
+  } as const;
   return planOf(seed, busy, (at) => [
     { kind: 'power-loss', at, downMs: 50, spreadMs: at % 3 === 0 ? 200 : 0, midSync: true },
   ]);

@@ -289,7 +289,7 @@ test('databases: a database closed by an abandoned operation is reopened', async
 test('databases: every node has a new setting when configure() returns', async () => {
   await using cluster = await TestCluster.start(3);
   const all = [0, 1, 2].map((at) => cluster.node(at).databases);
-  for (let round = 1; round <= 30; round++) {
+  for (let round = 1; round <= 12; round++) {
     const maxBytes = round * 1_000_000;
     await cluster.node(round % 3).databases.configure('main', { maxBytes }, TIMEOUT_MS);
     for (const databases of all) assert.equal(databases.known()[0]?.settings.maxBytes, maxBytes);

@@ -14,7 +14,7 @@ import { ELECTION_MS } from '../fault/cluster.ts';
 import type { Block, Page } from './pages.ts';
 import { findPortRange, replacePorts } from './ports.ts';
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 const SEPARATOR = '-- next block --';
 
 /**

@@ -10,7 +10,7 @@ import { isAcknowledged, numberIn, read, write } from './sql.ts';
  * At this link speed, one write takes several election timeouts, so a heartbeat queued behind it
  * would arrive too late. The CPUs stay mostly idle, so the link is the only bottleneck.
  */
-const MEGABITS = 3.5;
+const MEGABITS = 2.5;
 const BLOB_BYTES = 4 * 1024 * 1024;
 
 isolatedTest({

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/cli/ports.ts';
-import { loadNats } from '../../src/sinks/nats-target.ts';
+import { type Connection, loadNats } from '../../src/sinks/nats-target.ts';
 import { until } from '../cluster/nodes.ts';
 
 interface Message<Body> {
@@ -33,7 +33,9 @@ export class NatsServer implements AsyncDisposable {
 
   static async start(): Promise<NatsServer> {
     const [port = 0] = await findFreePorts(1);
-    return new NatsServer(port);
+    const server = new NatsServer(port);
+    await (await server.#connect()).close();
+    return server;
   }
 
   get url(): string {
@@ -48,8 +50,8 @@ export class NatsServer implements AsyncDisposable {
 
   /** Yields the messages of a stream from the beginning, waiting for each to arrive. */
   async *messages<Body>(stream: string): AsyncGenerator<Message<Body>> {
-    const { connect, jetstreamManager } = await loadNats();
-    const connection = await until('NATS', () => connect({ servers: this.url }).catch(() => null));
+    const { jetstreamManager } = await loadNats();
+    const connection = await this.#connect();
     try {
       const { streams } = (await jetstreamManager(connection)) as unknown as StreamReader<Body>;
       for (let seq = 1; ; seq++)
@@ -66,6 +68,11 @@ export class NatsServer implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#kill();
     rmSync(this.#directory, { recursive: true });
+  }
+
+  async #connect(): Promise<Connection> {
+    const { connect } = await loadNats();
+    return until('NATS', () => connect({ servers: this.url }).catch(() => null));
   }
 
   #spawn(): ChildProcess {

@@ -24,7 +24,6 @@ const leaderAddress = await addressOf(leaderAt);
 const leader = new ReflectionClient(leaderAddress);
 const follower = new ReflectionClient(await addressOf(followerAt));
 await db.databases.configure('main', { changes: true });
-await cluster.catalogApplied();
 after(async () => {
   leader[Symbol.dispose]();
   follower[Symbol.dispose]();

@@ -61,11 +61,6 @@ export class LibraryCluster implements AsyncDisposable {
     return Number(leader.id.slice(1)) - 1;
   }
 
-  /** Waits until every node has applied all changes to databases, their settings and users. */
-  async catalogApplied(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.databases.list()));
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
     // Close the nodes one at a time. A closing leader hands leadership to another node, and would
     // wait in vain if that node were closing too.
