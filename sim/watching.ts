@@ -204,6 +204,8 @@ export class Watch {
 
   /** Called when a node detects that its database is corrupted. */
   onDamaged({ number, watched }: Participant): void {
+    // The only member of a group has no copy to repair from, so it is allowed to keep running.
+    if (watched.hasCorruptPage && watched.core?.config.members.length === 1) return;
     if (watched.damaged) return;
     watched.damaged = true;
     this.count('damagesFound');
