@@ -14,7 +14,14 @@ export interface Plan {
 export const PROCESSES = 2;
 
 /** The folders that `npm test` searches for tests if the command line names no paths. */
-const FOLDERS: readonly string[] = ['src', 'sim', 'scripts', 'test/cluster', 'test/library'];
+const FOLDERS: readonly string[] = [
+  'src',
+  'sim',
+  'scripts',
+  'test/cluster',
+  'test/library',
+  'test/releases',
+];
 
 /** This flag selects the tests under `test/` that are not in `FOLDERS`. */
 const LONG = '--long';

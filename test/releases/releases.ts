@@ -1,0 +1,26 @@
+import { join } from 'node:path';
+
+/** A published release. Its programs must keep working, and its data must open. */
+export interface Release {
+  /** Also the name of its folder in `test/releases`. */
+  readonly version: string;
+  readonly commit: string;
+}
+
+/** All releases, oldest first. */
+export const RELEASES: readonly Release[] = [
+  { version: '0.1', commit: '92eb4b3be8feb2e4e888ee0e3705e4bee13ed24f' },
+  { version: '0.2', commit: 'fcaf265eac7e56bc99242efa1eda3e5fa1169d96' },
+];
+
+/** Returns the release with this version, or throws if there is none. */
+export function releaseOf(version: string): Release {
+  const release = RELEASES.find((known) => known.version === version);
+  if (release === undefined) throw new Error(`There is no release ${version} in releases.ts`);
+  return release;
+}
+
+/** Returns the absolute path of a file or folder that is kept for a release. */
+export function keptPath({ version }: Release, name: string): string {
+  return join(import.meta.dirname, version, name);
+}
