@@ -21,8 +21,13 @@ export class Program implements AsyncDisposable {
   stdout = '';
   stderr = '';
 
-  constructor(args: readonly string[], stdin = '') {
-    this.#child = spawn(process.execPath, [MAIN, ...args], { stdio: 'pipe' });
+  /** `script` runs in place of the CLI. */
+  constructor(
+    args: readonly string[],
+    stdin = '',
+    { script = MAIN, ...options }: { script?: string; cwd?: string; env?: NodeJS.ProcessEnv } = {},
+  ) {
+    this.#child = spawn(process.execPath, [script, ...args], { ...options, stdio: 'pipe' });
     this.#child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       this.stdout += text;
       for (const look of this.#watchers) look();

@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import * as fs from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+
+import { checkout } from '../../scripts/release/checkout.ts';
+import { ROOT } from '../../scripts/root.ts';
+import { type Ended, Program } from '../cluster/program.ts';
+import { RELEASES, type Release, releaseOf } from './releases.ts';
+
+const VERSION = process.env['TEST_RELEASE'];
+
+/**
+ * The package that the tests run: this checkout, which `npm test` builds. With `TEST_RELEASE=0.2`
+ * it is that release, which shows that the tests demand only what the release did.
+ */
+export const TESTED_ROOT: string =
+  VERSION === undefined ? ROOT : await checkout(releaseOf(VERSION).commit);
+
+/** The releases whose promises the tested package must keep. */
+export const TESTED_RELEASES: readonly Release[] =
+  VERSION === undefined ? RELEASES : [releaseOf(VERSION)];
+
+/**
+ * A user's temporary folder, in which the package is installed and `quorlite` is on the path.
+ * Disposing kills the processes that were started in it, and removes it.
+ */
+export class Project implements AsyncDisposable {
+  readonly directory: string = fs.mkdtempSync(join(tmpdir(), 'quorlite-release-'));
+  /** The environment of the processes that start from now on. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly #main: string;
+  readonly #started: Program[] = [];
+
+  /** `root` is a checkout with a built package. */
+  constructor(root: string = TESTED_ROOT) {
+    // In a checkout, `bin/quorlite.js` would run the sources instead of the build.
+    this.#main = join(root, 'dist/cli/main.js');
+    const bin = this.path('node_modules/.bin');
+    fs.mkdirSync(bin, { recursive: true });
+    fs.symlinkSync(root, this.path('node_modules/quorlite'));
+    const launcher = `#!/bin/sh\nexec node '${this.#main}' "$@"\n`;
+    fs.writeFileSync(join(bin, 'quorlite'), launcher, { mode: 0o755 });
+    fs.writeFileSync(this.path('package.json'), '{"type":"module"}');
+    const PATH = [bin, dirname(process.execPath), process.env['PATH']].join(delimiter);
+    // With NODE_TEST_CONTEXT, a program that uses `node:test` would report in a binary format.
+    this.env = { ...process.env, PATH, NODE_TEST_CONTEXT: undefined };
+  }
+
+  path(name: string): string {
+    return join(this.directory, name);
+  }
+
+  /** Imports an export path of the package, such as `quorlite/client`. */
+  async import<Module>(specifier: string): Promise<Module> {
+    const file = createRequire(this.path('package.json')).resolve(specifier);
+    return (await import(pathToFileURL(file).href)) as Module;
+  }
+
+  /** Starts `quorlite`, or the Node program `script`. */
+  start(args: readonly string[], stdin = '', script: string = this.#main): Program {
+    const program = new Program(args, stdin, { script, cwd: this.directory, env: this.env });
+    this.#started.push(program);
+    return program;
+  }
+
+  /** Like `start`, but waits for the exit and asserts that it reports success. */
+  async run(args: readonly string[], stdin = '', script?: string): Promise<Ended> {
+    const ended = await this.start(args, stdin, script).ended();
+    assert.equal(ended.code, 0, `${script ?? args.join(' ')}\n${ended.stdout}${ended.stderr}`);
+    return ended;
+  }
+
+  /** Sends SIGKILL to all processes at once, and waits for them to exit. */
+  async kill(): Promise<void> {
+    await Promise.all(this.#started.splice(0).map((program) => program[Symbol.asyncDispose]()));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    fs.rmSync(this.directory, { recursive: true, force: true });
+  }
+}
