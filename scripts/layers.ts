@@ -155,10 +155,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
   },
   // Assembles a node. Imports `serve` for the client listener, `archive` for backups, and
-  // `discovery` to find peers.
+  // `discovery` to find peers. Imports `sql` to split texts for the deprecated `openNode`.
   library: {
     imports: [
       'base',
+      'sql',
       'command',
       'changes',
       'result',
@@ -176,7 +177,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'peer',
     ],
   },
-  client: { imports: ['base', 'trace', 'command', 'changes', 'api'] },
+  // Imports `sql` to split texts for the deprecated `QuorliteClient`.
+  client: { imports: ['base', 'trace', 'sql', 'command', 'changes', 'api'] },
   // An example application of the `consensus` layer. Imports `execute` to decide which PRAGMAs are
   // allowed, and `serve` to run a gRPC server.
   resqlite: {

@@ -10,3 +10,9 @@ export type {
   ScalarFunction,
 } from './functions/exported.ts';
 export { open, type OpenOptions } from './library/open.ts';
+
+// The library of release 0.1.
+export { silentLogger } from './base/logger.ts';
+// oxlint-disable-next-line typescript/no-deprecated
+export { openNode } from './library/deprecated/node.ts';
+export type * from './library/deprecated/types.ts';

@@ -1,7 +1,7 @@
 import { QuorliteError } from '../base/errors.ts';
 import type { Statement } from '../command/command.ts';
 import { splitScript } from '../sql/splitter.ts';
-import { type Defaults, sqlRequestOf, type ReadOptions } from './options.ts';
+import { type Defaults, sqlRequestOf, type QueryOptions } from './options.ts';
 import type { SqlResponse, Port, SqlRequest } from './port.ts';
 import { doneOf } from './result.ts';
 import { Sql } from './sql.ts';
@@ -52,7 +52,7 @@ export class OpenTransaction {
    * @throws {StatementError} for the failed statement; this method does not roll back
    * @throws {QuorliteError} `transaction-ended`
    */
-  ask(statements: readonly Statement[], options: ReadOptions): Promise<SqlResponse> {
+  ask(statements: readonly Statement[], options: QueryOptions): Promise<SqlResponse> {
     const answer = this.#last.then(() => this.#run(statements, options));
     this.#last = answer.catch(() => {});
     return answer;
@@ -85,7 +85,7 @@ export class OpenTransaction {
     this.#state = 'ended';
   }
 
-  async #run(statements: readonly Statement[], options: ReadOptions): Promise<SqlResponse> {
+  async #run(statements: readonly Statement[], options: QueryOptions): Promise<SqlResponse> {
     if (this.lost !== null) throw this.lost;
     if (this.#state === 'ended') {
       const text = 'Cannot run the statement: an earlier statement has ended the transaction';
@@ -99,7 +99,7 @@ export class OpenTransaction {
 
   #question(
     statements: readonly Statement[],
-    options: ReadOptions,
+    options: QueryOptions,
     mayStayOpen: boolean,
   ): SqlRequest {
     const question = sqlRequestOf(statements, options, this.#defaults);

@@ -37,6 +37,15 @@ export interface ReadOptions extends CallOptions {
   readonly maxLag?: number;
 }
 
+/** A read consistency level, or `auto` as in rqlite. `connect` and `open` treat it as `weak`. */
+export type QueryLevel = ReadLevel | 'auto';
+
+/** The options that a query accepts. */
+export interface QueryOptions extends Omit<ReadOptions, 'level'> {
+  /** The read consistency level. Default: the value that the database was opened with. */
+  readonly level?: QueryLevel;
+}
+
 /** Default options for calls that do not override them. */
 export interface Defaults {
   readonly timeoutMs: number;
@@ -47,10 +56,15 @@ export interface Defaults {
 /** The defaults of a database that was opened without options. */
 export const DEFAULTS: Defaults = { timeoutMs: 30_000, integers: 'number', level: 'weak' };
 
+/** Returns the level at which a query runs. */
+export function readLevelOf(level: QueryLevel): ReadLevel {
+  return level === 'auto' ? 'weak' : level;
+}
+
 /** Builds the request that runs `statements` outside a transaction. */
 export function sqlRequestOf(
   statements: readonly Statement[],
-  options: ReadOptions,
+  options: QueryOptions,
   defaults: Defaults,
 ): SqlRequest {
   return {
@@ -58,7 +72,7 @@ export function sqlRequestOf(
     isAtomic: false,
     timeoutMs: options.timeoutMs ?? defaults.timeoutMs,
     bigints: (options.integers ?? defaults.integers) === 'bigint',
-    level: options.level ?? defaults.level,
+    level: readLevelOf(options.level ?? defaults.level),
     atLeastIndex: options.atLeastIndex ?? 0,
     maxStalenessMs: options.maxStalenessMs ?? 0,
     maxLag: options.maxLag,

@@ -1,4 +1,4 @@
-import type { CallOptions, ReadOptions } from './options.ts';
+import type { CallOptions, QueryOptions } from './options.ts';
 import type { AnyRow, Result } from './result.ts';
 import { Sql, sql, type TemplateValue } from './sql.ts';
 import type { Bindings } from './value.ts';
@@ -7,14 +7,14 @@ import type { Bindings } from './value.ts';
 export interface QueryCall {
   readonly how: 'execute' | 'query';
   readonly statement: Sql;
-  readonly options: ReadOptions;
+  readonly options: QueryOptions;
 }
 
 /** Runs the statement that was passed to `execute`, `query` or `get`. Rejects on any error. */
 export type RunQuery = (how: QueryCall['how'], given: QueryArguments) => Promise<Result>;
 
 /** Arguments of a query method: a tagged template, an `sql` value, or SQL text with parameters. */
-export type QueryArguments<Options = ReadOptions> =
+export type QueryArguments<Options = QueryOptions> =
   | readonly [strings: TemplateStringsArray, ...values: readonly TemplateValue[]]
   | readonly [statement: Sql, options?: Options]
   | readonly [text: string, parameters?: Bindings, options?: Options];
@@ -87,11 +87,11 @@ export class Queries {
 export function parseQueryCall(how: QueryCall['how'], given: QueryArguments): QueryCall {
   const [first] = given;
   if (typeof first === 'string') {
-    const [, bindings, options = {}] = given as [string, Bindings?, ReadOptions?];
+    const [, bindings, options = {}] = given as [string, Bindings?, QueryOptions?];
     return { how, statement: new Sql(first, bindings), options };
   }
   if (first instanceof Sql) {
-    const [, options = {}] = given as [Sql, ReadOptions?];
+    const [, options = {}] = given as [Sql, QueryOptions?];
     return { how, statement: first, options };
   }
   const [strings, ...values] = given as [TemplateStringsArray, ...TemplateValue[]];

@@ -113,11 +113,11 @@ export class Administration {
 }
 
 /** A node in the response of `/nodes`, which omits empty fields. */
-interface NodeDocument {
+export interface NodeDocument {
   readonly id: string;
   readonly api_addr?: string;
   readonly addr?: string;
-  readonly version: string;
+  readonly version?: string;
   readonly voter: boolean;
   readonly reachable: boolean;
   readonly leader: boolean;
@@ -134,6 +134,9 @@ interface VerificationDocument {
   }[];
 }
 
-function toNode({ api_addr: url = '', addr: peerAddress = '', ...node }: NodeDocument): NodeInfo {
-  return { error: '', ...node, url, peerAddress };
+/** Converts a node in the response of `/nodes` or `/leader`. */
+export function toNode(node: NodeDocument): NodeInfo {
+  const { id, api_addr: url = '', addr: peerAddress = '', version = '', error = '' } = node;
+  const { voter, reachable, leader } = node;
+  return { id, url, peerAddress, version, voter, reachable, leader, error };
 }

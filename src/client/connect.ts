@@ -1,11 +1,12 @@
-import { DEFAULTS, type Defaults } from '../api/options.ts';
+import { DEFAULTS, type Defaults, type QueryOptions, readLevelOf } from '../api/options.ts';
 import { Quorlite } from '../api/quorlite.ts';
 import { traced } from '../api/traced-port.ts';
 import { HttpPort } from './http-port.ts';
 import { Sender, type SenderOptions } from './sender.ts';
 
 /** The addresses of the cluster, and default options for calls. */
-export interface ConnectOptions extends Partial<Defaults>, Partial<SenderOptions> {
+export interface ConnectOptions
+  extends Partial<Omit<Defaults, 'level'>>, Pick<QueryOptions, 'level'>, Partial<SenderOptions> {
   /**
    * One or more node addresses: `http://host:port`, `https://host:port` or `host:port`. The client
    * discovers the remaining nodes.
@@ -21,7 +22,9 @@ export interface ConnectOptions extends Partial<Defaults>, Partial<SenderOptions
   readonly socketsMax?: number;
 }
 
-const SENDER_DEFAULTS = { discover: true, connectTimeoutMs: 2_000, socketsMax: 64 };
+/** The default options of the connections. */
+export const SENDER_DEFAULTS: Pick<SenderOptions, 'discover' | 'connectTimeoutMs' | 'socketsMax'> =
+  { discover: true, connectTimeoutMs: 2_000, socketsMax: 64 };
 
 /**
  * Connects to a remote cluster. Nothing is sent before the first call. Calls go to the leader and
@@ -40,7 +43,7 @@ export function connect(given: ConnectOptions): Quorlite {
   const options: ConnectOptions = { ...Object.fromEntries(defined), nodes: given.nodes };
   const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
   const port = traced(portTo(options), options.database ?? 'main');
-  return new Quorlite(port, { timeoutMs, integers, level });
+  return new Quorlite(port, { timeoutMs, integers, level: readLevelOf(level) });
 }
 
 /** Creates the low-level HTTP client that `connect` wraps. */

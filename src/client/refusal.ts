@@ -76,7 +76,8 @@ export function refusalOf({ status, text, error }: Answer): QuorliteError | null
   return new QuorliteError(code, textOf(text) || `The server responded with status ${status}`);
 }
 
-function knownCode(name: string): ErrorCode | null {
+/** Returns `name` if it is an error code, and null otherwise. */
+export function knownCode(name: string): ErrorCode | null {
   return Object.hasOwn(TRY_AGAIN, name) ? (name as ErrorCode) : null;
 }
 

@@ -33,6 +33,10 @@ export interface Task {
   readonly signal: AbortSignal | null;
   /** The `Idempotency-Key` header. Without it, the request may be executed more than once. */
   readonly key?: string;
+  /** If true, a request that may have been executed is not sent again: `unknown-outcome`. */
+  readonly isOnce?: boolean;
+  /** Returns the error that a response reports, or null. Default: judge by the HTTP status. */
+  readonly errorOf?: (answer: Answer) => QuorliteError | null;
   readonly headers?: Readonly<Record<string, string>>;
   /** Wait the full timeout for a slow node instead of trying another one. */
   readonly usesFullTimeout?: boolean;
@@ -125,10 +129,11 @@ export class Sender {
       if (this.#isClosed) throw doubt ?? new QuorliteError('stopping', 'The client is closed');
       const endpoint = this.#endpoints.pick(performance.now());
       const outcome = await this.#exchange(endpoint, task, { deadline, tries });
-      task.signal?.throwIfAborted();
-      const error = this.#classify(outcome, endpoint.url);
+      if (task.isOnce !== true) task.signal?.throwIfAborted();
+      const error = this.#classify(outcome, endpoint.url, task);
       if (error === null) return outcome as Answer;
       const isLost = outcome.kind === 'lost' || error.code === 'unknown-outcome';
+      if (isLost && task.isOnce === true) throw unknown(error);
       if (isLost && task.key !== undefined) doubt = unknown(error);
       const isRefused = outcome.kind === 'answered' && !mayTryAgain(error);
       const isUsedUp = outcome.kind !== 'unsent' && isStream(task.body);
@@ -177,7 +182,11 @@ export class Sender {
   }
 
   /** Returns the error of an attempt, or null on success, and updates which node to use next. */
-  #classify(outcome: ExchangeOutcome, url: URL): QuorliteError | null {
+  #classify(
+    outcome: ExchangeOutcome,
+    url: URL,
+    { errorOf = refusalOf }: Task,
+  ): QuorliteError | null {
     const now = performance.now();
     if (outcome.kind !== 'answered') {
       this.#endpoints.markDown(url, now);
@@ -185,7 +194,7 @@ export class Sender {
       const text = `${url.host} did not answer: ${cause.message}`;
       return new QuorliteError(timedOut ? 'timeout' : 'no-leader', text, { cause });
     }
-    const refusal = refusalOf(outcome);
+    const refusal = errorOf(outcome);
     if (refusal === null) {
       // Send the next request directly to the node that executed this one, usually the leader. That
       // saves another node from having to forward it.

@@ -65,6 +65,16 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
     },
   },
   {
+    name: '.level',
+    usage: `[${READ_LEVELS.join('|')}]`,
+    about: 'Like .consistency, but always print the level',
+    words: READ_LEVELS,
+    run: ({ session }, [word = session.level]) => {
+      session.level = choose('.level', word, READ_LEVELS);
+      session.write(`level ${session.level}\n`);
+    },
+  },
+  {
     name: '.mode',
     usage: '[MODE]',
     about: `Show or set the row format: ${ROW_MODES.join(', ')}; insert mode takes a table name`,
