@@ -51,10 +51,24 @@ test('HranaWriter tags every value with its type and writes integers as strings'
     { type: 'float', value: 1 },
     { type: 'float', value: 0.5 },
     { type: 'text', value: 'a"\u001e' },
-    { type: 'blob', base64: 'AQI=' },
+    { type: 'blob', base64: 'AQI' },
     { type: 'float', value: Infinity },
     { type: 'float', value: -Infinity },
   ]);
+});
+
+test('HranaWriter writes blobs of every length in base64 without padding', () => {
+  const blobs = [0, 1, 2, 3, 16, 32].map((length) => new Uint8Array(length).fill(0xfb));
+  const [result = ''] = written((writer) => {
+    writer.open(blobs.map((_, at) => ({ name: `c${at}`, type: 'BLOB', table: null })));
+    writer.row(new ValueRow(blobs));
+    writer.close(READ);
+  });
+  const { rows } = JSON.parse(result.slice('result '.length)) as { rows: { base64: string }[][] };
+  assert.deepEqual(
+    rows[0]?.map(({ base64 }) => base64),
+    blobs.map((blob) => Buffer.from(blob).toString('base64').replaceAll('=', '')),
+  );
 });
 
 test('HranaWriter writes change counts, error codes and skipped statements', () => {

@@ -150,7 +150,8 @@ export class HranaWriter implements RowsWriter {
       case TYPE.blob:
         json.ascii('{"type":"blob","base64":');
         source.locate(at);
-        json.base64(source.bytes, source.start, source.length);
+        // libSQL's Go client reads a blob with padding as NULL.
+        json.unpaddedBase64(source.bytes, source.start, source.length);
         break;
       default:
         json.ascii('{"type":"null"');

@@ -193,6 +193,13 @@ export class JsonBytes {
     this.#end = end;
   }
 
+  /** Appends bytes as a quoted base64 string without padding. */
+  unpaddedBase64(from: Uint8Array, start: number, length: number): void {
+    this.base64(from, start, length);
+    this.#end -= (3 - (length % 3)) % 3;
+    this.#bytes[this.#end - 1] = QUOTE;
+  }
+
   #copy(from: Uint8Array, first: number, last: number): void {
     const bytes = this.#bytes;
     const end = this.#end;
