@@ -92,7 +92,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
 
   // Imports `command` to send statements, and `access` for the types that describe users. Imports
   // `sql` to reject a statement that has a parameter placeholder inside a quoted string.
-  api: { imports: ['base', 'trace', 'sql', 'command', 'changes', 'access'] },
+  // Imports `storage` to sync the directory of a saved backup.
+  api: { imports: ['base', 'trace', 'sql', 'command', 'storage', 'changes', 'access'] },
 
   // Maintains the table that lists all databases. Imports `result` to read that table, and
   // `machine` to read it while the node is stopped. Imports `raft` and `host` to create replication

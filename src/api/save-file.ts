@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { open, rename, rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
 
+import { syncDirectorySoon } from '../storage/sync-directory.ts';
 import { LargeFile } from './large-file.ts';
 
 /** Matches the suffix of a temporary file that a crashed process left behind. */
@@ -23,8 +25,7 @@ export async function saveFile(
     const target = new LargeFile(unfinished);
     await pipeline(pieces, target, options);
     await rename(unfinished, file);
-    await using folder = await open(path.dirname(path.resolve(file)));
-    await folder.sync();
+    await promisify(syncDirectorySoon)(path.dirname(path.resolve(file)));
     return target.length;
   } catch (error) {
     await rm(unfinished, { force: true });

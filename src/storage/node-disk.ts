@@ -3,11 +3,12 @@ import fs from 'node:fs';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Disk, DiskFile, SyncDone } from './disk.ts';
 import { freeSlowly } from './free-slowly.ts';
+import { syncDirectory, syncDirectorySoon } from './sync-directory.ts';
 
 /** Files of at least this size are deleted in steps, to avoid stalling other disk operations. */
 const LARGE_BYTES = 8_388_608;
 
-/** A `Disk` backed by node:fs. Skips directory syncs on Windows, where NTFS journals metadata. */
+/** A `Disk` backed by node:fs. */
 export class NodeDisk implements Disk {
   /** Inode numbers of the open files, one element per open handle. */
   readonly #open: number[] = [];
@@ -63,32 +64,13 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectory(directory: string): void {
-    if (process.platform === 'win32') return;
-    attempt(`sync directory ${directory}`, () => {
-      const descriptor = fs.openSync(directory, 'r');
-      try {
-        fs.fsyncSync(descriptor);
-      } finally {
-        fs.closeSync(descriptor);
-      }
-    });
+    attempt(`sync directory ${directory}`, () => syncDirectory(directory));
   }
 
   syncDirectorySoon(directory: string, done: SyncDone): void {
-    if (process.platform === 'win32') {
-      setImmediate(() => done(null));
-      return;
-    }
-    const attempted = `sync directory ${directory}`;
-    fs.open(directory, 'r', (openError, descriptor) => {
-      if (openError) {
-        done(failure(attempted, openError));
-        return;
-      }
-      fs.fsync(descriptor, (syncError) => {
-        fs.close(descriptor, () => done(syncError ? failure(attempted, syncError) : null));
-      });
-    });
+    syncDirectorySoon(directory, (error) =>
+      done(error ? failure(`sync directory ${directory}`, error) : null),
+    );
   }
 
   freeBytes(path: string): number {
