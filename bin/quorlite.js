@@ -19,7 +19,12 @@ process.emitWarning = (warning, ...rest) => {
   if (!/^SQLite is an experimental/.test(warning)) emitWarning.call(process, warning, ...rest);
 };
 
-if (major > needed[0] || (major === needed[0] && minor >= needed[1])) {
+if (!isCheckout && !fs.existsSync(built)) {
+  fail(
+    'This copy of quorlite is not built. An installation from Git must be allowed to run ' +
+      'scripts: install it again without --ignore-scripts, or install the tarball of `npm pack`.',
+  );
+} else if (major > needed[0] || (major === needed[0] && minor >= needed[1])) {
   import(isCheckout ? source.href : built.href).catch(fail);
 } else {
   fail(

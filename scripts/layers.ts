@@ -15,7 +15,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   base: { imports: [], pure: true },
 
   // Layers import this one to find a file of the package, such as the module of a worker thread.
-  package: { imports: [] },
+  package: { imports: ['base'] },
 
   // Creates tracing spans if the application uses OpenTelemetry.
   trace: { imports: ['base'] },
@@ -38,7 +38,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Importing this layer loads the gRPC packages, so other layers do so only when gRPC is enabled.
   grpc: { imports: ['base', 'package'] },
   // Connects nodes to each other. Imports `grpc` to load the `.proto` file of the gRPC transport.
-  peer: { imports: ['base', 'raft', 'chain', 'tls', 'grpc'] },
+  peer: { imports: ['base', 'package', 'raft', 'chain', 'tls', 'grpc'] },
   // Imports `result` for the `RowSource` interface, which this layer implements to expose rows.
   engine: { imports: ['base', 'result'] },
   // Keeps multiple versions of each database page. Imports `storage` to write the pages to disk,
@@ -161,6 +161,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     imports: [
       'base',
       'sql',
+      'package',
       'command',
       'changes',
       'result',

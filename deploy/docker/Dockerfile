@@ -2,7 +2,8 @@
 FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
-RUN npm ci
+COPY scripts/node scripts/node
+RUN npm ci --ignore-scripts
 COPY . .
 # Keep only the files of the npm package, and its dependencies as pinned in package-lock.json.
 RUN npm pack \

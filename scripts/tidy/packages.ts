@@ -25,6 +25,7 @@ function checkEntries(repository: Repository): Finding[] {
 function checkVersions(repository: Repository): Finding[] {
   const { dependencies, devDependencies, optionalDependencies } = readManifest(repository);
   return Object.entries({ ...dependencies, ...devDependencies, ...optionalDependencies })
+    .filter(([, version]) => !version.startsWith('file:'))
     .filter(([, version]) => !/^\d+\.\d+\.\d+(?:-[\w.]+)?$/.test(version))
     .map(([name, version]) =>
       inManifest(repository, name, `pin one exact version instead of ${version}`),

@@ -58,3 +58,19 @@ test('sql rejects a nested fragment with named parameters', () => {
   const inner = new Sql('a = :a', { a: 1 });
   assert.throws(() => sql`SELECT ${inner}, ${2}`, { code: 'invalid-request' });
 });
+
+test('Sql accepts an interface as named parameters, and still rejects a Date', () => {
+  interface City {
+    readonly name: string;
+    readonly founded?: Date;
+  }
+  const city: City = { name: 'Oslo' };
+  assert.deepEqual(new Sql('SELECT :name', city).named, [['name', 'Oslo']]);
+  const refused = { code: 'invalid-request', message: /^Cannot store \[object Date\]/ };
+  const dated: City = { ...city, founded: new Date(0) };
+  assert.throws(() => new Sql('SELECT :founded', dated), refused);
+  // @ts-expect-error -- the compiler checks the values of an object literal
+  assert.throws(() => new Sql('SELECT :founded', { founded: new Date(0) }), refused);
+  // @ts-expect-error -- and those of an array
+  assert.throws(() => new Sql('SELECT ?', [new Date(0)]), refused);
+});

@@ -15,12 +15,14 @@ export class Sql implements Statement {
   /** @throws {QuorliteError} `invalid-request` when a value cannot be stored */
   constructor(sql: string, bindings: Bindings = []) {
     this.sql = sql;
-    ({ positional: this.positional, named: this.named } = bind(bindings, toStored));
+    ({ positional: this.positional, named: this.named } = bind(bindings as Given, toStored));
   }
 }
 
 /** A value or a SQL fragment that can be interpolated into a template. */
 export type TemplateValue = Parameter | Sql;
+
+type Given = readonly Parameter[] | Readonly<Record<string, Parameter>>;
 
 const NONE: Sql['named'] = [];
 

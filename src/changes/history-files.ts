@@ -47,7 +47,7 @@ export interface HistoryPart {
   readonly through: Index;
 }
 
-/** The storage location of a change history. */
+/** The storage location of a change history. @internal */
 export interface HistoryPlace {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -55,7 +55,10 @@ export interface HistoryPlace {
   readonly path: string;
 }
 
-/** The history files of one database. Their blocks cover a contiguous range of the log. */
+/**
+ * The history files of one database. Their blocks cover a contiguous range of the log.
+ * @internal
+ */
 export class HistoryFiles {
   readonly #place: HistoryPlace;
   #blocks: Block[] = [];

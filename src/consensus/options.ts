@@ -2,8 +2,9 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Address, NodeId } from '../base/ids.ts';
 import { type Logger, silentLogger } from '../base/logger.ts';
 import { VERSION } from '../base/version.ts';
-import type { OpenNodeOptions, SystemPorts } from '../host/open-node.ts';
+import type { OpenNodeOptions } from '../host/open-node.ts';
 import { PLAIN_PARTICIPATION } from '../host/participation.ts';
+import type { SystemPorts } from '../host/system.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** The options of `RaftNode.open`. */
@@ -40,6 +41,7 @@ export interface RaftNodeOptions {
 /**
  * Validates the options, fills in defaults, and converts them to options for `openNode`.
  * @throws {QuorliteError} `configuration`
+ * @internal
  */
 export function hostOptions(
   given: Omit<RaftNodeOptions, 'machine'>,

@@ -33,8 +33,6 @@ export type Declared = readonly FunctionDeclaration[] | string;
  */
 const LOAD_MS = 10_000;
 
-const DECLARING = programFile('functions/declaring');
-
 /**
  * Lists the functions that the module at `url` exports. A worker loads the module, because user
  * code must not block the main thread.
@@ -43,7 +41,7 @@ const DECLARING = programFile('functions/declaring');
  */
 export async function declareFunctions(url: string): Promise<FunctionsFile> {
   const workerData: DeclaringData = { url, module: loadModule() };
-  const worker = new Worker(DECLARING, { workerData });
+  const worker = new Worker(programFile('functions/declaring'), { workerData });
   const ended = new AbortController();
   const late = setTimeout(() => {
     ended.abort(`the module did not load within ${LOAD_MS / 1000} s`);

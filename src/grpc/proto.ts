@@ -5,8 +5,6 @@ import { loadSync, type PackageDefinition, type ServiceDefinition } from '@grpc/
 import { assert } from '../base/assert.ts';
 import { packageFile } from '../package/files.ts';
 
-const DIRECTORY = fileURLToPath(packageFile('proto'));
-
 /** Identifies a gRPC service that is defined in this package's `proto` directory. */
 export interface ServiceName {
   /** The path of the `.proto` file, such as `resqlite/raft.proto`. */
@@ -25,7 +23,7 @@ export interface ServiceName {
  */
 export function loadProtos(files: readonly string[]): PackageDefinition {
   const form = { keepCase: true, longs: String, enums: String, defaults: true, oneofs: true };
-  return loadSync([...files], { ...form, includeDirs: [DIRECTORY] });
+  return loadSync([...files], { ...form, includeDirs: [fileURLToPath(packageFile('proto'))] });
 }
 
 /**

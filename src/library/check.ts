@@ -2,7 +2,7 @@ import { isLoopback, isWildcard } from '../base/address.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
 import type { ServerTlsSettings } from '../tls/settings.ts';
-import type { GrpcSettings } from './servers.ts';
+import type { GrpcSettings } from './server-settings.ts';
 import type { NodeSettings } from './start-node.ts';
 
 /**

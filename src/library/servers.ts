@@ -3,37 +3,11 @@ import type { Address, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import { VERSION } from '../base/version.ts';
 import type { NodeDatabases } from '../catalog/databases.ts';
-import {
-  DEFAULT_HTTP_LIMITS,
-  HttpServer,
-  type HttpServerOptions,
-  type WriteQueueOptions,
-} from '../serve/server.ts';
+import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../serve/server.ts';
 import { HTTP_PROTOCOLS, TlsAcceptor } from '../tls/acceptor.ts';
 import { CredentialStore } from '../tls/credentials.ts';
-import type { ServerTlsSettings } from '../tls/settings.ts';
 import { connectionsPossible } from './open-files.ts';
-
-/** Settings of the HTTP server that clients connect to. */
-export interface HttpSettings {
-  readonly listen: Address;
-  /** The address advertised to clients and other nodes; null for the bound address. */
-  readonly advertise: Address | null;
-  /** Names to accept in the `Host` header, besides the hosts in `listen` and `advertise`. */
-  readonly allowHosts: readonly string[];
-  /** The allowed CORS origin; `*` allows all origins, null allows none. */
-  readonly allowOrigin: string | null;
-  /** Maximum size of a request body. */
-  readonly bodyBytesMax: number;
-  /** Allows listening on a non-loopback address without authentication. */
-  readonly allowAnonymous: boolean;
-  readonly writeQueue: WriteQueueOptions;
-  /** TLS settings; null for no encryption. */
-  readonly tls: ServerTlsSettings | null;
-}
-
-/** Settings of the gRPC server that clients connect to. */
-export type GrpcSettings = Omit<HttpSettings, 'allowOrigin' | 'writeQueue'>;
+import type { GrpcSettings, HttpSettings } from './server-settings.ts';
 
 /** The running servers that a node's clients connect to. HTTP and gRPC are both optional. */
 export interface Servers {

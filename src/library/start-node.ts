@@ -13,6 +13,7 @@ import type { Discovery } from '../discovery/discovery.ts';
 import { type DiscoveryOptions, parseDiscovery } from '../discovery/parse.ts';
 import { keepReporting } from '../discovery/reporting.ts';
 import { PLAIN_PARTICIPATION } from '../host/participation.ts';
+import { checkPackageFiles } from '../package/files.ts';
 import type { Sidecar } from '../sidecar/sidecar.ts';
 import { readCdcConfig } from '../sinks/cdc-config.ts';
 import { Sinks } from '../sinks/sinks.ts';
@@ -21,7 +22,8 @@ import type { PeerTlsSettings } from '../tls/settings.ts';
 import { authenticatesPeers } from './check.ts';
 import { guide } from './guide.ts';
 import { guardOf } from './join-guard.ts';
-import { type GrpcSettings, type HttpSettings, type Servers, startServers } from './servers.ts';
+import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+import { type Servers, startServers } from './servers.ts';
 
 /** The settings of a node and its servers. If `http` is null, no HTTP server is started. */
 export interface NodeSettings extends Omit<
@@ -80,6 +82,7 @@ export interface StartedNode extends RunningNode {
  * @throws {QuorliteError} any error of `openNode`, or `configuration` if a certificate is invalid
  */
 export async function startNode(settings: NodeSettings): Promise<StartedNode> {
+  checkPackageFiles('open the database');
   const { logger, auth, sidecar } = settings;
   const users = new Users(auth === null ? [] : readAuthFile(auth));
   const archive = new Archive(settings, process.env);

@@ -45,8 +45,6 @@ export interface WorkerData {
   readonly functions: string | null;
 }
 
-const WORKER = programFile('machine/worker');
-
 /** Runs the long reads and writes of one database on workers. Writes have a dedicated thread. */
 export class ThreadedWork implements LongWork {
   readonly #readers: Threads<LongRead, Uint8Array, WorkerData>;
@@ -65,7 +63,7 @@ export class ThreadedWork implements LongWork {
   }) {
     const { versions, main, directory, functions, clock, readWorkers, slots } = options;
     const common = {
-      url: WORKER,
+      url: programFile('machine/worker'),
       clock,
       slots,
       reportsStart: true,

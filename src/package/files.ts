@@ -1,5 +1,12 @@
-/** The package's root directory. This code is two levels below it, in both `src` and `dist`. */
-const ROOT = new URL('../../', import.meta.url);
+import { existsSync } from 'node:fs';
+
+import { QuorliteError } from '../base/errors.ts';
+
+/**
+ * The URL of this module, which is two levels below the package's root in both `src` and `dist`. In
+ * an application's bundle it is the URL of the bundle, or undefined if that is CommonJS.
+ */
+const HERE = import.meta.url as string | undefined;
 
 /** The modules that run as a process or a worker thread. Each is an entry point of the build. */
 export const PROGRAMS = [
@@ -10,9 +17,28 @@ export const PROGRAMS = [
   'sidecar/worker',
 ] as const;
 
-/** Returns the URL of a file in this package. `path` is relative to the package's root. */
+/**
+ * Checks that this code runs from the installed package. A bundler copies the code, but not the
+ * files that it opens later. `attempted` completes "Cannot …" in the message.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export function checkPackageFiles(attempted: string): void {
+  if (HERE?.startsWith('file:') && existsSync(programFile('machine/worker'))) return;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot ${attempted}: the files of the quorlite package are missing, probably because its ` +
+      'code is in a bundle. Install quorlite beside the bundle, and keep it external: ' +
+      '--external:quorlite for esbuild, ssr.external for Vite, serverExternalPackages for Next.js',
+  );
+}
+
+/**
+ * Returns the URL of a file in this package. `path` is relative to the package's root. Do not call
+ * it while a module loads: in a bundle it may throw, and `checkPackageFiles` must report that.
+ */
 export function packageFile(path: string): URL {
-  return new URL(path, ROOT);
+  return new URL(`../../${path}`, HERE);
 }
 
 /**
@@ -21,6 +47,6 @@ export function packageFile(path: string): URL {
  * the built files start faster and are what users run.
  */
 export function programFile(name: (typeof PROGRAMS)[number]): URL {
-  const isSource = import.meta.url.endsWith('.ts') && process.env['QUORLITE_TEST_BUILT'] !== '1';
+  const isSource = HERE?.endsWith('.ts') && process.env['QUORLITE_TEST_BUILT'] !== '1';
   return packageFile(isSource ? `src/${name}.ts` : `dist/${name}.js`);
 }

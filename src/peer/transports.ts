@@ -1,5 +1,6 @@
 import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
+import { checkPackageFiles } from '../package/files.ts';
 import { type TcpOptions, TcpTransport } from './tcp.ts';
 import type { Transport } from './transport.ts';
 
@@ -32,6 +33,7 @@ export async function loadTransport(
     throw new QuorliteError('configuration', text);
   }
   if (name === 'tcp') return (options) => new TcpTransport(options);
+  if (name === 'grpc') checkPackageFiles('use the transport grpc');
   const tunnel =
     name === 'grpc'
       ? (await import('./grpc.ts')).GRPC_TUNNEL

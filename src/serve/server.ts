@@ -6,6 +6,7 @@ import { formatAddress, parseAddress } from '../base/address.ts';
 import type { Address } from '../base/ids.ts';
 import { listenError, malformedAddress } from '../base/listen-error.ts';
 import type { Logger } from '../base/logger.ts';
+import type { WriteQueueOptions } from '../command/write-queue-options.ts';
 import type { Databases } from '../db/databases.ts';
 import type { BackupCounts } from '../db/report.ts';
 import type { TlsAcceptor } from '../tls/acceptor.ts';
@@ -45,7 +46,6 @@ import { Router } from './http/router.ts';
 import type { StatusSources } from './http/status.ts';
 import { tracedRoutes } from './http/traced-routes.ts';
 import { userRoutes } from './http/user-routes.ts';
-import type { WriteQueueOptions } from './http/write-queue.ts';
 import { WriteQueues } from './http/write-queues.ts';
 import { InFlight } from './in-flight.ts';
 import type { MonitoringSources } from './monitoring/metrics.ts';
@@ -53,7 +53,7 @@ import { ProcessMeasures } from './monitoring/process-measures.ts';
 import { RequestMeasures } from './monitoring/requests.ts';
 
 export { DEFAULT_HTTP_LIMITS, type HttpLimits } from './http/limits.ts';
-export { DEFAULT_WRITE_QUEUE, type WriteQueueOptions } from './http/write-queue.ts';
+export { DEFAULT_WRITE_QUEUE } from './http/write-queue.ts';
 
 /** The settings and dependencies of the HTTP server. */
 export interface HttpServerOptions extends GateOptions {

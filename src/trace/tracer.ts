@@ -84,8 +84,10 @@ export function loadTracer(): Tracer | null {
 }
 
 function load(): Tracer | null {
+  // A CommonJS bundle has no `import.meta.url`.
+  const from = (import.meta.url as string | undefined) ?? __filename;
   try {
-    return new Tracer(createRequire(import.meta.url)('@opentelemetry/api') as typeof Api);
+    return new Tracer(createRequire(from)('@opentelemetry/api') as typeof Api);
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'MODULE_NOT_FOUND') return null;
     throw error;

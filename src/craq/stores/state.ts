@@ -54,7 +54,7 @@ export interface StateOptions {
   readonly defer?: (flush: () => void) => void;
 }
 
-/** Applies committed transactions to a `Store`, and reads objects from it. */
+/** Applies committed transactions to a `Store`, and reads objects from it. @internal */
 export class StoreState implements CommandState {
   applied = 0;
   readonly #store: Store;

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
-import { type WebSocket, WebSocketServer } from 'ws';
+import type { WebSocket } from 'ws';
 
 import { QuorliteError } from '../../base/errors.ts';
 import { transactionJson } from '../../changes/json.ts';
@@ -14,6 +14,7 @@ import { MAIN, namespaceIn, parseTarget, senderOf } from '../http/exchange.ts';
 import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
 import { answerPings } from '../pings.ts';
+import { socketServer } from '../socket-server.ts';
 import { checkReadsAll, Follower, type ChangeBatch } from './follower.ts';
 
 /** Maximum size of a client's message. It is small because the server ignores these messages. */
@@ -34,7 +35,7 @@ export interface ChangeSocketsOptions {
 /** Serves `GET /db/changes` over WebSocket, and sends one message for each transaction. */
 export class ChangeSockets {
   readonly #options: ChangeSocketsOptions;
-  readonly #server = new WebSocketServer({
+  readonly #server = socketServer({
     noServer: true,
     autoPong: false,
     clientTracking: false,

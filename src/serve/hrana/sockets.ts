@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
-import { type WebSocket, WebSocketServer } from 'ws';
+import type { WebSocket, WebSocketServer } from 'ws';
 
 import { type Access, accessOf } from '../../access/access.ts';
 import { QuorliteError } from '../../base/errors.ts';
@@ -23,6 +23,7 @@ import type { InFlight } from '../in-flight.ts';
 import { reportInternal } from '../internal-error.ts';
 import type { RequestMeasures } from '../monitoring/requests.ts';
 import { answerPings } from '../pings.ts';
+import { socketServer } from '../socket-server.ts';
 import { HranaSocket } from './socket.ts';
 import { readsOf, Stream } from './stream.ts';
 
@@ -61,7 +62,7 @@ export class HranaSockets {
 
   constructor(options: HranaSocketsOptions) {
     this.#options = options;
-    this.#server = new WebSocketServer({
+    this.#server = socketServer({
       noServer: true,
       autoPong: false,
       clientTracking: false,

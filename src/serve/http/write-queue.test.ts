@@ -6,11 +6,12 @@ import { Users } from '../../access/users.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import { recordingLogger } from '../../base/logger.suite.ts';
 import { WaitingReader } from '../../base/reader.ts';
+import type { WriteQueueOptions } from '../../command/write-queue-options.ts';
 import type { WriteRequest } from '../../db/request.ts';
 import { FakeDatabase, replyOf } from './fake-database.suite.ts';
 import { post, setUp } from './server.suite.ts';
 import { plainStatement } from './statements.ts';
-import { DEFAULT_WRITE_QUEUE, WriteQueue, type WriteQueueOptions } from './write-queue.ts';
+import { DEFAULT_WRITE_QUEUE, WriteQueue } from './write-queue.ts';
 
 const OK = '{"last_insert_id":1}';
 

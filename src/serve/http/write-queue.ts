@@ -6,24 +6,13 @@ import type { Reader } from '../../base/reader.ts';
 import type { Statement, Work } from '../../command/command.ts';
 import { checkWork, STATEMENTS_MAX, WORK_BYTES_MAX } from '../../command/limits.ts';
 import type { TableRights } from '../../command/table-rights.ts';
+import type { WriteQueueOptions } from '../../command/write-queue-options.ts';
 import type { Database } from '../../db/database.ts';
 import { replyFailure } from '../../result/failure.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../result/format.ts';
 import { mayBegin, mayEnd } from '../hrana/transactions.ts';
 import { requestKey } from '../idempotency.ts';
 import { errorsIn, resultsIn } from './results.ts';
-
-/** Batching options for queued writes, with rqlite's names and defaults. */
-export interface WriteQueueOptions {
-  /** Maximum number of queued requests. */
-  readonly capacity: number;
-  /** Maximum number of requests in a batch. */
-  readonly batchSize: number;
-  /** How long to wait for more requests before writing a batch that is not full. */
-  readonly timeoutMs: number;
-  /** Whether each batch runs as one transaction. */
-  readonly transaction: boolean;
-}
 
 /** The default options of a write queue. They match rqlite's. */
 export const DEFAULT_WRITE_QUEUE: WriteQueueOptions = {

@@ -1,7 +1,8 @@
 import type { Logger } from '../../base/logger.ts';
 import type { TableRights } from '../../command/table-rights.ts';
+import type { WriteQueueOptions } from '../../command/write-queue-options.ts';
 import type { Database } from '../../db/database.ts';
-import { WriteQueue, type WriteQueueOptions } from './write-queue.ts';
+import { WriteQueue } from './write-queue.ts';
 
 /** The name of the main database's queue in `/status`. rqlite uses it for its only queue. */
 const MAIN = '_default';

@@ -1,0 +1,86 @@
+import { execFile } from 'node:child_process';
+import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+
+import { listFiles } from '../../scripts/files.ts';
+import { ROOT } from '../../scripts/root.ts';
+
+/** In a Git worktree, `.git` is a file. A copy would make Git change the real repository. */
+const NOT_COPIED = /^(?:\.git$|test\/|sim\/|docs\/)/;
+
+/** Variables of the test run, and of a Git hook that may have started it. */
+const NOT_INHERITED = /^(?:QUORLITE_TEST_BUILT$|NODE_TEST_CONTEXT$|GIT_)/;
+
+/** Runs a program in `cwd`, and returns its output. The error of a failure contains the output. */
+export async function run(cwd: string, file: string, args: readonly string[]): Promise<string> {
+  const env = Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)),
+  );
+  try {
+    return (await promisify(execFile)(file, args, { cwd, env })).stdout;
+  } catch (cause) {
+    const { stdout, message } = cause as { stdout: string; message: string };
+    throw new Error(`${message}\n${stdout}`, { cause });
+  }
+}
+
+/**
+ * An application that has installed quorlite from a Git repository with the files of this checkout.
+ * npm takes the dependencies from its cache, which `npm ci` has filled.
+ */
+export class Installed implements AsyncDisposable {
+  /** A temporary folder. Nothing is installed in it or above it. */
+  readonly root: string;
+  readonly application: string;
+  readonly #repository: string;
+
+  constructor(root: string) {
+    this.root = root;
+    this.application = join(root, 'application');
+    this.#repository = join(root, 'repository');
+  }
+
+  /** Commits the files of this checkout to a new repository, and installs from there. */
+  static async fromGit(): Promise<Installed> {
+    const installed = new Installed(await mkdtemp(join(tmpdir(), 'quorlite-package-')));
+    try {
+      await installed.#commit();
+      await installed.#install();
+    } catch (error) {
+      await installed[Symbol.asyncDispose]();
+      throw error;
+    }
+    return installed;
+  }
+
+  /** Runs `npm pack` in the repository, and returns the folder with the unpacked tarball. */
+  async pack(): Promise<string> {
+    await symlink(join(ROOT, 'node_modules'), join(this.#repository, 'node_modules'));
+    const name = await run(this.#repository, 'npm', ['pack', '--silent']);
+    await run(this.root, 'tar', ['-xzf', join(this.#repository, name.trim())]);
+    return join(this.root, 'package');
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await rm(this.root, { recursive: true, force: true });
+  }
+
+  async #commit(): Promise<void> {
+    for (const file of listFiles(ROOT).filter((path) => !NOT_COPIED.test(path)))
+      await cp(join(ROOT, file), join(this.#repository, file));
+    const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
+    for (const args of [['init'], ['add', '.'], [...author, 'commit', '--no-gpg-sign', '-qm.']])
+      await run(this.#repository, 'git', args);
+  }
+
+  async #install(): Promise<void> {
+    await mkdir(this.application);
+    await writeFile(join(this.application, 'package.json'), '{ "type": "module" }');
+    const url = `git+${pathToFileURL(this.#repository).href}`;
+    const flags = ['--prefer-offline', '--no-audit', '--no-fund'];
+    await run(this.application, 'npm', ['install', ...flags, url]);
+  }
+}

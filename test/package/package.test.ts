@@ -1,0 +1,142 @@
+// Installs the package as a user does, and then runs, compiles and bundles programs that use it.
+
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { builtinModules } from 'node:module';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+
+import { build } from 'rolldown';
+
+import { ROOT } from '../../scripts/root.ts';
+import { VERSION } from '../../src/base/version.ts';
+import { LibraryCluster } from '../library/nodes.ts';
+import { Installed, run } from './installed.ts';
+
+const installed = await Installed.fromGit();
+after(() => installed[Symbol.asyncDispose]());
+const { application, root } = installed;
+const modules = join(application, 'node_modules');
+
+const { exports } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
+  exports: object;
+};
+const ENTRIES = Object.keys(exports)
+  .filter((path) => path !== './package.json')
+  .map((path) => `quorlite${path.slice(1)}`);
+
+/** Opens a node with both servers, and runs a read that is long enough to need a worker thread. */
+const OPENS = `import { open } from 'quorlite';
+  const servers = { http: { listen: '127.0.0.1:0' }, grpc: { listen: '127.0.0.1:0' } };
+  open({ directory: process.argv[2], ...servers }).then(async (db) => {
+    const { n } = await db.get(
+      'WITH t(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM t LIMIT 5e5) SELECT count(*) n FROM t');
+    await db.close();
+    console.log(n);
+  }, (error) => console.log(error.code, error.message));`;
+
+const REMEDY = /^configuration .*bundle.*--external:quorlite/;
+
+/** The layers whose types an application must not load. */
+const INTERNAL =
+  /quorlite\/dist\/(?:engine|pages|execute|machine|replica|db|catalog|serve|trace|sidecar)\/.*/g;
+
+test('An installation from Git has the same files as the tarball', async () => {
+  const [packed, fromGit] = [await installed.pack(), join(modules, 'quorlite')];
+  assert.deepEqual(filesIn(fromGit), filesIn(packed));
+  for (const file of filesIn(packed))
+    assert.ok(readFileSync(join(fromGit, file)).equals(readFileSync(join(packed, file))), file);
+  assert.ok(existsSync(join(packed, 'dist/console/index.html')));
+});
+
+test('An installation is smaller than 60 MB, and has no Node binary', () => {
+  const bytes = filesIn(modules).reduce((sum, file) => sum + statSync(join(modules, file)).size, 0);
+  assert.ok(bytes < 60e6, `${bytes} bytes`);
+  assert.equal(existsSync(join(modules, '.bin/node')), false);
+});
+
+test('The installed command and library run', async () => {
+  const version = await run(application, process.execPath, [
+    'node_modules/.bin/quorlite',
+    '--version',
+  ]);
+  assert.ok(version.includes(VERSION), version);
+  writeFileSync(join(application, 'opens.js'), OPENS);
+  assert.equal(await run(application, process.execPath, ['opens.js', 'data']), '500000\n');
+});
+
+for (const lib of ['es2024', 'es2024,dom']) {
+  test(`The types compile with the libraries ${lib}, and load no internal layer`, async () => {
+    const program = ENTRIES.map((name, at) => `export * as entry${at} from '${name}';`);
+    writeFileSync(join(application, 'types.ts'), program.join('\n'));
+    const flags = `--strict --noEmit --listFiles --module nodenext --lib ${lib} --types node`;
+    const loaded = await run(application, process.execPath, [
+      join(ROOT, 'node_modules/typescript/bin/tsc'),
+      ...flags.split(' '),
+      '--typeRoots',
+      join(ROOT, 'node_modules/@types'),
+      'types.ts',
+    ]);
+    assert.match(loaded, /quorlite\/dist\/library\/open\.d\.ts/);
+    assert.deepEqual(loaded.match(INTERNAL), null);
+    assert.doesNotMatch(loaded, /application\/node_modules\/(?!quorlite\/)|@types\/ws/);
+  });
+}
+
+for (const format of ['esm', 'cjs'] as const) {
+  for (const [place, folder] of Object.entries({ beside: application, without: root })) {
+    const bundled = `in a bundle (${format}) ${place} node_modules`;
+
+    test(`open() fails with the remedy ${bundled}, and creates nothing`, async () => {
+      const file = await bundle(OPENS, { format, folder });
+      assert.match(await run(folder, process.execPath, [file, 'unused']), REMEDY);
+      assert.equal(existsSync(join(folder, 'unused')), false);
+    });
+
+    test(`The gRPC transport fails with the remedy ${bundled}`, async () => {
+      const program = `import { loadTransport } from 'quorlite/transport';
+        loadTransport('grpc').catch((error) => console.log(error.code, error.message));`;
+      const file = await bundle(program, { format, folder });
+      assert.match(await run(folder, process.execPath, [file]), REMEDY);
+    });
+
+    test(`connect() works ${bundled}`, async () => {
+      await using cluster = await LibraryCluster.start(1);
+      const program = `import { connect } from 'quorlite/client';
+        const db = connect({ nodes: [process.argv[2]] });
+        db.get('SELECT 42 AS n').then(({ n }) => console.log(n)).finally(() => db.close());`;
+      const file = await bundle(program, { format, folder });
+      assert.equal(
+        await run(folder, process.execPath, [file, `http://${cluster.urls[0]}`]),
+        '42\n',
+      );
+    });
+  }
+}
+
+/**
+ * Bundles `program` and all its packages into one file in `folder`. With the platform `neutral`,
+ * rolldown behaves like esbuild: ESM output has no `require`, and CommonJS has no `import.meta`.
+ */
+async function bundle(
+  program: string,
+  { format, folder }: { readonly format: 'esm' | 'cjs'; readonly folder: string },
+): Promise<string> {
+  const input = join(application, 'bundled.js');
+  const file = join(folder, format === 'esm' ? 'bundle.mjs' : 'bundle.cjs');
+  writeFileSync(input, program);
+  await build({
+    input,
+    platform: 'neutral',
+    external: [/^node:/, ...builtinModules],
+    resolve: { mainFields: ['main'], conditionNames: ['node', 'import', 'require'] },
+    logLevel: 'silent',
+    output: { file, format, codeSplitting: false },
+  });
+  return file;
+}
+
+function filesIn(folder: string): string[] {
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return paths.filter((path) => statSync(join(folder, path)).isFile()).sort();
+}
