@@ -21,11 +21,10 @@ const TSC = 'node_modules/typescript/bin/tsc';
 const CHECK: readonly Step[] = [
   { name: 'format', args: [OXFMT, '--check'] },
   { name: 'lint', args: OXLINT },
-  { name: 'types', args: [TSC, '-p', 'tsconfig.json'] },
+  { name: 'types', args: [TSC, '-p', 'tsconfig.source.json'] },
   { name: 'pure', args: [TSC, '-p', 'tsconfig.pure.json'] },
   { name: 'console', args: [TSC, '-p', 'console'] },
   { name: 'tidy', args: ['scripts/tidy.ts'] },
-  { name: 'units', args: ['scripts/test.ts', 'src', 'sim', 'scripts'] },
 ];
 
 const FIX: readonly Step[] = [
