@@ -1,7 +1,7 @@
 // npm test: runs unit tests in two processes, and each integration test in a process of its own.
 //
 //   npm test                          unit and simulator tests, test/{cluster,library,releases}
-//   npm run test:long                 all other folders of test/
+//   npm run test:long                 all other tests in test/
 //   npm test -- src/raft              only the tests in the given folder or file
 //   npm test -- --test-only src/raft  flags go to `node --test`
 

@@ -12,6 +12,7 @@ const FILES = [
   'src/storage/disk.suite.ts',
   'test/cluster/kill.test.ts',
   'test/fault/power.test.ts',
+  'test/releases/upgrade.long.test.ts',
 ];
 
 const list = (path: string): string[] =>
@@ -40,7 +41,12 @@ test('planTests() with --long selects the integration tests that npm test leaves
   assert.deepEqual(planTests(['--long'], list), {
     simulated: [],
     units: [[], []],
-    integration: ['test/fault/power.test.ts'],
+    integration: ['test/fault/power.test.ts', 'test/releases/upgrade.long.test.ts'],
     flags: [],
   });
+});
+
+test('planTests() includes a long test when a path contains it', () => {
+  const { integration } = planTests(['test/releases'], list);
+  assert.deepEqual(integration, ['test/releases/upgrade.long.test.ts']);
 });

@@ -23,7 +23,10 @@ const FOLDERS: readonly string[] = [
   'test/releases',
 ];
 
-/** This flag selects the tests under `test/` that are not in `FOLDERS`. */
+/** Files in `FOLDERS` with this ending run only with `LONG`, or if a path includes them. */
+const LONG_FILE = '.long.test.ts';
+
+/** This flag selects the tests under `test/` that `npm test` leaves out. */
 const LONG = '--long';
 
 /** Matches the test files that use simulated time. They are CPU-heavy, but pass at any speed. */
@@ -41,7 +44,9 @@ export function planTests(
 ): Plan {
   const flags = args.filter((arg) => arg.startsWith('-') && arg !== LONG);
   const paths = args.filter((arg) => !arg.startsWith('-')).map(tidyPath);
-  const named = (paths.length === 0 ? FOLDERS : paths).flatMap((path) => list(path));
+  const named = (paths.length === 0 ? FOLDERS : paths)
+    .flatMap((path) => list(path))
+    .filter((file) => paths.length > 0 || !file.endsWith(LONG_FILE));
   const files = args.includes(LONG) ? list('test').filter((file) => !named.includes(file)) : named;
   const tests = [...new Set(files)].filter((file) => file.endsWith('.test.ts'));
   const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));

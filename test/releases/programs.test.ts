@@ -5,7 +5,7 @@
 // to $PORT + 15 are reserved for it. Modules that are not programs are in subfolders.
 
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync } from 'node:fs';
+import { cpSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { findFreePorts } from '../../src/cli/ports.ts';
@@ -16,7 +16,6 @@ const PORTS = 16;
 
 for (const release of TESTED_RELEASES) {
   const folder = keptPath(release, 'programs');
-  if (!existsSync(folder)) continue;
   const programs = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
   assert.notEqual(programs.length, 0);
   for (const { name } of programs) {

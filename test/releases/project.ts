@@ -73,6 +73,11 @@ export class Project implements AsyncDisposable {
     return ended;
   }
 
+  /** Returns the end of each process's standard error. */
+  logs(): string {
+    return this.#started.map(({ stderr }) => stderr.slice(-1000)).join('\n');
+  }
+
   /** Sends SIGKILL to all processes at once, and waits for them to exit. */
   async kill(): Promise<void> {
     await Promise.all(this.#started.splice(0).map((program) => program[Symbol.asyncDispose]()));
