@@ -1,6 +1,6 @@
 import type { Options } from './options.ts';
-import { mediansOf, ratioOf, verdictOf } from './report.ts';
-import type { Outcome, Stage } from './run.ts';
+import { mediansOf, ratioOf, type Stage } from './report.ts';
+import type { Outcome } from './run.ts';
 
 /** Serializes all samples of a run as JSON, for plotting or comparison. */
 export function toDocument(options: Options, outcome: Outcome): string {
@@ -22,20 +22,15 @@ export function toDocument(options: Options, outcome: Outcome): string {
   return `${JSON.stringify(document, null, 2)}\n`;
 }
 
-function stageDocument({ pair, syncDelayMs, rows }: Stage): object {
+function stageDocument({ ours, rivals, syncDelayMs, rows }: Stage): object {
   return {
     syncDelayMs,
-    ...pair,
+    ours,
+    rivals,
     rows: rows.map((row) => ({
       name: row.workload.name,
-      ratio: ratioOf(row, pair),
-      ratioMin: row.workload.ratioMin,
-      verdict: verdictOf(row, pair),
-      medians: Object.fromEntries(
-        [pair.ours, pair.rival]
-          .filter((name) => name !== null)
-          .map((name) => [name, mediansOf(row, name)]),
-      ),
+      ratios: Object.fromEntries(rivals.map((name) => [name, ratioOf(row, ours, name)])),
+      medians: Object.fromEntries([ours, ...rivals].map((name) => [name, mediansOf(row, name)])),
       samples: row.samples,
     })),
   };

@@ -8,17 +8,15 @@ import type { LibraryResult } from './systems/library-process.ts';
 /** Results of the same inserts on the leader, made in-process and over HTTP. */
 export interface LibrarySamples {
   readonly callers: number;
-  /** The lowest acceptable ratio of in-process to HTTP throughput, or null for no target. */
-  readonly ratioMin: number | null;
   readonly rounds: { readonly inside: LibraryResult; readonly httpPerSecond: number }[];
 }
 
 /** Compares inserts made inside the leader's process with inserts over HTTP. */
 export class LibraryComparison {
   readonly samples: readonly LibrarySamples[] = [
-    { callers: 1, ratioMin: 1.3, rounds: [] },
-    { callers: 16, ratioMin: null, rounds: [] },
-    { callers: 64, ratioMin: 2, rounds: [] },
+    { callers: 1, rounds: [] },
+    { callers: 16, rounds: [] },
+    { callers: 64, rounds: [] },
   ];
   readonly #applications: Applications;
 
@@ -49,8 +47,8 @@ export class LibraryComparison {
 
 /** Formats the in-process and HTTP insert rates as a table. */
 export function formatLibrary(samples: readonly LibrarySamples[]): string {
-  const head = ['callers', 'inserts/s', 'CPU us', 'over HTTP', 'ratio', 'wanted'];
-  const lines = samples.map(({ callers, ratioMin, rounds }) => [
+  const head = ['callers', 'inserts/s', 'CPU us', 'over HTTP', 'ratio'];
+  const lines = samples.map(({ callers, rounds }) => [
     String(callers),
     formatRate(medianOf(rounds, ({ inside }) => perSecond(inside))),
     formatNumber(
@@ -62,7 +60,6 @@ export function formatLibrary(samples: readonly LibrarySamples[]): string {
       medianOf(rounds, ({ inside, httpPerSecond }) => perSecond(inside) / httpPerSecond),
       2,
     ),
-    ratioMin === null ? '' : ratioMin.toFixed(1),
   ]);
   return formatTable(head, lines);
 }

@@ -1,4 +1,5 @@
-// npm run bench: compares quorlite with rqlite and plain SQLite. See docs/BENCHMARKS.md.
+// npm run bench: compares quorlite with an earlier commit and with other systems.
+// See docs/BENCHMARKS.md.
 
 import { writeFileSync } from 'node:fs';
 
@@ -8,13 +9,20 @@ import { toDocument } from './document.ts';
 import { formatLibrary } from './library.ts';
 import { formatMachine } from './machine.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
-import { formatFailovers, formatPlain, formatRows, problemsOf, verdictOf } from './report.ts';
-import { formatFiles, isTooSlow } from './resqlite.ts';
+import {
+  formatFailovers,
+  formatPlain,
+  formatRivals,
+  formatRows,
+  problemsOf,
+  slowerRows,
+} from './report.ts';
+import { formatFiles } from './resqlite.ts';
 import { type Outcome, runBenchmark } from './run.ts';
 import { formatTransactions } from './transactions/comparison.ts';
 
-/** A run that takes longer than this is assumed to hang. */
-const LIMIT_MS = 12 * 60_000;
+/** A run is assumed to hang if it takes longer than this for each round. */
+const ROUND_MINUTES_MAX = 12;
 const INTERRUPTED = 130;
 const USAGE = 2;
 
@@ -35,11 +43,15 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const interrupt = new AbortController();
   process.once('SIGINT', () => interrupt.abort()).once('SIGTERM', () => interrupt.abort());
-  const limit = AbortSignal.timeout(LIMIT_MS);
+  const minutes = ROUND_MINUTES_MAX * ('parts' in options ? 1 : options.timing.rounds);
+  const limit = AbortSignal.timeout(minutes * 60_000);
   const startedMs = performance.now();
   try {
     const signal = AbortSignal.any([interrupt.signal, limit]);
-    if ('parts' in options) return await runCraq(options, signal);
+    if ('parts' in options) {
+      await runCraq(options, signal);
+      return 0;
+    }
     const outcome = await runBenchmark(options, signal, showProgress);
     showProgress('');
     print(outcome);
@@ -49,7 +61,6 @@ async function main(args: readonly string[]): Promise<number> {
   } catch (error) {
     showProgress('');
     if (interrupt.signal.aborted) return INTERRUPTED;
-    const minutes = LIMIT_MS / 60_000;
     console.error(limit.aborted ? `bench: timed out after ${minutes} minutes` : messageOf(error));
     return 1;
   }
@@ -58,11 +69,14 @@ async function main(args: readonly string[]): Promise<number> {
 function print(outcome: Outcome): void {
   const { machine, stages, plain, library, transactions, failovers, wrong } = outcome;
   console.log(formatMachine(machine));
-  for (const { pair, syncDelayMs, rows } of stages) {
+  for (const stage of stages) {
+    const { syncDelayMs, rivals, rows } = stage;
     if (rows.length === 0) continue;
-    const slow = `With ${syncDelayMs} ms added to every disk sync of quorlite only:`;
-    console.log(syncDelayMs === 0 ? '' : `\n${slow}\n`);
-    console.log(formatRows(rows, pair, syncDelayMs === 0));
+    if (syncDelayMs > 0)
+      console.log(`\nWith ${syncDelayMs} ms added to each sync of quorlite only:`);
+    console.log(`\n${formatRows(stage)}`);
+    if (rivals.length > 0) console.log(`\n${formatRivals(stage)}`);
+    for (const problem of problemsOf(rows)) console.log(problem);
   }
   if (failovers.size > 0) console.log(`\n${formatFailovers(failovers)}`);
   if (plain.length > 0) console.log(`\nPlain SQLite, one caller:\n\n${formatPlain(plain)}`);
@@ -74,24 +88,23 @@ function print(outcome: Outcome): void {
   }
   if (outcome.files.length > 0) console.log(`\n${formatFiles(outcome.files)}`);
   if (outcome.sidecar.length > 0)
-    console.log(`\n${formatTable(['sidecar', 'measured', 'wanted'], outcome.sidecar)}`);
+    console.log(`\n${formatTable(['sidecar', 'measured'], outcome.sidecar)}`);
   for (const problem of wrong) console.error(`WRONG: ${problem}`);
   if (wrong.length === 0 && outcome.stages.length > 0)
     console.log('\nThe check of the clusters found no lost or duplicated rows.');
 }
 
 /**
- * Returns the exit code. Lost or duplicated rows always give 1. Missed targets and failed
- * measurements give 1 only with `--assert`.
+ * Returns the exit code. Lost or duplicated rows always give 1. Failed measurements, and workloads
+ * that have become slower, give 1 only with `--assert`.
  */
-function exitCode(options: Options, { stages, files, wrong }: Outcome): number {
+function exitCode(options: Options, { stages, earlier, wrong }: Outcome): number {
   if (wrong.length > 0) return 1;
   if (!options.assert) return 0;
-  const bad = stages
-    .filter(({ syncDelayMs }) => syncDelayMs === 0)
-    .some(({ pair, rows }) => rows.some((row) => verdictOf(row, pair) === 'FAIL'));
-  const failed = stages.some(({ rows }) => problemsOf(rows).length > 0);
-  return bad || failed || files.some(isTooSlow) ? 1 : 0;
+  const slower = earlier === null ? [] : stages.flatMap((stage) => slowerRows(stage, earlier));
+  if (slower.length > 0)
+    console.error(`Slower than ${earlier}: ${[...new Set(slower)].join(', ')}`);
+  return slower.length > 0 || stages.some(({ rows }) => problemsOf(rows).length > 0) ? 1 : 0;
 }
 
 function showProgress(text: string): void {

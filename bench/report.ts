@@ -6,14 +6,18 @@ import type { RowSamples } from './rounds.ts';
 import { median, medianOf } from './statistics.ts';
 import { rowsPerRequest } from './workloads/workload.ts';
 
-/** The names of the two clusters that a table compares. `rival` is null if there is only one. */
-export interface Pair {
+/** The results of one benchmark stage, printed as one table. */
+export interface Stage {
+  /** The name of this checkout's cluster. */
   readonly ours: string;
-  readonly rival: string | null;
+  /** The names of the systems to compare it with. */
+  readonly rivals: readonly string[];
+  readonly syncDelayMs: number;
+  readonly rows: readonly RowSamples[];
 }
 
-/** Whether a workload met its throughput target. */
-export type Verdict = 'pass' | 'FAIL' | '';
+/** Ratios between this and 1 are noise. */
+const RATIO_MIN = 0.9;
 
 /** The medians over all rounds for one cluster and workload. */
 export interface Medians {
@@ -50,8 +54,8 @@ export function mediansOf(row: RowSamples, cluster: string): Medians {
 }
 
 /** Returns our throughput divided by the other cluster's, as the median over all rounds. */
-export function ratioOf(row: RowSamples, { ours, rival }: Pair): number | null {
-  const rate = (round: number, cluster: string | null): number | null => {
+export function ratioOf(row: RowSamples, ours: string, rival: string): number | null {
+  const rate = (round: number, cluster: string): number | null => {
     const sample = row.samples.find((each) => each.round === round && each.cluster === cluster);
     return sample?.result ? perSecond(row, sample.result) : null;
   };
@@ -62,36 +66,41 @@ export function ratioOf(row: RowSamples, { ours, rival }: Pair): number | null {
   });
 }
 
-/**
- * Returns whether a workload met its target, which is a minimum ratio between the throughputs of
- * two clusters. Returns '' if there is no target, or if the ratio was not measured.
- */
-export function verdictOf(row: RowSamples, pair: Pair): Verdict {
-  const ratio = ratioOf(row, pair);
-  const { ratioMin } = row.workload;
-  if (ratio === null || ratioMin === null) return '';
-  return ratio >= ratioMin ? 'pass' : 'FAIL';
+/** Returns the names of the workloads in which this checkout is clearly slower than `rival`. */
+export function slowerRows({ ours, rows }: Stage, rival: string): readonly string[] {
+  return rows
+    .filter((row) => (ratioOf(row, ours, rival) ?? 1) < RATIO_MIN)
+    .map(({ workload }) => workload.name);
 }
 
-/**
- * Formats the benchmark results as a table, followed by the errors of any failed runs. If `wanted`
- * is true, the table also shows each workload's throughput target.
- */
-export function formatRows(rows: readonly RowSamples[], pair: Pair, wanted: boolean): string {
-  const compared = pair.rival !== null;
-  const head = ['row', ...clusterHead(pair.ours), 'load us'];
-  if (pair.rival !== null) head.push(...clusterHead(pair.rival), 'ratio');
-  if (compared && wanted) head.push('wanted', '');
+/** Formats this checkout's results as a table, with the rate of each rival and the ratio to it. */
+export function formatRows({ ours, rivals, rows }: Stage): string {
+  const head = ['row', `${ours} rows/s`, 'p50 ms', 'p99 ms', 'CPU us', 'load us'];
   const lines = rows.map((row) => {
-    const ours = mediansOf(row, pair.ours);
-    const cells = [row.workload.name, ...clusterCells(ours)];
-    cells.push(formatNumber(ours.loadMicroseconds, 0));
-    if (pair.rival !== null) cells.push(...clusterCells(mediansOf(row, pair.rival)));
-    if (compared) cells.push(formatNumber(ratioOf(row, pair), 2));
-    if (compared && wanted) cells.push(wantedCell(row), verdictOf(row, pair));
-    return cells;
+    const medians = mediansOf(row, ours);
+    return [
+      row.workload.name,
+      formatRate(medians.perSecond),
+      ...costCells(medians),
+      formatNumber(medians.loadMicroseconds, 0),
+      ...rivals.flatMap((rival) => [
+        formatRate(mediansOf(row, rival).perSecond),
+        formatNumber(ratioOf(row, ours, rival), 2),
+      ]),
+    ];
   });
-  return [formatTable(head, lines), ...problemsOf(rows)].join('\n');
+  return formatTable([...head, ...rivals.flatMap((name) => [`${name} rows/s`, 'ratio'])], lines);
+}
+
+/** Formats the latencies and CPU times of the rivals as a table. */
+export function formatRivals({ rivals, rows }: Stage): string {
+  return formatTable(
+    ['row', ...rivals.flatMap((name) => [`${name} p50 ms`, 'p99 ms', 'CPU us'])],
+    rows.map((row) => [
+      row.workload.name,
+      ...rivals.flatMap((rival) => costCells(mediansOf(row, rival))),
+    ]),
+  );
 }
 
 /** Returns one line of text for each failed sample. */
@@ -139,22 +148,9 @@ export function formatFailovers(failovers: ReadonlyMap<string, Failovers>): stri
   return formatTable(head, lines);
 }
 
-function clusterHead(name: string): readonly string[] {
-  return [`${name} rows/s`, 'p50 ms', 'p99 ms', 'CPU us'];
-}
-
-function clusterCells(medians: Medians): readonly string[] {
-  const cpu = medians.cpuMicroseconds.map((value) => formatNumber(value, 0)).join(' + ');
-  return [
-    formatRate(medians.perSecond),
-    formatMs(medians.p50Ms),
-    formatMs(medians.p99Ms),
-    cpu === '' ? '-' : cpu,
-  ];
-}
-
-function wantedCell({ workload }: RowSamples): string {
-  return workload.ratioMin === null ? '' : workload.ratioMin.toFixed(1);
+function costCells({ p50Ms, p99Ms, cpuMicroseconds }: Medians): readonly string[] {
+  const cpu = cpuMicroseconds.map((value) => formatNumber(value, 0)).join(' + ');
+  return [formatMs(p50Ms), formatMs(p99Ms), cpu === '' ? '-' : cpu];
 }
 
 function resultsOf({ samples }: RowSamples, cluster: string): readonly LoadResult[] {

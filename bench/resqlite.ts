@@ -20,13 +20,11 @@ export interface FileSamples {
   readonly statements: number;
   /** The number of statements that fail on both quorlite and plain SQLite. */
   readonly errors: number;
-  /** The target: quorlite's time divided by SQLite's must be below this. Null for no target. */
-  readonly ratioMax: number | null;
   readonly samples: readonly { readonly plain: number; readonly ours: number }[];
 }
 
 /** A benchmark file and the statements that prepare the database for it. */
-export interface BenchmarkFile extends Pick<FileSamples, 'name' | 'ratioMax'> {
+export interface BenchmarkFile extends Pick<FileSamples, 'name'> {
   readonly before: readonly string[];
   readonly statements: readonly string[];
 }
@@ -51,10 +49,10 @@ export function readBenchmarkFiles(directory: string): BenchmarkFile[] {
   };
   const writes = read('wOnly', 'chinook');
   return [
-    { name: 'write only', before: [], statements: writes, ratioMax: 2 },
-    { name: 'write heavy', before: [], statements: read('wHeavy'), ratioMax: null },
-    { name: 'read heavy', before: [], statements: read('rHeavy'), ratioMax: null },
-    { name: 'read only', before: writes, statements: read('rOnly'), ratioMax: null },
+    { name: 'write only', before: [], statements: writes },
+    { name: 'write heavy', before: [], statements: read('wHeavy') },
+    { name: 'read heavy', before: [], statements: read('rHeavy') },
+    { name: 'read only', before: writes, statements: read('rOnly') },
   ];
 }
 
@@ -79,11 +77,6 @@ export async function measureFiles(
   return measured;
 }
 
-/** Returns whether quorlite ran a benchmark file more slowly than its target allows. */
-export function isTooSlow(file: FileSamples): boolean {
-  return file.ratioMax !== null && ratioOf(file) >= file.ratioMax;
-}
-
 /** Formats the median times as a table. */
 export function formatFiles(files: readonly FileSamples[]): string {
   const rows = files.map((file) => [
@@ -93,10 +86,9 @@ export function formatFiles(files: readonly FileSamples[]): string {
     medianOf(file.samples, ({ plain }) => plain)?.toFixed(2) ?? '',
     medianOf(file.samples, ({ ours }) => ours)?.toFixed(2) ?? '',
     ratioOf(file).toFixed(2),
-    file.ratioMax === null ? '' : `< ${file.ratioMax} ${isTooSlow(file) ? 'FAIL' : 'ok'}`,
   ]);
   return formatTable(
-    ["ReSqlite's file", 'statements', 'errors', 'SQLite s', '3 nodes s', 'ratio', 'wanted'],
+    ["ReSqlite's file", 'statements', 'errors', 'SQLite s', '3 nodes s', 'ratio'],
     rows,
   );
 }
@@ -106,7 +98,7 @@ function ratioOf({ samples }: FileSamples): number {
 }
 
 async function measureFile(file: BenchmarkFile, cluster: Cluster, run: Run): Promise<FileSamples> {
-  const { name, statements, ratioMax } = file;
+  const { name, statements } = file;
   const samples = [];
   let errors = 0;
   for (let round = 1; round <= run.rounds; round++) {
@@ -127,7 +119,7 @@ async function measureFile(file: BenchmarkFile, cluster: Cluster, run: Run): Pro
     errors = plain.results.filter((result) => result === 'an error').length;
     samples.push({ plain: plain.seconds, ours: ours.seconds });
   }
-  return { name, statements: statements.length, errors, ratioMax, samples };
+  return { name, statements: statements.length, errors, samples };
 }
 
 async function send(

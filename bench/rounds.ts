@@ -5,15 +5,21 @@
 import type { Child } from './child.ts';
 import type { LoadJob, LoadReport, LoadResult } from './load/job.ts';
 import type { Timing } from './options.ts';
-import { type Cluster, findRoles, targetOf } from './systems/cluster.ts';
+import { type Roles, targetOf } from './systems/cluster.ts';
 import { type Acknowledged, acknowledge } from './systems/fixture.ts';
-import type { Operation, Role, Workload } from './workloads/workload.ts';
+import type { Workload } from './workloads/workload.ts';
 
-/** A cluster under test and the number of rows it has acknowledged. */
+/** A system under test and the number of rows it has acknowledged. */
 export interface Contender {
-  readonly cluster: Cluster;
+  readonly name: string;
   readonly acknowledged: Acknowledged;
+  /** Waits until the system is ready, and returns its nodes. */
+  roles(signal: AbortSignal): Promise<Roles>;
+  /** Whether the system can run a workload. */
+  runs(workload: Load): boolean;
 }
+
+type Load = Pick<Workload, 'role' | 'clients' | 'operation'>;
 
 /** One measurement. If it failed, it has an error message instead of a result. */
 export type Sample = { readonly round: number; readonly cluster: string } & (
@@ -47,14 +53,13 @@ export interface RoundsSettings {
 export async function measureRounds(settings: RoundsSettings): Promise<readonly RowSamples[]> {
   const { contenders, workloads, timing, signal } = settings;
   const rows = workloads.map((workload) => ({ workload, samples: new Array<Sample>() }));
-  const untilMs = performance.now() + timing.budgetMs;
   for (let round = 0; round < timing.rounds; round++) {
-    if (round > 0 && performance.now() > untilMs) break;
     for (const { workload, samples } of rows) {
       settings.onRow(`round ${round + 1} of ${timing.rounds}: ${workload.name}`);
       // Reverse the order of the clusters in every other round, so that any effect of running
-      // second, such as the state of the caches, applies to both.
-      for (const contender of round % 2 === 0 ? contenders : contenders.toReversed()) {
+      // second, such as the state of the caches, applies to all.
+      const able = contenders.filter((each) => each.runs(workload));
+      for (const contender of round % 2 === 0 ? able : able.toReversed()) {
         signal.throwIfAborted();
         samples.push(await measureRow(settings, contender, workload, round));
       }
@@ -65,15 +70,16 @@ export async function measureRounds(settings: RoundsSettings): Promise<readonly 
 }
 
 /** Unmeasured workloads that warm up each cluster's code and caches. */
-const WARM_UP: readonly Pick<Workload, 'role' | 'clients' | 'operation' | 'rqliteOperation'>[] = [
-  atNode('leader', 16, { kind: 'insert' }),
-  atNode('leader', 1, { kind: 'insert' }),
-  atNode('follower', 16, { kind: 'insert' }),
-  atNode('leader', 4, { kind: 'transaction', rows: 100 }),
-  atNode('leader', 16, { kind: 'point-read', level: 'weak', form: 'text' }),
+const WARM_UP: readonly Load[] = [
+  { role: 'leader', clients: 16, operation: { kind: 'insert' } },
+  { role: 'leader', clients: 1, operation: { kind: 'insert' } },
+  { role: 'follower', clients: 16, operation: { kind: 'insert' } },
+  { role: 'leader', clients: 4, operation: { kind: 'transaction', rows: 100 } },
+  { role: 'leader', clients: 16, operation: { kind: 'point-read', level: 'weak', form: 'text' } },
   {
-    ...atNode('follower', 16, { kind: 'point-read', level: 'linearizable', form: 'text' }),
-    rqliteOperation: { kind: 'point-read', level: 'strong', form: 'text' },
+    role: 'follower',
+    clients: 16,
+    operation: { kind: 'point-read', level: 'linearizable', form: 'text' },
   },
 ];
 
@@ -89,43 +95,33 @@ export async function warmUp(settings: RoundsSettings): Promise<void> {
     workloads.some((each) => each.role === role && each.operation.kind === kind),
   );
   for (const contender of contenders) {
-    const { name } = contender.cluster;
-    for (const each of needed) {
+    const { name } = contender;
+    for (const workload of needed.filter((each) => contender.runs(each))) {
       onRow(`warming up ${name}`);
       signal.throwIfAborted();
-      const workload: Workload = { ...each, name: 'warm-up', ratioMin: null, quick: true };
       const { problem } = await measureRow({ ...settings, timing }, contender, workload, 0);
       if (problem !== null) throw new Error(`Cannot warm up ${name}: ${problem}`);
     }
   }
 }
 
-function atNode(
-  role: Role,
-  clients: number,
-  operation: Operation,
-): Pick<Workload, 'role' | 'clients' | 'operation' | 'rqliteOperation'> {
-  return { role, clients, operation, rqliteOperation: operation };
-}
-
 async function measureRow(
   { timing, load, signal }: RoundsSettings,
-  { cluster, acknowledged }: Contender,
-  workload: Workload,
+  contender: Contender,
+  { role, clients, operation }: Load,
   round: number,
 ): Promise<Sample> {
-  const roles = await findRoles(cluster, signal);
-  const asked = targetOf(roles, workload.role);
-  const operation = cluster.operationOf(workload);
+  const { name, acknowledged } = contender;
+  const roles = await contender.roles(signal);
   const report = await load.ask({
-    target: asked.target,
-    clients: workload.clients,
+    target: targetOf(roles, role).target,
+    clients,
     operation,
     warmUpMs: timing.warmUpMs,
     measureMs: timing.measureMs,
     pids: [roles.leader, ...roles.followers].map(({ pid }) => pid),
   });
-  const sample = { round, cluster: cluster.name };
+  const sample = { round, cluster: name };
   if (report.kind === 'failed') {
     acknowledged.uncertain = true;
     return { ...sample, result: null, problem: report.message };

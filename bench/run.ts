@@ -2,13 +2,16 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { bundle } from '../scripts/bundle.ts';
+import { checkout } from '../scripts/release/checkout.ts';
+import { ROOT } from '../scripts/root.ts';
 import { Child } from './child.ts';
 import { type Failovers, measureFailovers } from './failover.ts';
 import { LibraryComparison, type LibrarySamples } from './library.ts';
 import { describeMachine, type Machine } from './machine.ts';
 import type { Options, Timing } from './options.ts';
 import { PlainBaseline, type PlainSamples } from './plain.ts';
-import type { Pair } from './report.ts';
+import type { Stage } from './report.ts';
 import { type FileSamples, measureFiles, readBenchmarkFiles } from './resqlite.ts';
 import {
   type Contender,
@@ -21,24 +24,19 @@ import { measureSidecar, type SidecarFigure } from './sidecar.ts';
 import { Applications } from './systems/applications.ts';
 import { type Cluster, findRoles, urlOf } from './systems/cluster.ts';
 import { compareRows, prepareCluster } from './systems/fixture.ts';
+import { startFloor } from './systems/floor.ts';
 import { type QuorliteSettings, startQuorlite } from './systems/quorlite.ts';
-import { downloadRqlite, RQLITE_VERSION } from './systems/rqlite-download.ts';
-import { startRqlite } from './systems/rqlite.ts';
+import { nameOfRqlite, startRqlite } from './systems/rqlite.ts';
 import { makeCertificate } from './systems/tls.ts';
 import { TransactionComparison, type TransactionSamples } from './transactions/comparison.ts';
 import { isWrite, type Workload } from './workloads/workload.ts';
-
-/** The results of one benchmark stage, printed as one table. */
-export interface Stage {
-  readonly pair: Pair;
-  readonly syncDelayMs: number;
-  readonly rows: readonly RowSamples[];
-}
 
 /** All results of a benchmark run. */
 export interface Outcome {
   readonly machine: Machine;
   readonly stages: readonly Stage[];
+  /** The name of the commit of `--against` in the stages, or null. */
+  readonly earlier: string | null;
   readonly plain: readonly PlainSamples[];
   readonly library: readonly LibrarySamples[];
   readonly transactions: readonly TransactionSamples[];
@@ -53,9 +51,6 @@ export interface Outcome {
 export type Progress = (text: string) => void;
 
 const QUORLITE = 'quorlite';
-const TLS = 'quorlite, TLS';
-const CHANGES = 'quorlite, changes';
-const RQLITE = `rqlite ${RQLITE_VERSION}`;
 const NODES = 3;
 /** The read consistency level of the final row count, which must see every acknowledged write. */
 const COUNT_LEVEL = 'strong';
@@ -67,6 +62,11 @@ export async function runBenchmark(
   progress: Progress,
 ): Promise<Outcome> {
   const files = options.resqlite === null ? null : readBenchmarkFiles(options.resqlite);
+  const rqlite =
+    options.rqlited === null
+      ? null
+      : { binary: options.rqlited, name: nameOfRqlite(options.rqlited) };
+  const earlier = await build(options, progress);
   await using resources = new AsyncDisposableStack();
   const directory = await mkdtemp(path.join(options.data ?? tmpdir(), 'quorlite-bench-'));
   resources.defer(async () => rm(directory, { recursive: true, force: true }));
@@ -76,17 +76,18 @@ export async function runBenchmark(
   // On interruption, kill the load generator instead of waiting for the current measurement.
   signal.addEventListener('abort', () => void load[Symbol.asyncDispose]());
   const found = { failovers: new Map<string, Failovers>(), wrong: [], warm: new Set<Contender>() };
-  const run: Run = { options, signal, progress, load, directory, ...found };
+  const run: Run = { options, signal, progress, load, directory, earlier, ...found };
   const machine = describeMachine(directory);
-  const rival = await startRival(run, resources);
-  const first = await firstStage(run, rival);
-  const delayed = await delayedStage(run, rival);
-  if (rival !== null) await checkRows(run, rival);
+  const others = rqlite === null ? [] : [await prepareRqlite(run, resources, rqlite)];
+  const first = await firstStage(run, others);
+  const delayed = await delayedStage(run, others);
+  for (const each of others) await checkRows(run, each);
   const library = options.systems.has('library') ? await compareLibrary(run) : [];
   const transactions = options.systems.has('dqlite') ? await compareTransactions(run) : [];
   return {
     machine,
     stages: [first.stage, delayed].filter((stage) => stage !== null),
+    earlier: earlier?.name ?? null,
     plain: first.plain,
     library,
     transactions,
@@ -106,47 +107,59 @@ interface Run {
   readonly progress: Progress;
   readonly load: LoadProcess;
   readonly directory: string;
+  readonly earlier: Build | null;
   readonly failovers: Map<string, Failovers>;
   readonly wrong: string[];
   /** The running clusters that have already been warmed up. */
   readonly warm: Set<Contender>;
 }
 
-/** Runs all selected workloads on quorlite, rqlite and plain SQLite. */
+/** A built copy of the repository, and its name in the tables. */
+interface Build {
+  readonly name: string;
+  readonly root: string;
+}
+
+/** A contender that is a real database. Its failover is measured, and its rows are checked. */
+interface Database extends Contender {
+  readonly cluster: Cluster;
+}
+
+/** Builds this checkout and the commit of `--against`, so that both run in the same form. */
+async function build({ against }: Options, progress: Progress): Promise<Build | null> {
+  progress('building');
+  await bundle();
+  if (against === null) return null;
+  const root = await checkout(against);
+  return { name: path.basename(root).slice(0, 8), root };
+}
+
+/** Runs all selected workloads on all systems. */
 async function firstStage(
   run: Run,
-  rival: Contender | null,
+  others: readonly Database[],
 ): Promise<{ stage: Stage; plain: readonly PlainSamples[] }> {
-  const { systems, selection, timing } = run.options;
+  const { systems, floor, selection, timing } = run.options;
   await using resources = new AsyncDisposableStack();
   const plain = systems.has('sqlite')
     ? resources.use(new PlainBaseline(selection.workloads))
     : null;
   await plain?.open(run.directory);
-  const ours = systems.has('quorlite')
-    ? await startOurs(run, resources, { name: QUORLITE, syncDelayMs: 0, tls: null })
-    : null;
-  const contenders = [ours, rival].filter((each) => each !== null);
+  const ours = systems.has('quorlite') ? await startVariants(run, resources, 0) : [];
+  const contenders: Contender[] = [...ours, ...others];
+  if (floor) contenders.push(await startFloor(run.directory, resources));
   const onRound = async (): Promise<void> => plain?.measure(timing.plainMs);
-  // `ratioMin` is a performance target relative to rqlite. Drop it if rqlite is not measured.
-  const workloads = systems.has('rqlite')
-    ? selection.workloads
-    : selection.workloads.map((workload) => ({ ...workload, ratioMin: null }));
-  const rows = await measure(run, contenders, workloads, onRound);
+  const rows = await measure(run, contenders, selection.workloads, onRound);
   if (selection.failover) {
-    for (const { cluster } of contenders) await failover(run, cluster);
+    for (const { cluster } of [...ours, ...others]) await failover(run, cluster);
   }
-  if (ours !== null) await checkRows(run, ours);
+  for (const each of ours) await checkRows(run, each);
   run.wrong.push(...((await plain?.compareRows()) ?? []));
-  const pair =
-    ours === null
-      ? { ours: rival?.cluster.name ?? QUORLITE, rival: null }
-      : { ours: QUORLITE, rival: rival?.cluster.name ?? null };
-  return { stage: { pair, syncDelayMs: 0, rows }, plain: plain?.samples ?? [] };
+  return { stage: { ...namesOf(contenders), syncDelayMs: 0, rows }, plain: plain?.samples ?? [] };
 }
 
 /** Runs the write workloads with delayed disk syncs. Returns null if this was not requested. */
-async function delayedStage(run: Run, rival: Contender | null): Promise<Stage | null> {
+async function delayedStage(run: Run, others: readonly Database[]): Promise<Stage | null> {
   const { systems, selection, syncDelayMs, quick } = run.options;
   // Keep only write workloads, because a slow disk does not affect reads. With `--quick`, also skip
   // the workloads that send their writes to a follower.
@@ -155,12 +168,15 @@ async function delayedStage(run: Run, rival: Contender | null): Promise<Stage | 
   );
   if (syncDelayMs === 0 || workloads.length === 0 || !systems.has('quorlite')) return null;
   await using resources = new AsyncDisposableStack();
-  const name = `${QUORLITE} +${syncDelayMs} ms`;
-  const ours = await startOurs(run, resources, { name, syncDelayMs, tls: null });
-  const contenders = [ours, rival].filter((each) => each !== null);
+  const ours = await startVariants(run, resources, syncDelayMs);
+  const contenders = [...ours, ...others];
   const rows = await measure(run, contenders, workloads, async () => undefined);
-  await checkRows(run, ours);
-  return { pair: { ours: name, rival: rival?.cluster.name ?? null }, syncDelayMs, rows };
+  for (const each of ours) await checkRows(run, each);
+  return { ...namesOf(contenders), syncDelayMs, rows };
+}
+
+function namesOf([, ...rivals]: readonly Contender[]): Pick<Stage, 'ours' | 'rivals'> {
+  return { ours: QUORLITE, rivals: rivals.map(({ name }) => name) };
 }
 
 /** Compares inserts made inside the leader's process with inserts over HTTP. */
@@ -197,36 +213,40 @@ async function repeat(
   }
 }
 
-async function startOurs(
+/** Starts this checkout's cluster, followed by the other quorlite clusters to compare it with. */
+async function startVariants(
   run: Run,
   resources: AsyncDisposableStack,
-  settings: Pick<QuorliteSettings, 'name' | 'syncDelayMs' | 'tls'>,
-): Promise<Contender> {
-  run.progress(`starting ${settings.name}`);
-  const directory = path.join(run.directory, `${settings.name}-data`);
-  return prepare(run, resources.use(await startQuorlite({ ...settings, nodes: NODES, directory })));
+  syncDelayMs: number,
+): Promise<readonly Database[]> {
+  const start = async ({ name, root }: Build, tls: QuorliteSettings['tls']): Promise<Database> => {
+    run.progress(`starting ${name}`);
+    const directory = await mkdtemp(path.join(run.directory, 'quorlite-'));
+    const program = path.join(root, 'dist/cli/main.js');
+    const settings = { name, nodes: NODES, directory, syncDelayMs, tls, program };
+    return prepare(run, resources.use(await startQuorlite(settings)));
+  };
+  const { systems } = run.options;
+  const started = [await start({ name: QUORLITE, root: ROOT }, null)];
+  if (run.earlier !== null) started.push(await start(run.earlier, null));
+  if (systems.has('tls'))
+    started.push(await start({ name: 'quorlite, TLS', root: ROOT }, makeCertificate(resources)));
+  if (systems.has('changes')) {
+    const recording = await start({ name: 'quorlite, changes', root: ROOT }, null);
+    await keepChanges(recording.cluster);
+    started.push(recording);
+  }
+  return started;
 }
 
-async function startRival(run: Run, resources: AsyncDisposableStack): Promise<Contender | null> {
-  const { systems } = run.options;
-  if (systems.has('tls')) {
-    return startOurs(run, resources, {
-      name: TLS,
-      syncDelayMs: 0,
-      tls: makeCertificate(resources),
-    });
-  }
-  if (systems.has('changes')) {
-    const ours = await startOurs(run, resources, { name: CHANGES, syncDelayMs: 0, tls: null });
-    await keepChanges(ours.cluster);
-    return ours;
-  }
-  if (!systems.has('rqlite')) return null;
+async function prepareRqlite(
+  run: Run,
+  resources: AsyncDisposableStack,
+  rqlite: { readonly name: string; readonly binary: string },
+): Promise<Database> {
   run.progress('starting rqlite');
-  const binary = await downloadRqlite();
   const directory = path.join(run.directory, 'rqlite');
-  const settings = { name: RQLITE, nodes: NODES, directory, binary };
-  return prepare(run, resources.use(await startRqlite(settings)));
+  return prepare(run, resources.use(await startRqlite({ ...rqlite, nodes: NODES, directory })));
 }
 
 async function keepChanges({ nodes: [node] }: Cluster): Promise<void> {
@@ -237,9 +257,15 @@ async function keepChanges({ nodes: [node] }: Cluster): Promise<void> {
   if (!answer.ok) throw new Error(`Cannot enable change capture: ${await answer.text()}`);
 }
 
-async function prepare(run: Run, cluster: Cluster): Promise<Contender> {
+async function prepare(run: Run, cluster: Cluster): Promise<Database> {
   await prepareCluster(cluster, run.signal);
-  return { cluster, acknowledged: { person: 0, batch: 0, uncertain: false } };
+  return {
+    cluster,
+    name: cluster.name,
+    acknowledged: { person: 0, batch: 0, uncertain: false },
+    roles: (signal) => findRoles(cluster, signal),
+    runs: () => true,
+  };
 }
 
 async function measure(
@@ -266,7 +292,7 @@ async function failover(run: Run, cluster: Cluster): Promise<void> {
   }
 }
 
-async function checkRows(run: Run, { cluster, acknowledged }: Contender): Promise<void> {
+async function checkRows(run: Run, { cluster, acknowledged }: Database): Promise<void> {
   run.progress(`counting rows of ${cluster.name}`);
   await findRoles(cluster, run.signal);
   run.wrong.push(...(await compareRows(cluster, acknowledged, COUNT_LEVEL)));

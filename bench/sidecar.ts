@@ -24,8 +24,8 @@ const MEASURED_MS = 10_000;
 const SETTLE_MS = 70_000;
 const IDLE_MS = 30_000;
 
-/** The name of a measurement, its result and its target. */
-export type SidecarFigure = readonly [what: string, figure: string, wanted: string];
+/** The name of a measurement and its result. */
+export type SidecarFigure = readonly [what: string, figure: string];
 
 /** Benchmarks a cluster of three sidecars. With `quick`, the bulk load has a tenth of the rows. */
 export async function measureSidecar(
@@ -46,7 +46,6 @@ export async function measureSidecar(
   figures.push([
     'idle, three nodes together, % of a core',
     formatNumber((cpu() - before) / IDLE_MS / 10, 1),
-    '< 2',
   ]);
   for (const rate of [5, 100, 1000, 5000]) {
     const delays = (await measureDelays(machines, rate, signal)).sort((a, b) => a - b);
@@ -54,11 +53,7 @@ export async function measureSidecar(
       .map(formatMs)
       .join(' / ');
     const reached = formatRate((1000 * delays.length) / MEASURED_MS);
-    figures.push([
-      `visible on a peer at ${reached} commits/s, median / p99 ms`,
-      figure,
-      rate === 5 ? 'median < 20' : '',
-    ]);
+    figures.push([`visible on a peer at ${reached} commits/s, median / p99 ms`, figure]);
   }
   const rows = quick ? 100_000 : 1_000_000;
   const start = performance.now();
@@ -67,7 +62,6 @@ export async function measureSidecar(
   figures.push([
     `${formatRate(rows)} rows visible everywhere, rows/s`,
     formatRate((1000 * rows) / (performance.now() - start)),
-    '',
   ]);
   if (
     machines.apps.some((app) => app.prepare('SELECT count(*) AS n FROM item').get()?.['n'] !== last)
@@ -87,8 +81,8 @@ async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
   using file = openFile(join(directory, 'captured.db'));
   await new FileReplica(file, { include: [], exclude: [] }).capture();
   return [
-    { transactions: 3000, rows: 1, wanted: '< 2.3' },
-    { transactions: 30, rows: 1000, wanted: '< 2.8' },
+    { transactions: 3000, rows: 1 },
+    { transactions: 30, rows: 1000 },
   ].map((load) => {
     const time = (app: DatabaseSync): number => {
       const start = performance.now();
@@ -102,7 +96,6 @@ async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
     return [
       `${load.rows}-row transactions, time with triggers / without`,
       formatNumber(median(ratios), 2),
-      load.wanted,
     ];
   });
 }

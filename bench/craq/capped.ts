@@ -7,7 +7,6 @@ import { LENGTHS, MODES, type Part, type Run, type Sample, sum } from './run.ts'
 import { itemAt } from './testbed.ts';
 
 const PAPER_RATIOS = [2.91, 4.84, 6.75];
-const WANTED_RATIOS = [2.8, 4.7, 6.5];
 const WRITE_PERCENTS = [0, 5];
 const MIX_PERCENTS = [0, 5, 20, 50];
 const CHAIN_MODES = ['CRAQ', 'tail only'] as const;
@@ -24,20 +23,13 @@ export const reads: Part = {
     const capped = (run: Partial<Run>): Sample => results({ ...run, isCapped: true });
     const ratio = (run: Partial<Run>): number =>
       capped(run).reads.perSecond / capped({ ...run, mode: 'tail only' }).reads.perSecond;
-    const verdicts = LENGTHS.map((length, at) => {
-      const wanted = itemAt(WANTED_RATIOS, at);
-      if (CHAIN_MODES.some((mode) => capped({ length, mode }).isDisturbed))
-        return `${wanted}: unknown`;
-      return `${wanted}: ${ratio({ length }) >= wanted ? 'met' : 'missed'}`;
-    });
     const rates = formatTable(
-      ['reads/s', ...MODES, 'CRAQ / tail only', 'paper', 'wanted'],
+      ['reads/s', ...MODES, 'CRAQ / tail only', 'paper'],
       ROWS.map((row, at) => [
         nameOf(row),
         ...MODES.map((mode) => formatReads(capped({ ...row, mode }))),
         ratio(row).toFixed(2),
         String(PAPER_RATIOS[at] ?? '-'),
-        verdicts[at] ?? '-',
       ]),
     );
     const messages = formatTable(
@@ -61,8 +53,7 @@ export const reads: Part = {
         ...(writePercent === 0 ? [{ name: 'CRAQ in the paper', values: PAPER_RATIOS }] : []),
       ],
     }));
-    const misses = verdicts.filter((one) => !one.endsWith('met')).map((one) => `read ratio ${one}`);
-    return { text: `${rates}\n\n${messages}`, plot: plot(panels), misses };
+    return { text: `${rates}\n\n${messages}`, plot: plot(panels) };
   },
 };
 

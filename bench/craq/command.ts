@@ -1,5 +1,5 @@
-// npm run bench -- craq: repeats the experiments of the CRAQ paper. See docs/craq.md for the
-// method.
+// npm run bench -- craq: repeats the experiments of the CRAQ paper. See docs/BENCHMARKS.md for
+// the method.
 
 import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -35,8 +35,7 @@ export const CRAQ_HELP: string = `npm run bench -- craq [options]
   --parts LIST  the parts to run, from ${NAMES.join(', ')} (default: all)
   --cap N       rate limit of each node, in messages per second (default: ${CAP});
                 below ${REAL_TIME_CAP}, the nodes' timers are slowed in proportion
-  --write       replace the tables and plots of the selected parts in docs/craq.md
-  --assert      exit with 1 when a target is missed, or the machine was too busy to measure it
+  --write       replace the tables and plots of the selected parts in docs/BENCHMARKS.md
 `;
 
 /** The parsed command line, with defaults filled in. */
@@ -44,7 +43,6 @@ export interface CraqOptions {
   readonly parts: readonly string[];
   readonly cap: number;
   readonly write: boolean;
-  readonly assert: boolean;
 }
 
 /** Parses the command line. Returns null for `--help`. @throws {Error} if it is malformed */
@@ -55,7 +53,6 @@ export function parseCraqOptions(args: readonly string[]): CraqOptions | null {
     options: {
       help: flag,
       write: flag,
-      assert: flag,
       parts: { type: 'string' },
       cap: { type: 'string' },
     },
@@ -70,8 +67,8 @@ export function parseCraqOptions(args: readonly string[]): CraqOptions | null {
   return { ...values, parts, cap };
 }
 
-/** Runs the benchmark, prints the results and returns the exit code. */
-export async function runCraq(options: CraqOptions, signal: AbortSignal): Promise<number> {
+/** Runs the benchmark and prints the results. */
+export async function runCraq(options: CraqOptions, signal: AbortSignal): Promise<void> {
   using folder = mkdtempDisposableSync(path.join(tmpdir(), 'quorlite-bench-'));
   process.env['NODE_COMPILE_CACHE'] ??= path.join(folder.path, 'code');
   const { parts, cap } = options;
@@ -88,11 +85,9 @@ export async function runCraq(options: CraqOptions, signal: AbortSignal): Promis
     `load average ${machine.load.toFixed(1)} at the start, \`--cap ${cap}\`.`;
   const runs = parts.flatMap((name) => PARTS[name]?.runs ?? []);
   const results = await survey(runs, context);
-  const misses: string[] = [];
   for (const name of parts) {
     const section = PARTS[name]?.report(results) ?? (await recovery(context));
     console.log(`\n${section.text}`);
-    misses.push(...(section.misses ?? []));
     if (options.write)
       publish(name, { ...section, text: `${section.text}\n\n<sub>${conditions}</sub>` });
   }
@@ -100,13 +95,11 @@ export async function runCraq(options: CraqOptions, signal: AbortSignal): Promis
     console.log(
       '\n† The machine was too slow to reach the rate limit. Stop other work, or lower --cap.',
     );
-  for (const miss of misses) console.error(`NOT MET: ${miss}`);
   console.log(`\n${process.uptime().toFixed(0)} s`);
-  return options.assert && misses.length > 0 ? 1 : 0;
 }
 
 function publish(name: string, { text, plot }: Section): void {
-  const file = path.join(DOCS, 'craq.md');
+  const file = path.join(DOCS, 'BENCHMARKS.md');
   const page = readFileSync(file, 'utf8');
   const place = new RegExp(`(?<=<!-- ${name} -->\n).*?(?=<!-- end -->)`, 's');
   if (!place.test(page))

@@ -3,7 +3,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { formatTable } from '../../src/cli/bench/table.ts';
 import { until } from '../../src/cli/demo/killer.ts';
 import type { NodeSpec } from '../../src/cli/processes.ts';
-import { NODE_DEFAULTS } from '../../src/library/defaults.ts';
 import { percent } from './capped.ts';
 import { openClient, readVersion } from './client.ts';
 import { type Panel, plot } from './plot.ts';
@@ -56,8 +55,6 @@ export async function recovery(context: Context): Promise<Section> {
   );
   const rows: string[][] = [];
   const panels: Panel[] = [];
-  const misses: string[] = [];
-  const limitMs = NODE_DEFAULTS.electionTimeoutMs;
   for (const { name, order, victim } of CASES) {
     await testbed.start();
     const nodes = await testbed.coordinatorFirst();
@@ -67,13 +64,9 @@ export async function recovery(context: Context): Promise<Section> {
     const isDisturbed =
       writes.filter((ms) => ms >= -BEFORE_MS && ms < 0).length < WRITES_BEFORE_MIN;
     const isOpen = Math.round(AFTER_MS - (writes.at(-1) ?? 0)) >= longestGapMs(writes);
-    const verdict = longestGapMs(writes) <= limitMs ? 'met' : isDisturbed ? 'unknown' : 'missed';
-    if (verdict !== 'met')
-      misses.push(`write outage target of ${limitMs} ms (${name}): ${verdict}`);
     rows.push([
       name,
-      `${isOpen ? 'over ' : ''}${longestGapMs(writes)} ms`,
-      verdict + (isDisturbed ? ' †' : ''),
+      `${isOpen ? 'over ' : ''}${longestGapMs(writes)} ms${isDisturbed ? ' †' : ''}`,
       String(failedWrites.length),
       `${longestGapMs(reads)} ms`,
       percent(relativeRate(reads, [AFTER_MS - 500, AFTER_MS])),
@@ -83,12 +76,11 @@ export async function recovery(context: Context): Promise<Section> {
   const head = [
     'killed',
     'no write for',
-    `at most ${limitMs} ms`,
     'writes failed or unknown',
     'no read for',
     'reads afterwards',
   ];
-  return { text: formatTable(head, rows), plot: plot(panels), misses };
+  return { text: formatTable(head, rows), plot: plot(panels) };
 }
 
 /** Returns the longest time without a response, from the node's crash until `AFTER_MS` later. */

@@ -55,8 +55,6 @@ export interface Section {
   readonly text: string;
   /** The plot in SVG format. */
   readonly plot?: string;
-  /** Targets that were not met. */
-  readonly misses?: readonly string[];
 }
 
 /** A part of the benchmark: the measurements that it needs, and a function that reports them. */

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 import type { Target } from '../load/connection.ts';
-import type { Operation, Role, Workload } from '../workloads/workload.ts';
+import type { Role } from '../workloads/workload.ts';
 
 /** A running node. */
 export interface ServerNode {
@@ -23,8 +23,6 @@ export interface Cluster extends AsyncDisposable {
   kill(node: ServerNode): Promise<void>;
   /** Restarts the stopped nodes. */
   revive(): Promise<void>;
-  /** Returns the operation that this system runs for a workload. */
-  operationOf(workload: Workload): Operation;
 }
 
 /** The nodes, grouped by their current role. */

@@ -13,6 +13,8 @@ export interface QuorliteSettings {
   readonly tls: BenchCertificate | null;
   /** Extra command-line arguments for every node. */
   readonly args?: readonly string[];
+  /** The `cli/main.js` of a build. Default: the sources of this checkout. */
+  readonly program?: string;
 }
 
 /** The certificate shared by all nodes, and its CA. */
@@ -22,7 +24,7 @@ export interface BenchCertificate {
   readonly authority: string;
 }
 
-/** Starts a cluster from this source tree. @throws {Error} if a node fails to start */
+/** Starts a cluster. @throws {Error} if a node fails to start */
 export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster> {
   const { name, nodes, directory, syncDelayMs, tls } = settings;
   let problem: string | null = null;
@@ -31,6 +33,7 @@ export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster
   const cluster = await makeLocalCluster({
     nodes,
     directory,
+    program: settings.program,
     args: [
       ...(settings.args ?? []),
       '--log-level',
@@ -75,7 +78,6 @@ export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster
       await start();
       expected.clear();
     },
-    operationOf: ({ operation }) => operation,
     async [Symbol.asyncDispose]() {
       stopping = true;
       await cluster[Symbol.asyncDispose]();

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 
@@ -14,6 +15,28 @@ export interface RqliteSettings {
   readonly directory: string;
   /** Path of rqlited. */
   readonly binary: string;
+}
+
+/** Versions before this one may treat the read level `linearizable` as `weak`. */
+const MAJOR_VERSION_MIN = 9;
+
+/**
+ * Returns the name and version of an rqlited program, such as `rqlite 10.2.7`.
+ *
+ * @throws {Error} if `binary` is not a current rqlited
+ */
+export function nameOfRqlite(binary: string): string {
+  const { error, output } = spawnSync(binary, ['-version'], { encoding: 'utf8', timeout: 60_000 });
+  const version =
+    error === undefined ? /^rqlited v?([\d.]+)/.exec(output.join(''))?.[1] : undefined;
+  if (version !== undefined && Number.parseInt(version, 10) >= MAJOR_VERSION_MIN)
+    return `rqlite ${version}`;
+  const reason =
+    error?.message ?? (version === undefined ? 'it is not rqlited' : `its version is ${version}`);
+  throw new Error(
+    `Cannot use --rqlited ${binary}: ${reason}. ` +
+      `Give the path of the rqlited program of rqlite ${MAJOR_VERSION_MIN} or newer`,
+  );
 }
 
 /** Starts nodes with rqlite's own defaults. */
@@ -47,7 +70,6 @@ export async function startRqlite(settings: RqliteSettings): Promise<Cluster> {
     },
     kill: async ({ pid }) => programs.find((program) => program.pid === pid)?.end('SIGKILL'),
     revive: async () => start(),
-    operationOf: ({ rqliteOperation }) => rqliteOperation,
     async [Symbol.asyncDispose]() {
       await Promise.all(programs.map(async (program) => program.end('SIGTERM')));
     },

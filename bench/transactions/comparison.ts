@@ -25,8 +25,6 @@ const PROCESS = new URL('./process.ts', import.meta.url);
 /** The results of all rounds for one number of workers. */
 export interface TransactionSamples {
   readonly workers: number;
-  /** The lowest acceptable ratio of quorlite's throughput to dqlite's. */
-  readonly ratioMin: number;
   readonly rounds: Readonly<Record<Way, TransactionResult>>[];
 }
 
@@ -36,8 +34,8 @@ type Way = 'inside' | Protocol;
 /** Compares interactive transactions (begin, read, write, commit) on quorlite and dqlite. */
 export class TransactionComparison implements AsyncDisposable {
   readonly samples: readonly TransactionSamples[] = [
-    { workers: 1, ratioMin: 1, rounds: [] },
-    { workers: WORKERS_MAX, ratioMin: 5, rounds: [] },
+    { workers: 1, rounds: [] },
+    { workers: WORKERS_MAX, rounds: [] },
   ];
   readonly #applications: Applications;
   readonly #dqlite = new Dqlite();
@@ -123,17 +121,8 @@ export class TransactionComparison implements AsyncDisposable {
 
 /** Formats the transaction rates, and dqlite's "database is locked" errors per commit. */
 export function formatTransactions(samples: readonly TransactionSamples[]): string {
-  const head = [
-    'row',
-    'library tx/s',
-    'over Hrana',
-    'dqlite',
-    'locked',
-    'ratio',
-    'Hrana',
-    'wanted',
-  ];
-  const lines = samples.map(({ workers, ratioMin, rounds }) => {
+  const head = ['row', 'library tx/s', 'over Hrana', 'dqlite', 'locked', 'ratio', 'Hrana'];
+  const lines = samples.map(({ workers, rounds }) => {
     const rate = (way: Way): string =>
       formatRate(medianOf(rounds, (round) => perSecond(round[way])));
     const ratio = (way: Way): string =>
@@ -144,7 +133,7 @@ export function formatTransactions(samples: readonly TransactionSamples[]): stri
     const locked = medianOf(rounds, ({ dqlite }) => dqlite.locked / dqlite.committed);
     const rates = [rate('inside'), rate('hrana'), rate('dqlite'), formatNumber(locked, 2)];
     const name = `transaction/${workers}`;
-    return [name, ...rates, ratio('inside'), ratio('hrana'), ratioMin.toFixed(1)];
+    return [name, ...rates, ratio('inside'), ratio('hrana')];
   });
   return formatTable(head, lines);
 }

@@ -1,9 +1,5 @@
 import { OVERLOAD_CLIENTS, type Workload } from './workload.ts';
 
-/** The lowest acceptable ratio of quorlite's throughput to rqlite's, by number of clients. */
-const RATIO_MIN: Readonly<Record<number, number>> = { 1: 2.2, 64: 4.5 };
-const LARGE_TRANSACTION_RATIO_MIN = 7;
-
 /** Parametrised inserts of one row, through the leader and through a follower. */
 export const INSERTS: readonly Workload[] = (['leader', 'follower'] as const).flatMap((role) =>
   [1, 16, 64, OVERLOAD_CLIENTS].map((clients) => ({
@@ -11,8 +7,6 @@ export const INSERTS: readonly Workload[] = (['leader', 'follower'] as const).fl
     role,
     clients,
     operation: { kind: 'insert' },
-    rqliteOperation: { kind: 'insert' },
-    ratioMin: RATIO_MIN[clients] ?? null,
     quick: clients === 1 || clients === 64,
   })),
 );
@@ -24,8 +18,6 @@ export const TRANSACTIONS: readonly Workload[] = [100, 1000].flatMap((rows) =>
     role: 'leader',
     clients,
     operation: { kind: 'transaction', rows },
-    rqliteOperation: { kind: 'transaction', rows },
-    ratioMin: rows === 1000 && clients === 4 ? LARGE_TRANSACTION_RATIO_MIN : null,
     quick: rows === 1000 && clients === 4,
   })),
 );

@@ -4,8 +4,8 @@ export const OVERLOAD_CLIENTS = 640;
 /** Which node of a cluster a workload talks to. */
 export type Role = 'leader' | 'follower';
 
-/** A read consistency level. rqlite 8.26 lacks `linearizable` and is tested with `strong`. */
-export type ReadLevel = 'none' | 'weak' | 'linearizable' | 'strong';
+/** A read consistency level. */
+export type ReadLevel = 'none' | 'weak' | 'linearizable';
 
 /** Whether a point read passes its key as a literal in the SQL text or as a bound parameter. */
 export type ReadForm = 'text' | 'bound';
@@ -30,10 +30,6 @@ export interface Workload {
   readonly role: Role;
   readonly clients: number;
   readonly operation: Operation;
-  /** The operation to run on rqlite. It equals `operation` unless rqlite does not support that. */
-  readonly rqliteOperation: Operation;
-  /** The lowest acceptable ratio of quorlite's throughput to rqlite's, or null for no target. */
-  readonly ratioMin: number | null;
   /** Whether `--quick` includes this workload. */
   readonly quick: boolean;
 }

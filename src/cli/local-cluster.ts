@@ -3,7 +3,7 @@ import os from 'node:os';
 import path from 'node:path';
 
 import { findFreePorts } from './ports.ts';
-import { localCluster, NodeProcess, type NodeEvents } from './processes.ts';
+import { localCluster, NodeProcess, type NodeEvents, type NodeSpec } from './processes.ts';
 
 /** Time a node gets to transfer leadership and shut down before it is killed. */
 const STOP_MS = 5000;
@@ -23,6 +23,7 @@ export interface LocalClusterSettings {
   /** Additional command-line arguments for every node. */
   readonly args: readonly string[];
   readonly events: NodeEvents;
+  readonly program?: NodeSpec['program'];
 }
 
 /** Prepares a cluster on free ports without starting it. Disposal stops the nodes and cleans up. */
@@ -32,7 +33,8 @@ export async function makeLocalCluster(settings: LocalClusterSettings): Promise<
     settings.directory ?? (await mkdtemp(path.join(os.tmpdir(), 'quorlite-cluster-')));
   const ports = await findFreePorts(2 * settings.nodes);
   const specs = localCluster({ directory, ports, args: settings.args });
-  const nodes = specs.map((spec) => new NodeProcess(spec, settings.events));
+  const { program, events } = settings;
+  const nodes = specs.map((spec) => new NodeProcess({ ...spec, program }, events));
   return {
     nodes,
     urls: nodes.map(({ url }) => url),

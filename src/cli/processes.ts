@@ -19,6 +19,8 @@ export interface NodeSpec {
   readonly directory: string;
   readonly http: Address;
   readonly peer: Address;
+  /** The script to run instead of this package's, such as that of another version. */
+  readonly program?: string | undefined;
   /** The subcommand to run instead of `serve`. It must accept the options of `serve`. */
   readonly command?: 'sidecar';
   /** Arguments to append to the node's command line, after its id, directory and addresses. */
@@ -86,7 +88,7 @@ export function localCluster(settings: {
 
 /** Returns the script path and arguments that start a node. */
 export function nodeCommand(spec: NodeSpec): readonly string[] {
-  const program = fileURLToPath(programFile('cli/main'));
+  const program = spec.program ?? fileURLToPath(programFile('cli/main'));
   const addresses = ['--http', spec.http, '--peer', spec.peer];
   return [
     program,
