@@ -3,6 +3,7 @@ import type { Address } from '../base/ids.ts';
 import { checkPackageFiles } from '../package/files.ts';
 import { type TcpOptions, TcpTransport } from './tcp.ts';
 import type { Transport } from './transport.ts';
+import type { Tunnel } from './tunnel.ts';
 
 /** The transports that are built in. */
 export const TRANSPORT_NAMES = ['tcp', 'websocket', 'grpc'] as const;
@@ -33,10 +34,20 @@ export async function loadTransport(
     throw new QuorliteError('configuration', text);
   }
   if (name === 'tcp') return (options) => new TcpTransport(options);
-  if (name === 'grpc') checkPackageFiles('use the transport grpc');
-  const tunnel =
-    name === 'grpc'
-      ? (await import('./grpc.ts')).GRPC_TUNNEL
-      : (await import('./websocket.ts')).WEBSOCKET_TUNNEL;
+  const tunnel = await loadTunnel(name);
   return (options) => new TcpTransport({ ...options, tunnel });
+}
+
+async function loadTunnel(name: 'grpc' | 'websocket'): Promise<Tunnel> {
+  if (name === 'grpc') {
+    checkPackageFiles('use the transport grpc');
+    return (await import('./grpc.ts')).GRPC_TUNNEL;
+  }
+  try {
+    return (await import('./websocket.ts')).WEBSOCKET_TUNNEL;
+  } catch (error) {
+    // This transport needs no files, but `ws` cannot load in an ESM bundle that lacks `require`.
+    checkPackageFiles('use the transport websocket');
+    throw error;
+  }
 }

@@ -93,11 +93,14 @@ for (const format of ['esm', 'cjs'] as const) {
       assert.equal(existsSync(join(folder, 'unused')), false);
     });
 
-    test(`The gRPC transport fails with the remedy ${bundled}`, async () => {
+    test(`A transport works or fails with the remedy ${bundled}`, async () => {
       const program = `import { loadTransport } from 'quorlite/transport';
-        loadTransport('grpc').catch((error) => console.log(error.code, error.message));`;
+        loadTransport(process.argv[2])
+          .then(() => console.log('loaded'), (error) => console.log(error.code, error.message));`;
       const file = await bundle(program, { format, folder });
-      assert.match(await run(folder, process.execPath, [file]), REMEDY);
+      assert.match(await run(folder, process.execPath, [file, 'grpc']), REMEDY);
+      const websocket = await run(folder, process.execPath, [file, 'websocket']);
+      assert.match(websocket, format === 'esm' ? REMEDY : /^loaded/);
     });
 
     test(`connect() works ${bundled}`, async () => {
