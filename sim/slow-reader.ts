@@ -40,7 +40,7 @@ function read(reader: PageReader, work: Work): Uint8Array {
   try {
     connection.exec(READER_SETTINGS.text);
     // A constant clock is enough, because results do not depend on time.
-    const runner = new Runner(connection, () => 0);
+    const runner = new Runner(connection, { now: () => 0, recorder: null, version: () => NaN });
     return runner.run({ ...work, mode: 'read' }, DEFAULT_LIMITS).results.slice();
   } catch (error) {
     shared.sqlite.forgetFailure();

@@ -14,6 +14,10 @@ const OPTION = {
   doubleQuotedTexts: { at: 32, bits: 0x40000000 },
   /** SQLITE_DBCONFIG_ENABLE_QPSG: makes query plans independent of parameter values. */
   fixedPlans: { at: 32, bits: 0x00800000 },
+  /** The flag behind `PRAGMA defer_foreign_keys`. */
+  deferredKeys: { at: 32, bits: 0x00080000 },
+  /** SQLITE_DBCONFIG_DEFENSIVE: rejects statements that could corrupt the database. */
+  defensive: { at: 32, bits: 0x10000000 },
   /**
    * Bits of SQLITE_TESTCTRL_OPTIMIZATIONS that disable two optimizations: flattening a view into
    * the outer query, and pushing the query's conditions down into the view.
@@ -162,6 +166,23 @@ export class Connection {
     this.#setOption('fixedPlans', isWanted);
   }
 
+  /**
+   * The value of `PRAGMA defer_foreign_keys`. SQLite turns it off whenever a transaction ends, even
+   * the implicit one of a query.
+   */
+  get defersForeignKeys(): boolean {
+    return this.#hasOption('deferredKeys');
+  }
+
+  set defersForeignKeys(isWanted: boolean) {
+    this.#setOption('deferredKeys', isWanted);
+  }
+
+  /** Whether statements that could corrupt the database are rejected or ignored. Default true. */
+  set isDefensive(isWanted: boolean) {
+    this.#setOption('defensive', isWanted);
+  }
+
   /** Whether a double-quoted name that matches no column is a string literal. Default true. */
   set takesDoubleQuotedTexts(isWanted: boolean) {
     this.#setOption('doubleQuotedTexts', isWanted);
@@ -192,6 +213,11 @@ export class Connection {
     this.#hooks.forget(this.#db);
     this.#instance.c.sqlite3_close_v2(this.#db);
     this.#db = 0;
+  }
+
+  #hasOption(name: keyof typeof OPTION): boolean {
+    const { at, bits } = OPTION[name];
+    return (this.#instance.heap.word(this.#open() + at) & bits) !== 0;
   }
 
   #setOption(name: keyof typeof OPTION, isOn: boolean): void {

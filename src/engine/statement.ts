@@ -92,11 +92,16 @@ export class Statement implements RowSource {
     return this.#instance.heap.cString(this.#instance.c.sqlite3_sql(this.#open()));
   }
 
+  /** How often SQLite has prepared the statement again, for example after a schema change. */
+  get renewals(): number {
+    return this.#instance.c.sqlite3_stmt_status(this.#open(), STATUS_REPREPARED, 0);
+  }
+
   /** The result columns. Read them after the first `step`, which picks up schema changes. */
   get columns(): readonly Column[] {
     const { c, heap } = this.#instance;
     const address = this.#open();
-    const prepared = c.sqlite3_stmt_status(address, STATUS_REPREPARED, 0);
+    const prepared = this.renewals;
     if (this.#columns === null || this.#columnsOf !== prepared) {
       this.#columnsOf = prepared;
       this.#columns = Array.from({ length: c.sqlite3_column_count(address) }, (_, i) => ({

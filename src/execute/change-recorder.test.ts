@@ -21,7 +21,11 @@ class Followed {
   readonly connection: Connection = openEmpty();
   readonly copy: Connection = openEmpty();
   readonly recorder = new ChangeRecorder(1000);
-  readonly runner = new Runner(this.connection, () => 0, this.recorder);
+  readonly runner = new Runner(this.connection, {
+    now: () => 0,
+    recorder: this.recorder,
+    version: () => NaN,
+  });
 
   run(said: readonly TestStatement[], more: Partial<Work & Limits> = {}): unknown[] {
     const statements = said.map(statementOf);
@@ -257,7 +261,7 @@ test('a write is rolled back if the old values of a row cannot be read in time',
       const recorder = new ChangeRecorder(1000);
       const work = { statements: [statementOf(sql)], transaction, rows: true, format: FORMAT };
       isLate = true;
-      const { kind } = new Runner(connection, () => 0, recorder).run(
+      const { kind } = new Runner(connection, { now: () => 0, recorder, version: () => NaN }).run(
         { ...work, mode: 'write' },
         DEFAULT_LIMITS,
       );

@@ -32,7 +32,11 @@ export class Client {
     const sqlite = new Sqlite({ module: loadModule(), heapBytesMax, files, clock: Date.now });
     this.files = files;
     this.connection = sqlite.open('main.db', { readOnly: false });
-    this.runner = new Runner(this.connection, () => (this.#now += this.tickMs));
+    this.runner = new Runner(this.connection, {
+      now: () => (this.#now += this.tickMs),
+      recorder: null,
+      version: () => NaN,
+    });
   }
 
   /** Sends a request; returns its results, parsed. */

@@ -50,10 +50,7 @@ export class Executor {
     const { isRead, pragma, statement } = compiled;
     const { connection, guard, watch } = this.#session;
     if (this.#work.describes === true) {
-      // `#describe` prepares the statement a second time. Avoid that for a PRAGMA, because merely
-      // preparing a PRAGMA can have side effects.
-      if (pragma === null) this.#describe(statement.sql);
-      else this.#writeDescription(statement);
+      this.#describe(statement);
       return used;
     }
     if (this.#session.isAborted) {
@@ -85,6 +82,7 @@ export class Executor {
       throw cause;
     } finally {
       watch.leave();
+      if (guard.schemaChange !== null) this.#session.statements.recheckSchema();
     }
     recorder?.done(statement, compiled, guard.schemaChange);
     return binding.used;
@@ -104,20 +102,8 @@ export class Executor {
     this.#writer.close(result);
   }
 
-  /**
-   * Writes the parameters and columns of `sql`. The statement is prepared again, because a cached
-   * statement would not notice a schema change until it is executed.
-   */
-  #describe(sql: string): void {
-    const { connection } = this.#session;
-    connection.exec('SELECT 1 FROM sqlite_schema LIMIT 1');
-    const { statement } = connection.prepare(sql);
-    if (statement === null) return;
-    this.#writeDescription(statement);
-    statement.finalize();
-  }
-
-  #writeDescription(statement: PreparedStatement): void {
+  /** Writes the parameters and columns of a statement. */
+  #describe(statement: PreparedStatement): void {
     const { columns, isExplain, isReadOnly, parameterNames: parameters } = statement;
     this.#writer.describe({ parameters, columns, isExplain, isReadOnly });
   }

@@ -26,6 +26,7 @@ const ACTION = {
   attach: 24,
   detach: 25,
   alterTable: 26,
+  analyze: 28,
   createVirtualTable: 29,
   savepoint: 32,
 } as const;
@@ -102,6 +103,9 @@ export class Guard {
   isStale = false;
   /** The schema change of the statement that was most recently prepared or re-prepared. */
   schemaChange: SchemaChange | null = null;
+  /** Set when SQLite prepares an ANALYZE, which `PRAGMA optimize` also does while it runs. */
+  hasSeenAnalyze = false;
+  readonly #connection: Connection;
   readonly #watch: Watch;
   #rights: TableRights | null = null;
   #observed: Observed | null = null;
@@ -109,6 +113,7 @@ export class Guard {
   #isChecking = false;
 
   constructor(connection: Connection, watch: Watch) {
+    this.#connection = connection;
     this.#watch = watch;
     connection.setAuthorizer((action, first, second, ...[named, user]) => {
       if (!this.#isChecking) return OK;
@@ -218,14 +223,19 @@ export class Guard {
     return this.#tables?.describeColumns(columns) ?? columns;
   }
 
-  /** Runs an internal statement, without restrictions, during a client's request. */
+  /**
+   * Runs an internal statement, without restrictions, during a client's request. The client's
+   * `defer_foreign_keys` stays on, although the statement may end an implicit transaction.
+   */
   asOwner<T>(call: () => T): T {
     const isChecking = this.#isChecking;
+    const { defersForeignKeys } = this.#connection;
     this.#isChecking = false;
     try {
       return call();
     } finally {
       this.#isChecking = isChecking;
+      if (defersForeignKeys) this.#connection.defersForeignKeys = true;
     }
   }
 
@@ -253,6 +263,7 @@ export class Guard {
     if (action === ACTION.createVirtualTable && database === 'temp')
       return this.#deny('Cannot create a temporary virtual table; create it in the main database');
     this.#noteSchemaChange(action, first);
+    if (action === ACTION.analyze) return this.#analyze();
     if (observed === null) return this.#decideDuringExecution();
     if (action === ACTION.transaction) observed.control = first;
     if (action === ACTION.savepoint) {
@@ -305,6 +316,13 @@ export class Guard {
     // if the client is restricted to certain tables. In both cases, deny the action, so that the
     // caller prepares and checks the statement again.
     return this.#watch.giveUp() || this.#rights !== null ? DENY : OK;
+  }
+
+  /** Moves an ANALYZE to a worker thread, where the write that follows it has no time budget. */
+  #analyze(): number {
+    if (this.#watch.giveUp()) return DENY;
+    this.hasSeenAnalyze = true;
+    return OK;
   }
 
   #attach(file: string): number {

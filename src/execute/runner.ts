@@ -13,31 +13,42 @@ import type { Done, Limits, Settings, Unfinished, Work } from './work.ts';
  */
 const STATEMENT_LENGTH = 20;
 
+/** Options of `Runner`. */
+export interface RunnerOptions {
+  /** Returns the time of a monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  /** Receives the rows that requests change; null if recording is off. */
+  readonly recorder: ChangeRecorder | null;
+  /**
+   * Returns a number that changes whenever another connection has changed the database, or NaN if
+   * that is unknown. The database must not change while a request runs.
+   */
+  readonly version: () => number;
+}
+
 /**
  * Runs clients' requests on a connection. The runner installs its own SQLite authorizer, progress
  * handler and limits on that connection. If a request exceeds its time or size budget, `run`
  * returns it unfinished, and another runner (`other` below) can resume it.
  *
  * ```ts
- * const runner = new Runner(sqlite.open('main.db', { readOnly: false }));
+ * const runner = new Runner(sqlite.open('main.db', { readOnly: false }), options);
  * const outcome = runner.run(work, { ...DEFAULT_LIMITS, budget });
  * if (outcome.kind === 'done') reply(outcome.results);
  * else other.run(work, DEFAULT_LIMITS, outcome);
  * ```
  */
 export class Runner {
+  /** Whether the previous request has ended, and left the connection unfit for other clients. */
+  isSpoiled = false;
   readonly #session: Session;
+  readonly #versionOf: () => number;
+  /** The version of the database during the previous request. */
+  #version = NaN;
 
-  /**
-   * `now` is a monotonic clock in milliseconds. `recorder` is attached to this connection, and
-   * receives the rows that requests change.
-   */
-  constructor(
-    connection: Connection,
-    now: () => number = () => performance.now(),
-    recorder: ChangeRecorder | null = null,
-  ) {
-    this.#session = new Session(connection, now, recorder);
+  constructor(connection: Connection, options: RunnerOptions) {
+    this.#session = new Session(connection, options.now, options.recorder);
+    this.#versionOf = options.version;
   }
 
   /** Applies database settings, such as `foreign_keys`, to this connection. */
@@ -54,13 +65,16 @@ export class Runner {
    *   whether the latest changes were written.
    */
   run(work: Work, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
-    this.#session.enter(limits.budget, work.rights ?? null);
+    this.#enter(limits, work.rights);
     const outcome = new Request(this.#session, work, limits, from).run();
     // Keep the client's temporary tables and PRAGMAs if its work continues on this connection. That
     // is so if a transaction is still open, or if the request will resume here. A request with a
     // `budget` (a limit on its use of the main thread) resumes on a worker thread instead.
     const continuesHere = outcome.kind === 'unfinished' ? limits.budget === null : outcome.isOpen;
-    if (!continuesHere) this.#session.leave();
+    if (continuesHere) return outcome;
+    if (work.mode === 'write') this.#session.shareStatistics();
+    this.#session.leave();
+    this.isSpoiled = this.#session.isSpoiled;
     return outcome;
   }
 
@@ -73,12 +87,19 @@ export class Runner {
     const length = statements.reduce((sum, { sql }) => sum + STATEMENT_LENGTH + sql.length, 0);
     if (length > SHORT_TEXT_LENGTH) return false;
     const { statements: prepared, watch } = this.#session;
-    this.#session.enter(limits.budget, rights ?? null);
+    this.#enter(limits, rights);
     watch.enter(limits, true, null);
     try {
       return statements.every(({ sql }) => prepared.onlyReads(sql));
     } finally {
       watch.leave();
     }
+  }
+
+  #enter({ budget }: Limits, rights: TableRights | undefined): void {
+    const version = this.#versionOf();
+    if (version !== this.#version) this.#session.statements.recheckSchema();
+    this.#version = version;
+    this.#session.enter(budget, rights ?? null);
   }
 }

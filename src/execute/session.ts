@@ -3,6 +3,7 @@ import type { Connection } from '../engine/connection.ts';
 import type { Statement } from '../engine/statement.ts';
 import type { ChangeRecorder } from './change-recorder.ts';
 import { Guard } from './guard.ts';
+import { renewSchemaVersion } from './schema-check.ts';
 import { textFrom } from './schema.ts';
 import { Statements } from './statements.ts';
 import { Watch } from './watch.ts';
@@ -37,6 +38,8 @@ export class Session {
   readonly valueBytesMax: number;
   #valueBytes: number;
   #settings: Settings = { foreignKeys: false, recursiveTriggers: false };
+  /** Set when a request has changed the connection for good, so that it must be closed. */
+  isSpoiled = false;
   readonly #begin: Statement | null;
   readonly #commit: Statement | null;
   #hasTemporary = false;
@@ -50,7 +53,7 @@ export class Session {
     this.watch = new Watch(connection, now);
     this.guard = new Guard(connection, this.watch);
     recorder?.attach(connection, (read) => this.guard.asOwner(read));
-    this.statements = new Statements(connection, this.guard);
+    this.statements = new Statements(connection, this.guard, this.watch);
     this.valueBytesMax = connection.setLimit(LIMIT_LENGTH, -1);
     this.#valueBytes = this.valueBytesMax;
     this.#begin = connection.prepare('BEGIN').statement;
@@ -123,6 +126,14 @@ export class Session {
     this.recorder?.rollback();
   }
 
+  /** If the write request that has just ended ran ANALYZE, makes all connections use the result. */
+  shareStatistics(): void {
+    if (!this.guard.hasSeenAnalyze) return;
+    this.guard.hasSeenAnalyze = false;
+    renewSchemaVersion(this.connection);
+    this.statements.recheckSchema();
+  }
+
   /** Notes that the request creates a temporary object, which is dropped when the request ends. */
   willCreateTemporary(): void {
     this.#hasTemporary = true;
@@ -131,15 +142,16 @@ export class Session {
   /** Sets a PRAGMA until the end of the current request. */
   setForRequest(name: string, isOn: boolean): void {
     this.#pragma(name, isOn);
+    // This PRAGMA replaces LIKE by a function that indexes and generated columns may not use.
+    this.isSpoiled ||= name === 'case_sensitive_like';
     const others = this.#pragmas.filter((other) => other !== name);
     this.#pragmas = isOn ? [...others, name] : others;
   }
 
   /** The names of the PRAGMAs that the current request has turned on, and that are still on. */
   get pragmas(): readonly string[] {
-    if (!this.#pragmas.includes(DEFER_KEYS)) return this.#pragmas;
-    const value = this.guard.asOwner(() => textFrom(this.connection, `PRAGMA ${DEFER_KEYS}`));
-    if (value === '0') this.#pragmas = this.#pragmas.filter((name) => name !== DEFER_KEYS);
+    if (this.#pragmas.includes(DEFER_KEYS) && !this.connection.defersForeignKeys)
+      this.#pragmas = this.#pragmas.filter((name) => name !== DEFER_KEYS);
     return this.#pragmas;
   }
 
@@ -177,12 +189,13 @@ export class Session {
   /** Restores the values that `last_insert_rowid()` and `changes()` had on another connection. */
   restoreCounters(numbers: Counters): void {
     this.numbers = numbers;
-    this.connection.exec(`
-      CREATE TEMP TABLE quorlite_counted(n);
-      INSERT INTO quorlite_counted WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c)
-        SELECT n FROM c LIMIT ${numbers.changes};
-      DROP TABLE quorlite_counted`);
-    if (this.#pragmas.includes(DEFER_KEYS)) this.#pragma(DEFER_KEYS, true);
+    this.guard.asOwner(() => {
+      this.connection.exec(`
+        CREATE TEMP TABLE quorlite_counted(n);
+        INSERT INTO quorlite_counted WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c)
+          SELECT n FROM c LIMIT ${numbers.changes};
+        DROP TABLE quorlite_counted`);
+    });
     this.connection.lastInsertRowid = numbers.lastInsertRowid;
   }
 
@@ -199,6 +212,7 @@ export class Session {
     this.guard.asOwner(() => {
       this.connection.exec(`PRAGMA ${name} = ${isOn ? 'ON' : 'OFF'}`);
     });
+    if (name === DEFER_KEYS) this.connection.defersForeignKeys = isOn;
   }
 
   #run(statement: Statement | null): void {

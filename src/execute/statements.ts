@@ -4,7 +4,9 @@ import { RESULT, SqliteError } from '../engine/errors.ts';
 import type { Statement } from '../engine/statement.ts';
 import { safeValueBytes } from './cost.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
-import { schemaOf, textFrom } from './schema.ts';
+import { SchemaCheck } from './schema-check.ts';
+import { schemaOf } from './schema.ts';
+import type { Watch } from './watch.ts';
 
 /**
  * Memory limit for the cached statements of one connection, including their SQL. A statement takes
@@ -42,13 +44,22 @@ export interface Compiled extends Readonly<Observed> {
 export class Statements {
   readonly #connection: Connection;
   readonly #guard: Guard;
+  readonly #watch: Watch;
+  readonly #schema: SchemaCheck;
   #recent = new Map<string, Compiled>();
   #older = new Map<string, Compiled>();
   #recentBytes = 0;
 
-  constructor(connection: Connection, guard: Guard) {
+  constructor(connection: Connection, guard: Guard, watch: Watch) {
     this.#connection = connection;
     this.#guard = guard;
+    this.#watch = watch;
+    this.#schema = new SchemaCheck(connection);
+  }
+
+  /** Call when any connection may have changed the schema. The next `get` then checks it. */
+  recheckSchema(): void {
+    this.#schema.isDue = true;
   }
 
   /**
@@ -58,6 +69,7 @@ export class Statements {
    * @throws {SqliteError} if the statement is invalid, or the client may not run it
    */
   get(sql: string, from: number): Compiled | null {
+    if (this.#schema.isDue) this.#checkSchema();
     if (this.#guard.rights !== null) return this.#compileRestricted(sql, from);
     if (from > 0) return this.#compile(sql, from);
     const recent = this.#recent.get(sql);
@@ -111,31 +123,12 @@ export class Statements {
    */
   #compileRestricted(sql: string, from: number): Compiled | null {
     if (from === 0) this.#guard.checkText(sql);
-    this.#refreshSchema();
     return this.#compile(sql, from);
   }
 
-  /**
-   * Reloads the schema if another connection has changed it. SQLite checks for such changes only
-   * when it executes a statement, so this runs a dummy query.
-   */
-  #refreshSchema(): void {
-    this.#guard.asOwner(() => textFrom(this.#connection, 'SELECT 1 FROM sqlite_schema LIMIT 1'));
-  }
-
-  /**
-   * Prepares a statement. If an ALTER TABLE fails, reloads the schema and tries once more, because
-   * SQLite may have checked the statement against an outdated schema.
-   */
-  #prepareCurrent(sql: string, from: number): { result: Prepared; observed: Observed } {
-    try {
-      return this.#prepare(sql, from);
-    } catch (cause) {
-      if (!(cause instanceof SqliteError && cause.code === RESULT.error && /\bALTER\b/i.test(sql)))
-        throw cause;
-      this.#refreshSchema();
-      return this.#prepare(sql, from);
-    }
+  /** An interrupted reload would start again for every request, so it is exempt from the limits. */
+  #checkSchema(): void {
+    if (this.#watch.exempt(() => this.#guard.asOwner(() => this.#schema.run()))) this.clear();
   }
 
   #compile(sql: string, from: number): Compiled | null {
@@ -146,7 +139,7 @@ export class Statements {
       const message = `Cannot execute a statement with a NUL character at offset ${nul}. ${remedy}`;
       throw new SqliteError(RESULT.error, message);
     }
-    const { result, observed } = this.#prepareCurrent(sql, from);
+    const { result, observed } = this.#prepare(sql, from);
     const { end, statement } = result;
     if (statement === null) return null;
     // EXPLAIN does not execute the statement, so ignore the effects that the authorizer saw.

@@ -129,6 +129,17 @@ export class Watch {
     return true;
   }
 
+  /** Runs `call` without limits, and without charging its work to the request. */
+  exempt<T>(call: () => T): T {
+    const limits = this.#limits;
+    this.#limits = null;
+    try {
+      return call();
+    } finally {
+      this.#limits = limits;
+    }
+  }
+
   /** Stops watching the current statement. */
   leave(): void {
     this.#limits = null;

@@ -2,7 +2,7 @@ import type { Statement } from '../command/command.ts';
 import type { TableRights } from '../command/table-rights.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { ChangeRecorder } from '../execute/change-recorder.ts';
-import { Runner } from '../execute/runner.ts';
+import { Runner, type RunnerOptions } from '../execute/runner.ts';
 import type { Done, Limits, Unfinished, Work } from '../execute/work.ts';
 import { packSettings, unpackSettings } from './settings.ts';
 
@@ -21,12 +21,10 @@ export interface Connections {
 }
 
 /** Options of `LazyRunner`. */
-export interface LazyRunnerOptions {
+export interface LazyRunnerOptions extends Pick<RunnerOptions, 'now' | 'version'> {
   readonly connections: Connections;
   /** Returns the PRAGMAs to execute on each new connection. */
   readonly pragmas: () => string;
-  /** Returns the time of a monotonic clock, in milliseconds. */
-  readonly now: () => number;
   /** Returns the recorder for changed rows, or null if recording is off. */
   readonly recorder: () => ChangeRecorder | null;
 }
@@ -45,11 +43,11 @@ export class LazyRunner {
 
   /** Opens the connection. @throws when the database cannot be read */
   open(): Runner {
-    const { connections, pragmas, now, recorder } = this.#options;
+    const { connections, pragmas, now, recorder, version } = this.#options;
     this.close();
     this.#connection = connections.open(this);
     this.#connection.exec(pragmas());
-    this.#runner = new Runner(this.#connection, now, recorder());
+    this.#runner = new Runner(this.#connection, { now, recorder: recorder(), version });
     return this.#runner;
   }
 
@@ -70,6 +68,7 @@ export class LazyRunner {
       if (settings !== this.#settings) runner.settings = unpackSettings(settings);
       const outcome = runner.run(work, limits, from);
       this.#settings = outcome.settings === null ? settings : packSettings(outcome.settings);
+      if (runner.isSpoiled) this.close();
       return outcome;
     } catch (error) {
       this.close();

@@ -98,12 +98,15 @@ export class LocalSqlite {
       connections: sqlite.connectionsTo((heap) => versions.openWriter(heap), { readOnly: false }),
       pragmas: () => WRITER_SETTINGS.text + sizeLimit(this.#maxBytes),
       recorder: () => (this.#records ? this.#recorder : null),
+      // This connection is closed whenever another one has changed the database.
+      version: () => 0,
     });
     this.#reading = new LazyRunner({
       now,
       connections: sqlite.connectionsTo((heap) => this.#reader.open(heap), { readOnly: true }),
       pragmas: () => READER_SETTINGS.text,
       recorder: () => null,
+      version: () => this.#reader.version,
     });
     this.#writeLimits = limitsOf(base, WRITE_STEPS, WRITE_RESULT_BYTES_MAX);
     this.#readLimits = limitsOf(base, READ_STEPS, READ_RESULT_BYTES_MAX);
@@ -140,17 +143,22 @@ export class LocalSqlite {
    * null if the read was not started and must run on a worker thread.
    */
   read(work: Work, settings: number, at: State | null): Done | Unfinished | null {
-    if (at !== null) this.#reader.begin(at);
+    this.#reader.begin(at ?? undefined);
     try {
       return this.#run(this.#reading, work, this.#readLimits, settings);
     } finally {
-      if (at !== null) this.#reader.end();
+      this.#reader.end();
     }
   }
 
   /** Whether all `statements` are read-only. Returns false if that cannot be determined. */
   onlyReads(statements: readonly Statement[], rights?: TableRights): boolean {
-    return this.#reading.onlyReads(statements, this.#readLimits, rights);
+    this.#reader.begin();
+    try {
+      return this.#reading.onlyReads(statements, this.#readLimits, rights);
+    } finally {
+      this.#reader.end();
+    }
   }
 
   /**

@@ -119,12 +119,14 @@ export class LongRunner {
       connections: this.#connectionsTo(READER, true),
       pragmas: () => READER_SETTINGS.text + PRAGMAS,
       recorder: () => null,
+      version: () => this.#reader.version,
     });
     this.#writing = new LazyRunner({
       now,
       connections: this.#connectionsTo(WRITER, false),
       pragmas: () => DETACHED_SETTINGS.text + PRAGMAS + sizeLimit(this.#maxBytes),
       recorder: () => (this.#recordsRows ? this.#recorder : null),
+      version: () => this.#reader.version,
     });
   }
 
@@ -148,11 +150,11 @@ export class LongRunner {
   read(job: LongRead, timeoutMs: number): Uint8Array {
     const { at, channel } = job;
     const limits = channel === null ? {} : { rowsMax: Infinity, send: sendTo(channel) };
-    if (at !== null) this.#reader.begin(at);
+    this.#reader.begin(at ?? undefined);
     try {
       return this.#run(this.#reading, job, timeoutMs, limits).results.slice();
     } finally {
-      if (at !== null) this.#reader.end();
+      this.#reader.end();
     }
   }
 
