@@ -1,4 +1,4 @@
-/** Simulation scenarios for known bugs in snapshots and log compaction (docs/known-bugs.md). */
+/** Simulation scenarios for known bugs in snapshots and log compaction (docs/regressions.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

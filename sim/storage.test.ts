@@ -1,4 +1,4 @@
-/** Simulator scenarios that check for the storage bugs described in docs/known-bugs.md. */
+/** Simulator scenarios that check for the storage bugs described in docs/regressions.md. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

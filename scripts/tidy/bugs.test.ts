@@ -5,24 +5,24 @@ import { checkBugs } from './bugs.ts';
 import { makeRepository } from './repository.ts';
 
 /**
- * Runs `checkBugs` on a fake repository. Its known-bugs.md lists the bug ids E1 and L13. Its only
+ * Runs `checkBugs` on a fake repository. Its regressions.md lists the bug ids E1 and L13. Its only
  * test has the bug ids `cited` in its title.
  */
 function findings(cited: string): string[] {
   const repository = makeRepository({
-    'docs/known-bugs.md': '| | what |\n| --- | --- |\n| E1 | one |\n| L13 | another |\n',
+    'docs/regressions.md': '| | what |\n| --- | --- |\n| E1 | one |\n| L13 | another |\n',
     'src/a.test.ts': `import '';\ntest('${cited}: a node does this', () => {});\n`,
   });
   return checkBugs(repository).map(({ file, line, message }) => `${file}:${line} ${message}`);
 }
 
-test('checkBugs() passes when tests and known-bugs.md name the same bugs', () => {
+test('checkBugs() passes when tests and regressions.md name the same bugs', () => {
   assert.deepEqual(findings('L13, E1'), []);
 });
 
-test('checkBugs() reports bugs that are missing from known-bugs.md or from the tests', () => {
+test('checkBugs() reports bugs that are missing from regressions.md or from the tests', () => {
   assert.deepEqual(findings('E1, R2'), [
-    'src/a.test.ts:2 describe bug R2 in docs/known-bugs.md',
-    'docs/known-bugs.md:4 no test title cites bug L13: cite it, or delete this row',
+    'src/a.test.ts:2 describe bug R2 in docs/regressions.md',
+    'docs/regressions.md:4 no test title cites bug L13: cite it, or delete this row',
   ]);
 });

@@ -6,7 +6,7 @@ const FILE = 'CHANGELOG.md';
 const RELEASE = /^## \d+\.\d+\.\d+(?: \((?:\d{4}-\d{2}-\d{2}|unreleased)\))?$/;
 
 /** The sections allowed in a release, in their required order. */
-const SECTIONS: readonly string[] = ['Safety and performance', 'Features', 'Internals'];
+const SECTIONS: readonly string[] = ['Upgrade', 'Safety and performance', 'Features', 'Internals'];
 
 /** Checks the structure of CHANGELOG.md: releases, their sections, and list items. */
 export function checkChangelog(repository: Repository): Finding[] {

@@ -1,5 +1,5 @@
 // A node may leave the cluster only when it is no longer a member of any database (M14 in
-// docs/known-bugs.md). The leader checks this in the catalog, which lists all databases. But the
+// docs/regressions.md). The leader checks this in the catalog, which lists all databases. But the
 // leader's copy of the catalog may be out of date. Also, a delayed request could create a database
 // on the node after the check.
 //

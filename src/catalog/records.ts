@@ -4,7 +4,7 @@ import type { Work } from '../command/command.ts';
 import { type DatabaseSettings, DEFAULT_SETTINGS } from '../command/database-settings.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
 import { NO_BOUNDS } from '../db/request.ts';
-import { type Member, PLAIN_ROLE } from '../raft/config.ts';
+import type { Member } from '../raft/config.ts';
 import { readTyped, type TypedResult } from '../result/typed-reader.ts';
 import { type Change, workOf } from './ask.ts';
 import { MAIN } from './names.ts';
@@ -236,8 +236,7 @@ function recordsOf(values: readonly unknown[]): Records {
     databases.push({
       id,
       name,
-      // Older versions of quorlite did not store a role for each member, so supply a default.
-      founders: (JSON.parse(founders) as Member[]).map((one) => ({ ...PLAIN_ROLE, ...one })),
+      founders: JSON.parse(founders) as Member[],
       maker,
       replaces,
       // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
