@@ -51,7 +51,6 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
 
     '(a PRIMARY KEY, b<trait>, c) WITHOUT ROWID',
     '(a INTEGER PRIMARY KEY, b ANY, c INT) STRICT',
-    ,
     '(a<key>, b, c AS (a + 1))',
     ' AS SELECT * FROM <source>',
   ],
