@@ -17,6 +17,7 @@ import type { DatabaseNode } from '../db/open.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
 import type { NodeReport } from '../db/report.ts';
 import type { ChainCatalog } from '../host/chains/record.ts';
+import { bytesAllowed } from '../machine/size-limit.ts';
 import { checkMinimum, checkNames, readChains, saveLayouts, viewOf } from './chains.ts';
 import { Cleaning } from './cleaning.ts';
 import { Departures, STAYING_FOUNDERS } from './departures.ts';
@@ -305,7 +306,7 @@ export class NodeDatabases implements Databases {
     const upload = `${node.uploadPath}/upload-${hexadecimal(this.#random, 16)}.tmp`;
     try {
       const maxBytes = this.#followed.named(name)?.record.settings.maxBytes ?? 0;
-      await pipeline(within(pieces, maxBytes, node), new LargeFile(upload));
+      await pipeline(within(pieces, bytesAllowed(maxBytes), node), new LargeFile(upload));
       await this.#catchUp(FIND_MS);
       const old = this.#followed.named(name) ?? null;
       const index = old === null ? 1 : (await indexOf(old)) + INDEX_GAP;
@@ -431,7 +432,7 @@ async function* within(
   let bytes = 0;
   for await (const piece of pieces) {
     bytes += piece.length;
-    if (maxBytes > 0 && bytes > maxBytes)
+    if (bytes > maxBytes)
       throw new QuorliteError('too-large', `the database exceeds the limit of ${maxBytes} bytes`);
     node.checkFreeSpace(piece.length);
     yield piece;

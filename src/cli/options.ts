@@ -222,7 +222,7 @@ export const tailOptions: OptionTable<TailOptions> = {
 export const setOptions: OptionTable<SetOptions> = {
   url,
   maxSize: optional(size({ min: '0', max: '64TiB' }), {
-    about: 'maximum database size; 0 means no limit',
+    about: 'maximum database size; 0 means 64GiB',
   }),
   statementTimeout: optional(duration({ min: '0', max: '24h' }), {
     about: "time limit per statement; 0 uses each node's own limit",

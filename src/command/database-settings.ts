@@ -8,7 +8,7 @@ export interface DatabaseSettings {
   readonly protocol: Protocol;
   /** How the nodes of the chain are chosen. Used only if `protocol` is `chain`. */
   readonly chain: Partial<ChainPolicy>;
-  /** Maximum size of the database. 0 means no limit. */
+  /** Maximum size of the database. 0, or a value above 64 GiB, means 64 GiB. */
   readonly maxBytes: number;
   /** Time limit for one statement. 0 uses the node's limit. */
   readonly statementTimeoutMs: number;

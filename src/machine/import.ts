@@ -10,6 +10,7 @@ import { runTask } from '../storage/task.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { factsOf } from './metadata.ts';
 import { FIRST_STATE } from './sequence.ts';
+import { DATABASE_BYTES_MAX } from './size-limit.ts';
 
 /** The first bytes of a SQLite file; see https://www.sqlite.org/fileformat.html. */
 const MAGIC = Buffer.from('SQLite format 3\0');
@@ -37,7 +38,8 @@ export interface Import {
 /**
  * Converts a SQLite file to the initial snapshot of a Raft group.
  *
- * @throws {QuorliteError} `invalid-request` (passed to `done`) if the file is invalid or truncated
+ * @throws {QuorliteError} `invalid-request` (passed to `done`) if the file is invalid or truncated,
+ *   `too-large` if it exceeds the largest size of a database
  */
 export function importFile(options: Import, done: (error: Error | null) => void): void {
   const { disk, clock, from, to: path, index, cancellation } = options;
@@ -108,6 +110,13 @@ class PlainPages implements BaseFile {
     if (pageCount === 0 || !Number.isInteger(pageCount) || size < pageCount * PAGE_BYTES) {
       throw refused(
         `it is truncated. It has ${size} bytes instead of ${Math.ceil(pageCount) * PAGE_BYTES}`,
+      );
+    }
+    if (pageCount * PAGE_BYTES > DATABASE_BYTES_MAX) {
+      throw new QuorliteError(
+        'too-large',
+        `Cannot load the file: it has ${pageCount * PAGE_BYTES} bytes, and a database can have ` +
+          `at most ${DATABASE_BYTES_MAX / 2 ** 30} GiB. Run VACUUM on it, or split it`,
       );
     }
     this.pageCount = pageCount;

@@ -104,7 +104,7 @@ export class LocalSqlite {
     this.#reading = new LazyRunner({
       now,
       connections: sqlite.connectionsTo((heap) => this.#reader.open(heap), { readOnly: true }),
-      pragmas: () => READER_SETTINGS.text,
+      pragmas: () => READER_SETTINGS.text + sizeLimit(0),
       recorder: () => null,
       version: () => this.#reader.version,
     });

@@ -117,7 +117,7 @@ export class LongRunner {
     this.#reading = new LazyRunner({
       now,
       connections: this.#connectionsTo(READER, true),
-      pragmas: () => READER_SETTINGS.text + PRAGMAS,
+      pragmas: () => READER_SETTINGS.text + PRAGMAS + sizeLimit(0),
       recorder: () => null,
       version: () => this.#reader.version,
     });
