@@ -34,10 +34,6 @@ export function explain(differences: readonly Difference[]): readonly Explained[
   return explained;
 }
 
-/** Whether a parameter's JSON text contains a blob, written as an array or as `x'..'`. */
-const hasBlob = (json: string): boolean =>
-  /(?:^|[^\\]":)(?:\[|"[xX]'(?:[\da-fA-F]{2})*'")/.test(json);
-
 /** Returns the request's statements up to and including the one whose result differs. */
 const before = ({ request, statement }: Difference): readonly Statement[] =>
   statement === null
@@ -53,23 +49,8 @@ const withoutComments = (sql: string): string => sql.replaceAll(/\/\*.*?\*\/|--.
 export const CLASSES: readonly DifferenceClass[] = [
   {
     name: 'raft-index',
-    sentence: 'rqlite 8.26 does not support raft_index yet.',
-    includes: ({ at }) => at === 'raft_index',
-  },
-  {
-    name: 'plain-text-body',
-    sentence: 'Later versions of rqlite accept a plain SQL body, as we do; rqlite 8.26 does not.',
-    includes: ({ at, request, answers }) =>
-      at === 'status' && request.contentType === 'text/plain' && answers.theirs.status === 400,
-    spreads: true,
-  },
-  {
-    name: 'blob-parameter',
-    sentence: "rqlite 8.26 has no blob parameters: it rejects [1,2] and treats x'01' as text.",
-    includes: (difference) =>
-      difference.answers.theirs.body === 'unsupported type\n' ||
-      before(difference).some(({ parameters }) => parameters.some(hasBlob)),
-    spreads: true,
+    sentence: 'rqlite omits raft_index for a read that does not go through its log; we send it.',
+    includes: ({ at, theirs }) => at === 'raft_index' && theirs === undefined,
   },
   {
     name: 'mixed-parameters',
@@ -86,6 +67,25 @@ export const CLASSES: readonly DifferenceClass[] = [
     name: 'missing-parameter',
     sentence: 'Our error message also says which named parameter has no value.',
     includes: ({ ours, theirs }) => errorOf(ours).startsWith(`${errorOf(theirs)}: no value for`),
+  },
+  {
+    name: 'missing-parameter-as-null',
+    sentence: 'If a statement gets no values at all, rqlite binds NULL; we report an error.',
+    includes: (difference) =>
+      difference.answers.ours.body.includes('not enough args') &&
+      before(difference).some(
+        ({ sql, parameters }) =>
+          /\?|[:@$]p\d/.test(sql) && parameters.every((json) => json === '{}'),
+      ),
+    spreads: true,
+  },
+  {
+    name: 'two-errors',
+    sentence:
+      'If a write in /db/query lacks a parameter, rqlite reports that; we report the write.',
+    includes: ({ ours, theirs }) =>
+      errorOf(ours) === 'attempt to change database via query operation' &&
+      errorOf(theirs).startsWith('not enough args'),
   },
   {
     name: 'empty-text',
@@ -122,44 +122,9 @@ export const CLASSES: readonly DifferenceClass[] = [
       before(difference).some(({ sql }) => /PRAGMA (?:synchronous=|journal_mode)/.test(sql)),
   },
   {
-    name: 'new-query-parameter',
-    sentence:
-      'rqlite 8.26 does not support linearizable_timeout yet, so it accepts invalid values.',
-    includes: ({ answers }) => answers.ours.body.startsWith('linearizable_timeout is not'),
-    spreads: true,
-  },
-  {
-    name: 'leader-route',
-    sentence: 'rqlite 8.26 has no /leader endpoint yet.',
-    includes: ({ at, request }) => at === 'status' && request.target.startsWith('/leader'),
-  },
-  {
-    name: 'readyz-db',
-    sentence:
-      'In quorlite and later rqlite versions, /readyz also says whether the database answers.',
-    includes: ({ request, answers }) =>
-      request.target.startsWith('/readyz') &&
-      answers.ours.body === `${answers.theirs.body}\n[+]db ok`,
-  },
-  {
-    name: 'node-version',
-    sentence: 'In quorlite and later rqlite versions, /nodes has the version of each node.',
-    includes: ({ at, theirs }) => at.endsWith('.version') && theirs === undefined,
-  },
-  {
     name: 'node-time',
     sentence: 'An rqlite node also measures the latency to itself; we probe only other nodes.',
-    includes: ({ at, ours }) => /\.time(?:_s)?$/.test(at) && ours === undefined,
-  },
-  {
-    name: 'form-of-execute',
-    sentence:
-      'rqlite 8.26 ignores associative and blob_array for /db/execute; ' +
-      'quorlite and later rqlite versions apply them.',
-    includes: ({ at, request }) =>
-      request.target.startsWith('/db/execute') &&
-      /[?&](?:associative|blob_array)/.test(request.target) &&
-      /^results\.\*\.(?:rows|types|columns|values)/.test(at),
+    includes: ({ at, ours }) => /(?:^|\.)time(?:_s)?$/.test(at) && ours === undefined,
   },
   {
     name: 'type-of-nothing',
@@ -180,6 +145,14 @@ export const CLASSES: readonly DifferenceClass[] = [
     includes: ({ ours, theirs }) =>
       errorOf(ours) === 'attempt to change database via query operation' &&
       errorOf(theirs).includes('no transaction is active'),
+  },
+  {
+    name: 'drop-of-nothing',
+    sentence: 'We reject DROP … IF EXISTS in /db/query even if there is nothing to drop.',
+    includes: ({ ours, theirs, statement }) =>
+      errorOf(ours) === 'attempt to change database via query operation' &&
+      errorOf(theirs) === '' &&
+      /DROP \w+ IF EXISTS/.test(statement?.sql ?? ''),
   },
   {
     name: 'end-of-transaction',
@@ -240,9 +213,7 @@ export const CLASSES: readonly DifferenceClass[] = [
   },
   {
     name: 'blob-without-type',
-    sentence:
-      'rqlite 8.26 treats a blob as text if its column has no declared type; ' +
-      'quorlite and later rqlite versions return a blob.',
+    sentence: 'rqlite treats a blob as text if its column has no declared type; we return a blob.',
     includes: ({ at, ours, theirs }) =>
       /\.types\./.test(at)
         ? ours === 'blob' && theirs === 'text'
@@ -269,12 +240,6 @@ export const CLASSES: readonly DifferenceClass[] = [
     },
   },
   {
-    name: 'real-as-text',
-    sentence: 'A REAL converted to text has 15 digits in rqlite (SQLite 3.45), and 17 in quorlite.',
-    includes: ({ ours, theirs }) => roundReals(textOf(ours)) === roundReals(textOf(theirs)),
-    spreads: true,
-  },
-  {
     name: 'explain',
     sentence: 'The columns of EXPLAIN QUERY PLAN depend on the SQLite version.',
     includes: ({ statement }) => statement?.sql.includes('EXPLAIN') === true,
@@ -285,13 +250,4 @@ export const CLASSES: readonly DifferenceClass[] = [
 function bytesOf(value: Difference['ours']): Buffer | null {
   if (typeof value === 'string') return Buffer.from(value, 'base64');
   return Array.isArray(value) ? Buffer.from(value.map((byte) => Number(textOf(byte)))) : null;
-}
-
-/**
- * Rounds each REAL in the JSON `text` to 14 significant digits. INTEGER values in table dumps are
- * not rounded, because the dumps encode them as strings.
- */
-function roundReals(text: string): string {
-  const real = /\d+\.\d+(?:e[-+]\d+)?|(?<=[[,]-?)\d{16,}(?=[,\]])/g;
-  return text.replaceAll(real, (digits) => Number(digits).toPrecision(14));
 }
