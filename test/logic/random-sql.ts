@@ -162,6 +162,12 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     '<query>',
     '<pragma>',
   ],
+  replace: [
+    'DROP INDEX IF EXISTS i1\nCREATE INDEX i1 ON t1(<column>)',
+    'DROP TRIGGER IF EXISTS g1\nCREATE TRIGGER g1 AFTER INSERT ON t2 BEGIN <triggered>; END',
+    'DROP VIEW IF EXISTS v1\nCREATE VIEW v1 AS SELECT <small> AS a, <value> AS b',
+    'DROP TABLE IF EXISTS t3\nCREATE TABLE t3<shape>',
+  ],
   // The SQL texts of a request, one on each line.
   batch: [
     '<plain>',
@@ -170,6 +176,7 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     '<plain>\n<batch>',
     '<plain>\n<batch>',
     '<plain>; <plain>',
+    '<replace>',
     '<change>\nSELECT changes(), last_insert_rowid()',
   ],
   write: [
