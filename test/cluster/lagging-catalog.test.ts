@@ -18,7 +18,7 @@ import { Runner } from '../../src/execute/runner.ts';
 import { DEFAULT_LIMITS } from '../../src/execute/work.ts';
 
 test('create() and configure() succeed once committed, even if the catalog lags', async (t) => {
-  const runner = new Runner(openEmpty());
+  const runner = new Runner(openEmpty(), { now: () => 0, recorder: null, version: () => 0 });
   const run = (work: Work, mode: 'read' | 'write') =>
     Promise.resolve({ body: runner.run({ ...work, mode }, DEFAULT_LIMITS).results.slice() });
   let isBehind = false;

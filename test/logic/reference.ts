@@ -142,7 +142,9 @@ export class Reference implements Disposable {
 }
 
 /** Whether an answer reports a failed statement. */
-export function isError(answer: Answer | null | undefined): answer is Answer & { error: string } {
+export function isError(
+  answer: Answer | null | undefined,
+): answer is Extract<Answer, { error: string }> {
   return answer !== null && answer !== undefined && 'error' in answer;
 }
 
