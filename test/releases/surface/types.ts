@@ -21,7 +21,7 @@ const NULLISH = ts.TypeFlags.Null | ts.TypeFlags.Undefined | ts.TypeFlags.Void;
  * These constructors take internal objects, which no program can obtain. Their classes are exported
  * for `instanceof` and as types.
  */
-const INTERNAL_CONSTRUCTORS: ReadonlySet<string> = new Set(['Quorlite', 'Queries']);
+const INTERNAL_CONSTRUCTORS: ReadonlySet<string> = new Set(['Quorlite', 'Queries', 'LibsqlClient']);
 
 /** An export path, with the files that declare it in the release and today. */
 export interface Entry {
