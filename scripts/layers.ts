@@ -95,9 +95,26 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Imports `storage` to sync the directory of a saved backup.
   api: { imports: ['base', 'trace', 'sql', 'command', 'storage', 'changes', 'access'] },
 
+  // Upgrades a data directory of release 0.1. Imports `sql` and `command` to execute its log,
+  // `peer` to find nodes that still run it, and the others to write today's files.
+  upgrade: {
+    imports: [
+      'base',
+      'raft',
+      'sql',
+      'command',
+      'storage',
+      'peer',
+      'pages',
+      'machine',
+      'host',
+      'db',
+    ],
+  },
+
   // Maintains the table that lists all databases. Imports `result` to read that table, and
   // `machine` to read it while the node is stopped. Imports `raft` and `host` to create replication
-  // groups, and `api` for file helpers.
+  // groups, and `api` for file helpers. Imports `upgrade` to run it when a node starts.
   catalog: {
     imports: [
       'base',
@@ -110,6 +127,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'host',
       'db',
       'api',
+      'upgrade',
     ],
   },
 
@@ -201,10 +219,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   craq: { imports: ['base', 'chain', 'storage', 'peer', 'replica', 'host', 'consensus', 'api'] },
   // Imports `sql` to split SQL scripts into statements, `catalog` to recover a stopped node's
   // files, and `access` to list the permissions in the help text. The `doctor` command imports
-  // `storage`, `archive` and `sinks` to check a node's data and configuration files.
+  // `storage`, `archive` and `sinks` to check a node's data and configuration files. Imports
+  // `upgrade` to accept the command line of a node from release 0.1.
   cli: {
     imports: [
       'base',
+      'upgrade',
       'package',
       'storage',
       'archive',

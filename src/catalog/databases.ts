@@ -310,7 +310,8 @@ export class NodeDatabases implements Databases {
       await this.#catchUp(FIND_MS);
       const old = this.#followed.named(name) ?? null;
       const index = old === null ? 1 : (await indexOf(old)) + INDEX_GAP;
-      const write = (path: string): Promise<number> => node.import(upload, path, index);
+      const write = (path: string): Promise<number> =>
+        node.import(upload, path, { index, settings: 0 });
       const replaces = old?.record.id ?? null;
       return await this.#make({ name, replaces, like: replaces, write, isForeign: true, reader });
     } catch (error) {

@@ -3,7 +3,9 @@ import { QuorliteError } from '../base/errors.ts';
 import type { NodeOptions, RunningNode } from '../db/node.ts';
 import { DatabaseNode } from '../db/open.ts';
 import { SystemClock, SystemRandom } from '../host/system.ts';
+import { beginUpgrade } from '../upgrade/index.ts';
 import { NodeDatabases } from './databases.ts';
+import { CatalogTable } from './records.ts';
 
 /**
  * Starts a node: opens its data directory, listens for peers, and resumes or joins a cluster.
@@ -12,20 +14,31 @@ import { NodeDatabases } from './databases.ts';
  *
  * The caller can create `databases` in advance, for example to start an HTTP server first.
  *
- * @throws {QuorliteError} the same errors as `DatabaseNode.open`
+ * @throws {QuorliteError} the same errors as `beginUpgrade` and `DatabaseNode.open`
  */
 export async function openNode(
   options: NodeOptions,
   databases: NodeDatabases = makeDatabases({ ...options, users: new Users([]) }),
 ): Promise<RunningNode> {
+  const upgrade = await beginUpgrade(options);
+  const stopping = new AbortController();
   const entered = Promise.withResolvers<void>();
   const ended = Promise.withResolvers<Error | null>();
   const leave = (reason: string): void => {
+    stopping.abort();
     databases.leave(new QuorliteError('stopping', `This node has stopped: ${reason}`));
   };
   const node: DatabaseNode = await DatabaseNode.open(options, {
     onEntered: (catalog) => {
-      databases.enter(node, catalog);
+      const enter = (): Promise<void> => {
+        databases.enter(node, catalog);
+        return entered.promise;
+      };
+      if (upgrade === null) void enter();
+      else {
+        const parts = { node, enter, main: databases.main, signal: stopping.signal };
+        void upgrade.finish({ ...parts, catalog: new CatalogTable(catalog, new SystemRandom()) });
+      }
     },
     onStopped: (error) => {
       leave(error.message);
@@ -34,7 +47,8 @@ export async function openNode(
   });
   databases.main.whenReady(entered.resolve);
   databases.main.wait(() => node.status(null));
-  if (node.start()) await Promise.race([entered.promise, ended.promise]);
+  if (node.start() && (upgrade?.isAlone ?? true))
+    await Promise.race([entered.promise, ended.promise]);
   return {
     databases,
     database: databases.main,

@@ -1,4 +1,4 @@
-import type { Clock } from '../base/clock.ts';
+import type { Clock, Timer } from '../base/clock.ts';
 import { type ErrorCode, QuorliteError } from '../base/errors.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
@@ -53,6 +53,8 @@ export class DatabaseGate implements GroupDatabase {
   #refusal = new QuorliteError('not-ready', 'store not ready: this node is still starting');
   /** Resolves when the database has been loaded into memory. Null if no request is waiting. */
   #waking: PromiseWithResolvers<GroupDatabase> | null = null;
+  #isUsable: ((status: DatabaseStatus) => boolean) | null = null;
+  #entering: Timer | null = null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -78,8 +80,19 @@ export class DatabaseGate implements GroupDatabase {
     this.#sleeper = sleeper;
   }
 
+  /** Makes the next `enter` take effect only when `isUsable` accepts the database's status. */
+  holdUntil(isUsable: (status: DatabaseStatus) => boolean): void {
+    this.#isUsable = isUsable;
+  }
+
   /** Routes all waiting and future requests to `database`. */
   enter(database: GroupDatabase): void {
+    this.#entering?.cancel();
+    if (this.#isUsable?.(database.status()) === false) {
+      this.#entering = this.#clock.after(RETRY_MS, () => this.enter(database));
+      return;
+    }
+    this.#isUsable = null;
     this.#inside = database;
     this.#waking?.resolve(database);
     this.#waking = null;
@@ -104,6 +117,7 @@ export class DatabaseGate implements GroupDatabase {
 
   /** Rejects all waiting and future requests with `reason`. */
   leave(reason: QuorliteError): void {
+    this.#entering?.cancel();
     this.#inside = null;
     this.#sleeper = null;
     this.#refusal = reason;

@@ -14,7 +14,7 @@ import type { GroupPlan } from '../host/hosted-group.ts';
 import { FIRST_GROUP, CLUSTER_GROUP } from '../host/node-ports.ts';
 import { type OpenedNode, openNode as openHost } from '../host/open-node.ts';
 import { ENTRY_FORMAT } from '../machine/entry.ts';
-import { importFile } from '../machine/import.ts';
+import { type Import, importFile } from '../machine/import.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
 import { openDatabase } from '../machine/open.ts';
 import { SharedSqlite } from '../machine/shared-sqlite.ts';
@@ -309,16 +309,19 @@ export class DatabaseNode {
 
   /**
    * Converts the SQLite file `from` into the snapshot file `to`. The snapshot is labelled as the
-   * database's state at log index `index`.
+   * database's state at log index `state.index`.
    */
-  import(from: string, to: string, index: Index): Promise<Index> {
+  import(from: string, to: string, state: Pick<Import, 'index' | 'settings'>): Promise<Index> {
     const { clock, disk } = this.#node;
     return new Promise((resolve, reject) => {
       this.checkFreeSpace(statSync(from).size);
-      importFile({ disk, clock, from, to, index, cancellation: { cancelled: false } }, (error) => {
-        if (error === null) resolve(index);
-        else reject(error);
-      });
+      importFile(
+        { disk, clock, from, to, ...state, cancellation: { cancelled: false } },
+        (error) => {
+          if (error === null) resolve(state.index);
+          else reject(error);
+        },
+      );
     });
   }
 
@@ -326,7 +329,7 @@ export class DatabaseNode {
     const file = `${this.uploadPath}/initial.tmp`;
     try {
       await write(file);
-      return await this.import(file, path, 1);
+      return await this.import(file, path, { index: 1, settings: 0 });
     } finally {
       this.discard(file);
     }

@@ -69,7 +69,7 @@ export class NodeHost implements TransportEvents {
   #refusesWrites = false;
   /** Whether this node started without belonging to a cluster. */
   #isNew = false;
-  /** If this node just created the cluster from initial data: the resulting database's log. */
+  /** If this node just created the first database from existing data: that database's log. */
   #first: RestoredGroup | null = null;
   /** Callbacks waiting for the first cluster configuration. */
   readonly #unconfigured: (() => void)[] = [];
@@ -196,7 +196,8 @@ export class NodeHost implements TransportEvents {
       journal.append(group, first, resolve);
       journal.flush();
     });
-    this.groups.founded(group, foundedGroup(first));
+    if (group === FIRST_GROUP) this.#first = foundedGroup(first);
+    else this.groups.founded(group, foundedGroup(first));
   }
 
   /** Sets whether all groups reject new writes because the disk is full. */
@@ -248,9 +249,8 @@ export class NodeHost implements TransportEvents {
 
   admit(peer: Hello): string | null {
     const { removed } = this.#newRoster();
-    const config = this.config;
     const { id } = this.#options;
-    return admit({ id, cluster: this.#cluster, config, removed }, peer);
+    return admit({ id, cluster: this.#cluster, config: this.config, removed }, peer);
   }
 
   onRefused(address: Address, reason: string): void {
@@ -387,7 +387,7 @@ export class NodeHost implements TransportEvents {
   }
 
   #makeGroups(): Groups {
-    const { clock, calls, journal } = this.#ports;
+    const { clock, calls, journal, restored } = this.#ports;
     return new Groups({
       clock,
       calls,
@@ -396,7 +396,7 @@ export class NodeHost implements TransportEvents {
       isWitness: this.#options.role === 'witness',
       sleepAfterMs: this.#options.sleepAfterMs,
       restored: (group) =>
-        this.#isNew && group === FIRST_GROUP ? this.#first : this.#ports.restored(group),
+        group === FIRST_GROUP && (this.#isNew || this.#first) ? this.#first : restored(group),
       found: (group, write) => {
         journal.append(group, write, () => {});
         journal.flush();

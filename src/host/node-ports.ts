@@ -55,7 +55,7 @@ export interface NodePorts {
   readonly calls: Calls;
   readonly journal: NodeJournal;
   /** Returns a group's log as recovered from the journal at startup; null if it had none. */
-  restored(group: GroupId): RestoredGroup | null;
+  readonly restored: (group: GroupId) => RestoredGroup | null;
   openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
   /** Closes a state machine; calls `done` once its files can be reopened. */
   closeMachine(machine: Machine, done: () => void): void;

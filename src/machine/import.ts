@@ -32,6 +32,8 @@ export interface Import {
   readonly to: string;
   /** The log index of the snapshot; the group's log continues after it. */
   readonly index: Index;
+  /** The values of the replicated PRAGMAs, encoded by `packSettings`. */
+  readonly settings: number;
   readonly cancellation: Cancellation;
 }
 
@@ -42,7 +44,7 @@ export interface Import {
  *   `too-large` if it exceeds the largest size of a database
  */
 export function importFile(options: Import, done: (error: Error | null) => void): void {
-  const { disk, clock, from, to: path, index, cancellation } = options;
+  const { disk, clock, from, to: path, index, settings, cancellation } = options;
   let file: DiskFile;
   try {
     file = disk.open(from, 'existing');
@@ -62,7 +64,7 @@ export function importFile(options: Import, done: (error: Error | null) => void)
   // An imported file does not record which client requests were already executed. To avoid
   // executing a request twice, `KeptReplies(index)` rejects retries of requests that were first
   // sent before the import.
-  const mark = { index, ...factsOf({ ...FIRST_STATE, clockMs }, new KeptReplies(index)) };
+  const mark = { index, ...factsOf({ ...FIRST_STATE, clockMs, settings }, new KeptReplies(index)) };
   runTask(writeCopy({ disk, clock, path }, pages, mark), cancellation, ({ error }) => {
     file.close();
     done(error);

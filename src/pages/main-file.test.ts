@@ -231,26 +231,6 @@ test('MainFile.read() never returns a row that another program changed', () => {
   assert.equal(damaged.length, 1);
 });
 
-for (const tables of [1, 500]) {
-  test(`MainFile.open() rejects a database of release 0.1 with ${tables} tables`, () => {
-    const path = `${temporaryDirectory()}/main.db`;
-    const database = new DatabaseSync(path);
-    database.exec('PRAGMA journal_mode = wal; CREATE TABLE __quorlite_state (id)');
-    const disk = stateDisk();
-    for (const name of tables === 1 ? ['main.db', 'main.db-wal'] : []) {
-      disk.replace(`${DIRECTORY}/${name}`, fs.readFileSync(`${path.slice(0, -7)}${name}`));
-    }
-    database.exec('BEGIN');
-    for (let at = 0; at < tables; at++) database.exec(`CREATE TABLE t${at} (a, b, c, d, e, f)`);
-    database.exec('COMMIT');
-    database.close();
-    if (tables > 1) disk.replace(MAIN, fs.readFileSync(path));
-    const before = disk.paths();
-    assert.throws(() => openState(disk), { code: 'wrong-version', message: /quorlite shell/ });
-    assert.deepEqual(disk.paths(), before);
-  });
-}
-
 test('MainFile.hash() depends on the page contents, not on the checkpoint history', () => {
   const hashes = [[1, 5], [2, 3, 5], [5]].map((saved) => {
     const versions = new RecordedVersions(IMAGES);

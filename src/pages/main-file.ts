@@ -70,7 +70,7 @@ export class MainFile implements BaseFile {
    * Opens the database files in the directory `place.path`, which must exist. It first completes or
    * rolls back any checkpoint that a crash interrupted.
    *
-   * @throws {QuorliteError} passed to `done`: `disk`, or `wrong-version` for files of release 0.1
+   * @throws {QuorliteError} passed to `done`: `disk`
    */
   static open(place: StatePlace, done: Done<MainFile>): void {
     const directory = new StateDirectory(place);

@@ -3,7 +3,6 @@ import type { DiskFile } from '../storage/disk.ts';
 import { pause, synced, type Task } from '../storage/task.ts';
 import { DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { type LiveFile, moveLog } from './checkpoint.ts';
-import { isOfOldRelease } from './old-release.ts';
 import { PageSums } from './page-sums.ts';
 import { isWalOf } from './sqlite-wal.ts';
 import type { StateDirectory } from './state-directory.ts';
@@ -22,8 +21,6 @@ const PAGES_PER_TURN = 64;
 /**
  * Opens the database files in `directory`. If a checkpoint or snapshot install was committed but a
  * crash kept it from finishing, this function finishes it. Unusable files are not deleted.
- *
- * @throws {QuorliteError} `wrong-version` if release 0.1 wrote the directory
  */
 export function* recover(directory: StateDirectory): Task<Recovered> {
   const hasState = directory.exists('main.state');
@@ -44,7 +41,6 @@ export function* recover(directory: StateDirectory): Task<Recovered> {
       error instanceof DamagedPage ||
       (error instanceof QuorliteError && /^(corrupt|wrong-version)$/.test(error.code));
     if (!isUnusable) throw error;
-    if (!hasState && isOfOldRelease(directory)) throw oldRelease(directory);
     return { kind: 'unusable', reason: messageOf(error) };
   }
 }
@@ -153,14 +149,4 @@ function* removeLeftovers(directory: StateDirectory): Task<void> {
   directory.remove(['main.state.next', 'main.db.tmp', 'main.db-wal.tmp']);
   directory.remove(['main.db-wal', 'main.db-shm', 'main.db-journal']);
   yield directory.synced();
-}
-
-function oldRelease({ path }: StateDirectory): QuorliteError {
-  return new QuorliteError(
-    'wrong-version',
-    `Cannot open ${path}: it has the old format of quorlite 0.1. ` +
-      'To migrate, copy the directory, and in the copy run ' +
-      `"sqlite3 main.db 'DROP TABLE __quorlite_state' .dump > dump.sql". Then load dump.sql into ` +
-      'a new cluster with "quorlite shell --file dump.sql"',
-  );
 }

@@ -157,7 +157,7 @@ function mayVote(state: State, message: PreVote | Vote, future: boolean): boolea
 }
 
 /** Compares the last positions of two logs by term, then by index (Raft §5.4.1). */
-function isUpToDate(theirs: Position, ours: Position): boolean {
+export function isUpToDate(theirs: Position, ours: Position): boolean {
   return theirs.term > ours.term || (theirs.term === ours.term && theirs.index >= ours.index);
 }
 

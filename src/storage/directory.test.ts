@@ -125,7 +125,7 @@ test('DataDirectory.open() rejects a wrong node id and a bad or missing quorlite
   assert.throws(() => DataDirectory.open(other), { code: 'configuration', message: /node a$/ });
   for (const [formatVersion, message] of [
     [3, /made by quorlite 9\.0\.0 with format 3/],
-    [1, /made by quorlite 0\.1.*To migrate the data, .*sqlite3 /],
+    [1, /Start the node with this release, which upgrades/],
   ] as const) {
     disk.replace(file, encodeText(JSON.stringify({ formatVersion, createdBy: '9.0.0' })));
     const expected = { code: 'wrong-version', message };

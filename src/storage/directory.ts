@@ -313,14 +313,11 @@ export function readIdentification(disk: Disk, file: string): Identification {
         `${formatVersion}; this release supports format ${DIRECTORY_VERSION}. Upgrade quorlite`,
     );
   }
-  if (formatVersion === 1) {
+  if (formatVersion === 1 || typeof formatVersion === 'string') {
     throw new QuorliteError(
       'wrong-version',
-      `Cannot open ${file}: it was made by quorlite 0.1, which stored databases in a different ` +
-        'format. To migrate the data, copy this directory and run ' +
-        "`sqlite3 databases/main/main.db 'DROP TABLE __quorlite_state' .dump > dump.sql` " +
-        'in the copy. Then start the node with an empty data directory, and run ' +
-        '`quorlite shell --file dump.sql`',
+      `Cannot open ${file}: it has the format of quorlite ${String(createdBy)}. ` +
+        'Start the node with this release, which upgrades its data directory',
     );
   }
   if (

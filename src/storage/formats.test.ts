@@ -8,6 +8,7 @@ import { test } from 'node:test';
 
 import * as fc from 'fast-check';
 
+import { decodeConfig } from '../raft/config-codec.ts';
 import { checksum } from './crc.ts';
 import {
   writeChange,
@@ -231,7 +232,10 @@ test('decodeCheckpoint() and decodeCommitHints() return what was written', () =>
   segment.set(out.seal(PLACE).bytes, 4096);
   const [checkpoint, mark] = scanSegment(segment, PLACE.salt).pieces;
   assert(checkpoint?.kind === 'frame' && mark?.kind === 'frame');
-  assert.deepEqual(decodeCheckpoint(readPayload(segment, checkpoint.frame)), CHECKPOINT);
+  assert.deepEqual(
+    decodeCheckpoint(readPayload(segment, checkpoint.frame), decodeConfig),
+    CHECKPOINT,
+  );
   const hints = decodeCommitHints(readPayload(segment, mark.frame));
   assert.deepEqual(hints, [{ group: 4, commit: 1000 }]);
 });

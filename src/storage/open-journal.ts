@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
+import { decodeConfig } from '../raft/config-codec.ts';
 import { conclude, type Conclusion, type RecoveredGroup } from './conclude.ts';
 import { writeChange, writeCheckpoint, writeMoved } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
@@ -52,7 +53,8 @@ export function openJournal(options: JournalOptions): OpenedJournal {
     checkNewest(options, meta, files);
     const newSegment = nextSegment(files);
     const durableHint = meta.meta.durableSeq;
-    const recovered = recover({ disk, directory, used: files.used, newSegment, durableHint });
+    const { used } = files;
+    const recovered = recover({ disk, directory, used, newSegment, durableHint, decodeConfig });
     const conclusion = conclude(recovered, meta.meta);
     const started = startSegment(options, { files, newSegment, recovered, conclusion, meta });
     const report = reportOf(options, { files, recovered, meta });

@@ -7,7 +7,7 @@ import { assert } from '../base/assert.ts';
 import { ByteReader, type ByteWriter } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
-import { decodeConfig, encodeConfig } from '../raft/config-codec.ts';
+import { encodeConfig } from '../raft/config-codec.ts';
 import type { Config } from '../raft/config.ts';
 import type { SnapshotMark } from '../raft/effects.ts';
 import type { Entry, EntryKind, HardState, Index } from '../raft/entry.ts';
@@ -101,13 +101,17 @@ export function encodeMark(out: ByteWriter, mark: SnapshotMark): void {
   out.blob(encodeConfig(mark.config));
 }
 
+/** Decodes a cluster configuration. Returns null if it is malformed. */
+export type DecodeConfig = (bytes: Uint8Array) => Config | null;
+
 /** Decodes a snapshot's index, term and cluster configuration from a frame. */
 export function decodeMark(
   payload: Uint8Array,
   header: { readonly first: Index; readonly term: number },
+  decode: DecodeConfig,
 ): SnapshotMark {
   const reader = new ByteReader(payload);
-  const config = readConfig(reader, 'snapshot');
+  const config = readConfig(reader, 'snapshot', decode);
   finish(reader, 'snapshot');
   return { index: header.first, term: header.term, config };
 }
@@ -150,7 +154,7 @@ export function encodeCheckpoint(out: ByteWriter, checkpoint: Checkpoint): void 
 }
 
 /** Decodes a checkpoint. Throws `wrong-version` if a newer quorlite wrote it. */
-export function decodeCheckpoint(payload: Uint8Array): Checkpoint {
+export function decodeCheckpoint(payload: Uint8Array, decode: DecodeConfig): Checkpoint {
   const reader = new ByteReader(payload);
   const version = reader.u16();
   if (version > CHECKPOINT_VERSION) {
@@ -163,7 +167,7 @@ export function decodeCheckpoint(payload: Uint8Array): Checkpoint {
   const previousSegment = reader.u53();
   const groups: GroupSummary[] = [];
   for (let left = reader.varint(); left > 0 && !reader.failed; left--) {
-    groups.push(decodeSummary(reader));
+    groups.push(decodeSummary(reader, decode));
   }
   finish(reader, 'checkpoint');
   return { previousEnd, previousSegment, groups };
@@ -180,26 +184,26 @@ function encodeSummary(out: ByteWriter, summary: GroupSummary): void {
   if (recovering !== null) out.text(recovering);
 }
 
-function decodeSummary(reader: ByteReader): GroupSummary {
+function decodeSummary(reader: ByteReader, decode: DecodeConfig): GroupSummary {
   const group = reader.varint();
   const flags = reader.u8();
   const term = reader.varint();
   const commit = reader.varint();
   const last = reader.varint();
   const vote = (flags & HAS_VOTE) === 0 ? null : reader.text();
-  const mark = (flags & HAS_MARK) === 0 ? null : readMark(reader);
+  const mark = (flags & HAS_MARK) === 0 ? null : readMark(reader, decode);
   const recovering = (flags & IS_RECOVERING) === 0 ? null : reader.text();
   return { group, hardState: { term, vote }, mark, commit, last, recovering };
 }
 
-function readMark(reader: ByteReader): SnapshotMark {
+function readMark(reader: ByteReader, decode: DecodeConfig): SnapshotMark {
   const index = reader.varint();
   const term = reader.varint();
-  return { index, term, config: readConfig(reader, 'checkpoint') };
+  return { index, term, config: readConfig(reader, 'checkpoint', decode) };
 }
 
-function readConfig(reader: ByteReader, what: string): Config {
-  const config = decodeConfig(reader.blob());
+function readConfig(reader: ByteReader, what: string, decode: DecodeConfig): Config {
+  const config = decode(reader.blob());
   if (config === null) throw unreadable(what);
   return config;
 }

@@ -16,7 +16,7 @@
 import type { Disk } from './disk.ts';
 import { type Frame, FRAME_HEADER_BYTES, readPayload } from './frame.ts';
 import { Ledger } from './ledger.ts';
-import { type Checkpoint, decodeCheckpoint } from './record.ts';
+import { type Checkpoint, decodeCheckpoint, type DecodeConfig } from './record.ts';
 import { Replay } from './replay.ts';
 import { ADVICE_REPAIR, type Finding, type Verdict } from './report.ts';
 import {
@@ -71,6 +71,7 @@ export interface RecoverOptions {
   readonly newSegment: number;
   /** Sequence number of the last durable frame, according to the meta file. */
   readonly durableHint: number;
+  readonly decodeConfig: DecodeConfig;
 }
 
 /** Replays the segments, oldest first. Damaged frames are reported as findings, not thrown. */
@@ -93,7 +94,8 @@ interface Survey {
   readonly ignored: ReadonlySet<number>;
 }
 
-function surveySegments({ disk, directory, used, durableHint }: RecoverOptions): Survey {
+function surveySegments(options: RecoverOptions): Survey {
+  const { disk, directory, used, durableHint, decodeConfig } = options;
   let durableSeq = durableHint;
   let highestSeq = durableHint;
   const limits: number[] = [];
@@ -106,7 +108,7 @@ function surveySegments({ disk, directory, used, durableHint }: RecoverOptions):
       durableSeq = Math.max(durableSeq, piece.frame.durableSeq);
       highestSeq = Math.max(highestSeq, piece.frame.seq);
     }
-    const start = wholeCheckpoint(bytes, scan);
+    const start = wholeCheckpoint(bytes, scan, decodeConfig);
     if (start !== null) {
       const { previousEnd: limit, previousSegment } = start.checkpoint;
       for (const { header: older } of used) {
@@ -126,11 +128,12 @@ function surveySegments({ disk, directory, used, durableHint }: RecoverOptions):
 function wholeCheckpoint(
   bytes: Uint8Array,
   scan: Scan,
+  decodeConfig: DecodeConfig,
 ): { readonly seq: number; readonly checkpoint: Checkpoint } | null {
   const first = scan.pieces[0];
   if (first?.kind !== 'frame' || first.frame.kind !== 'checkpoint') return null;
   if (!firstGroupIsWhole(scan)) return null;
-  const checkpoint = decodeCheckpoint(readPayload(bytes, first.frame));
+  const checkpoint = decodeCheckpoint(readPayload(bytes, first.frame), decodeConfig);
   return { seq: first.frame.seq, checkpoint };
 }
 
@@ -145,7 +148,7 @@ interface Place {
 class Recovery {
   readonly #options: RecoverOptions;
   readonly #survey: Survey;
-  readonly #replay = new Replay(new Ledger());
+  readonly #replay: Replay;
   readonly #findings: Finding[] = [];
   readonly #moved: MovedFrame[] = [];
   #checkpoint: Checkpoint | null = null;
@@ -168,6 +171,7 @@ class Recovery {
   constructor(options: RecoverOptions, survey: Survey) {
     this.#options = options;
     this.#survey = survey;
+    this.#replay = new Replay(new Ledger(), options.decodeConfig);
   }
 
   run(): Recovered {
@@ -230,7 +234,8 @@ class Recovery {
     if (piece.kind === 'bad-payload' && frame.seq > this.#survey.durableSeq) return;
     let previousEnd = frame.seq - 1;
     if (piece.kind === 'frame') {
-      previousEnd = decodeCheckpoint(readPayload(place.bytes, frame)).previousEnd;
+      const payload = readPayload(place.bytes, frame);
+      previousEnd = decodeCheckpoint(payload, this.#options.decodeConfig).previousEnd;
     }
     if (this.#oldest && piece.kind === 'frame') this.#lastSeq = previousEnd;
     const repeats = previousEnd < frame.seq - 1;

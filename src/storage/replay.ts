@@ -7,6 +7,7 @@ import {
   type Checkpoint,
   decodeCheckpoint,
   decodeCommitHints,
+  type DecodeConfig,
   decodeEntries,
   decodeHardState,
   decodeMark,
@@ -28,9 +29,11 @@ export class Replay {
   readonly damaged: Map<GroupId, string> = new Map();
   /** Groups whose newest term or vote was lost. */
   readonly voteLost: Set<GroupId> = new Set();
+  readonly #decodeConfig: DecodeConfig;
 
-  constructor(ledger: Ledger) {
+  constructor(ledger: Ledger, decodeConfig: DecodeConfig) {
     this.ledger = ledger;
+    this.#decodeConfig = decodeConfig;
   }
 
   /**
@@ -40,6 +43,7 @@ export class Replay {
   apply(frame: Frame, payload: Uint8Array, segment: number): void {
     const { group } = frame;
     const { ledger } = this;
+    const decode = this.#decodeConfig;
     switch (frame.kind) {
       case 'entries':
         this.#entries(frame, payload, segment);
@@ -54,11 +58,17 @@ export class Replay {
       }
       case 'installed':
         this.#log(group).reset(frame.first);
-        ledger.apply({ kind: 'installed', group, mark: decodeMark(payload, frame) }, segment);
+        ledger.apply(
+          { kind: 'installed', group, mark: decodeMark(payload, frame, decode) },
+          segment,
+        );
         break;
       case 'compacted':
         this.#log(group).forget(frame.first);
-        ledger.apply({ kind: 'compacted', group, mark: decodeMark(payload, frame) }, segment);
+        ledger.apply(
+          { kind: 'compacted', group, mark: decodeMark(payload, frame, decode) },
+          segment,
+        );
         break;
       case 'recovering':
         this.#log(group);
@@ -70,7 +80,7 @@ export class Replay {
         ledger.apply({ kind: 'forgotten', group }, segment);
         break;
       case 'checkpoint':
-        this.#checkpoint(decodeCheckpoint(payload));
+        this.#checkpoint(decodeCheckpoint(payload, decode));
         break;
       case 'durable-mark':
         for (const hint of decodeCommitHints(payload)) {

@@ -42,18 +42,6 @@ test('refusals: a data directory of another node or of a newer quorlite is rejec
   );
 });
 
-test('refusals: the error for a 0.1 data directory explains how to migrate', async () => {
-  await using cluster = await TestCluster.start(1);
-  await cluster.stop(0);
-  const file = join(cluster.directory(0), 'quorlite.json');
-  const stored = JSON.parse(await readFile(file, 'utf8')) as { formatVersion: number };
-  await writeFile(file, JSON.stringify({ ...stored, formatVersion: 1 }));
-  await assert.rejects(
-    cluster.open(0),
-    (error: QuorliteError) => error.code === 'wrong-version' && error.message.includes('.dump'),
-  );
-});
-
 test('refusals: the error for a peer address in use names it and suggests a fix', async () => {
   await using cluster = await TestCluster.start(1);
   await assert.rejects(

@@ -1,12 +1,14 @@
 import { flushCompileCache } from 'node:module';
 import { pathToFileURL } from 'node:url';
 
+import { isLoopback } from '../../base/address.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { checkSettings, type OptionNames } from '../../library/check.ts';
 import { NODE_DEFAULTS } from '../../library/defaults.ts';
 import { type NodeSettings, type StartedNode, startNode } from '../../library/start-node.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../serve/server.ts';
+import { isFromFirstRelease } from '../../upgrade/index.ts';
 import { describeFailure } from '../failure.ts';
 import { createLogger } from '../logger.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';
@@ -34,7 +36,21 @@ export const FLAGS: OptionNames = {
 /** `quorlite serve`: resolves with the exit code once the node has stopped. */
 export async function serve(options: ServeOptions): Promise<number> {
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
-  const settings = settingsOf(options, logger);
+  // Release 0.1 had no users. Its nodes must keep starting with their command line.
+  const staysOpen =
+    !options.allowAnonymous &&
+    options.auth === null &&
+    !options.httpVerifyClient &&
+    !isLoopback(options.http) &&
+    options.grpc === null &&
+    isFromFirstRelease(options.data);
+  if (staysOpen) {
+    logger.warn?.(
+      `Anyone who reaches ${options.http} can read and change all data, as in release 0.1. ` +
+        'Set --auth, or set --allow-anonymous to accept that',
+    );
+  }
+  const settings = settingsOf(staysOpen ? { ...options, allowAnonymous: true } : options, logger);
   checkSettings(settings, FLAGS);
   return await runNode(settings, () => {});
 }
