@@ -57,7 +57,13 @@ test('importFile() refuses a database above 64 GiB before it copies a page', asy
   writeFileSync(from, firstPage(PAGES_MAX + 1));
   truncateSync(from, (PAGES_MAX + 1) * PAGE_BYTES);
   // If the file is accepted, the missing folder keeps the test from writing 64 GiB.
-  const options = { disk: new NodeDisk(), clock, index: 1, cancellation: { cancelled: false } };
+  const options = {
+    disk: new NodeDisk(),
+    clock,
+    index: 1,
+    settings: 0,
+    cancellation: { cancelled: false },
+  };
   const error = await new Promise((resolve) => importFile({ ...options, from, to }, resolve));
   assert.ok(error instanceof QuorliteError);
   assert.equal(error.code, 'too-large');
