@@ -10,7 +10,7 @@ import {
   TransactionReader,
   wantsTables,
 } from '../changes/transactions.ts';
-import type { Port } from './port.ts';
+import type { ChangesQuestion, Port } from './port.ts';
 import type { Value } from './value.ts';
 
 /** Options for subscribing to the changes of a database. */
@@ -21,15 +21,6 @@ export interface ChangesOptions {
   readonly tables?: readonly string[] | undefined;
   /** Cancels the subscription. */
   readonly signal?: AbortSignal | undefined;
-}
-
-/** A request for the next changes. */
-export interface ChangesQuestion {
-  /** Return the changes after this log index, or only new changes if null. */
-  readonly after: number | null;
-  /** Maximum time to wait for a change. */
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal | null;
 }
 
 /** A change that a transaction made to a row or to the schema. */

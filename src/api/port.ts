@@ -2,7 +2,6 @@ import type { ReadLevel } from '../base/read-level.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import type { Statement } from '../command/command.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
-import type { ChangesQuestion } from './changes.ts';
 import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
 import type { Users } from './users.ts';
@@ -107,4 +106,13 @@ export interface Port {
   database(name: string): Port;
 
   close(): Promise<void>;
+}
+
+/** A request for the next changes. */
+export interface ChangesQuestion {
+  /** Return the changes after this log index, or only new changes if null. */
+  readonly after: number | null;
+  /** Maximum time to wait for a change. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | null;
 }

@@ -3,10 +3,9 @@ import type { HistoryPart } from '../changes/history-files.ts';
 import type { Statement } from '../command/command.ts';
 import { type Attributes, loadTracer, type Span, type Tracer } from '../trace/tracer.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
-import type { ChangesQuestion } from './changes.ts';
 import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
-import type { SqlResponse, Outcome, Port, SqlRequest } from './port.ts';
+import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from './port.ts';
 import type { Users } from './users.ts';
 
 /** Maximum length of the SQL text that a span records. */

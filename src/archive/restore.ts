@@ -5,9 +5,9 @@ import { createGunzip } from 'node:zlib';
 import { LargeFile } from '../api/large-file.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import { recordName } from './object-name.ts';
+import { openTarget } from './open-target.ts';
 import type { RestorePlan } from './plan.ts';
 import { readRecord } from './record.ts';
-import { openTarget } from './target.ts';
 
 /** The magic number of gzip; see RFC 1952, section 2.3.1. */
 const GZIP = Buffer.from([0x1f, 0x8b]);

@@ -13,9 +13,10 @@ import type { Databases } from '../db/databases.ts';
 import type { BackupCounts } from '../db/report.ts';
 import type { DatabaseStatus } from '../db/request.ts';
 import { prefixed, recordName, timed } from './object-name.ts';
+import { openTarget } from './open-target.ts';
 import type { BackupPlan } from './plan.ts';
 import { type BackupRecord, readRecord } from './record.ts';
-import { openTarget, type Target } from './target.ts';
+import type { Target } from './target.ts';
 
 /** How often to check whether this node is the leader and a backup is due. */
 const CHECK_INTERVAL_MS = 1000;

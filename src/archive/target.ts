@@ -1,9 +1,5 @@
 import type { Readable } from 'node:stream';
 
-import { BucketTarget } from './bucket-target.ts';
-import { DirectoryTarget } from './directory-target.ts';
-import type { Location } from './plan.ts';
-
 /** A store of named backup objects. Methods reject with the error of the underlying storage. */
 export interface Target {
   /** The bucket URL or the directory path, for use in messages. */
@@ -15,9 +11,4 @@ export interface Target {
   put(name: string, file: string, signal: AbortSignal): Promise<void>;
   /** Removes the partial data that interrupted `put` calls left behind for the backup `name`. */
   clean(name: string, signal: AbortSignal): Promise<void>;
-}
-
-/** Creates the backup store for a configured S3 bucket or directory. */
-export function openTarget({ place }: Location): Target {
-  return place.type === 's3' ? new BucketTarget(place) : new DirectoryTarget(place);
 }

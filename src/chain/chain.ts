@@ -13,8 +13,9 @@ import { idsOf, includes, isShort, type Layout } from './layout.ts';
 import type { ChainMessage } from './message.ts';
 import { isReadable, registerRead } from './reads.ts';
 import { type ChainReport, isBlocked, reportOf, statusOf } from './report.ts';
+import type { ChainSettings } from './settings.ts';
 import { compact, markAt, receiveSnapshot } from './snapshot.ts';
-import { type ChainSettings, ChainState } from './state.ts';
+import { ChainState } from './state.ts';
 import { step } from './step.ts';
 
 /** The reason why a chain node currently rejects proposals. */

@@ -1,7 +1,9 @@
 import type { NodeId } from '../base/ids.ts';
 import type { Index } from '../raft/entry.ts';
-import type { Acknowledge } from './message.ts';
-import type { ChainState } from './state.ts';
+import type { Log } from '../raft/log.ts';
+import type { Outbox } from '../raft/outbox.ts';
+import type { Acknowledge, ChainMessage } from './message.ts';
+import type { ChainSettings } from './settings.ts';
 
 /**
  * The replication state of a link. In `probe`, it sends empty messages to find where the logs
@@ -15,6 +17,17 @@ type Stage = 'probe' | 'replicate' | 'snapshot';
  * such pauses, it requests an acknowledgement this many times per window of data sent.
  */
 const REPLIES_PER_WINDOW = 8;
+
+/** The part of a node's state that its links use. */
+export interface LinkOwner {
+  readonly settings: ChainSettings;
+  readonly log: Log;
+  readonly outbox: Outbox<ChainMessage>;
+  readonly now: number;
+  readonly commit: Index;
+  readonly isTail: boolean;
+  envelope(to: NodeId): Pick<ChainMessage, 'from' | 'to' | 'epoch'>;
+}
 
 /**
  * Replicates the log to one other node, and sends nothing while that node is up to date. A link
@@ -87,7 +100,7 @@ export class Link {
    * Sends pending messages. `durable` is the highest log index that is on disk on this node and on
    * every node before it in the chain.
    */
-  drive(state: ChainState, durable: Index): void {
+  drive(state: LinkOwner, durable: Index): void {
     const { log, settings, now } = state;
     const isRetry = this.retryAtMs !== null && this.retryAtMs <= now;
     if (isRetry) {
@@ -116,14 +129,14 @@ export class Link {
     this.retryAtMs = null;
   }
 
-  #mayAdd({ log, settings }: ChainState): boolean {
+  #mayAdd({ log, settings }: LinkOwner): boolean {
     const { stage, sent, received } = this;
     if (stage !== 'replicate' || sent === null || sent >= log.last) return false;
     return log.bytes(received, sent) < settings.windowBytes;
   }
 
   #send(
-    state: ChainState,
+    state: LinkOwner,
     what: { readonly durable: Index; readonly hasEntries: boolean; readonly wantsReply: boolean },
   ): void {
     if (this.stage === 'snapshot') return;

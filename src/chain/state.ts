@@ -1,4 +1,4 @@
-import type { GroupId, Incarnation, NodeId } from '../base/ids.ts';
+import type { Incarnation, NodeId } from '../base/ids.ts';
 import { between, type Random } from '../base/prng.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config } from '../raft/config.ts';
@@ -8,24 +8,10 @@ import { Log } from '../raft/log.ts';
 import { Outbox } from '../raft/outbox.ts';
 import type { Fitness, Restored } from '../raft/state.ts';
 import { Writes } from '../raft/writes.ts';
-import type { ChainNode, Layout } from './layout.ts';
+import type { Layout } from './layout.ts';
 import type { Link } from './link.ts';
 import type { ChainMessage } from './message.ts';
-
-/** The settings for chain replication of one group on one node. */
-export interface ChainSettings extends ChainNode {
-  readonly group: GroupId;
-  /** How long to wait for a reply from the next node in the chain before sending to it again. */
-  readonly retryMs: number;
-  /** A successor that does not respond for this long is reported to the coordinator. */
-  readonly patienceMs: number;
-  /** Maximum bytes of entries per message, unless a single entry is larger. */
-  readonly appendBytesMax: number;
-  /** Maximum unacknowledged bytes sent to a successor. */
-  readonly windowBytes: number;
-  /** The head rejects proposals while more than this many bytes are uncommitted. */
-  readonly uncommittedBytesMax: number;
-}
+import type { ChainSettings } from './settings.ts';
 
 /**
  * A node's position in the replication chain and its replication state. This is discarded when the

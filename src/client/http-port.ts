@@ -1,12 +1,11 @@
 import { addAbortSignal, Readable } from 'node:stream';
 
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
-import type { ChangesQuestion } from '../api/changes.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
 import type { Databases } from '../api/databases.ts';
 import { IdempotencyKeys } from '../api/idempotency-keys.ts';
 import { DEFAULTS, sqlRequestOf } from '../api/options.ts';
-import type { SqlResponse, Outcome, Port, SqlRequest } from '../api/port.ts';
+import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
 import { ByteReader } from '../base/bytes.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';

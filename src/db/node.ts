@@ -1,6 +1,6 @@
 import type { Address, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
-import type { JoinPlan } from '../host/founding.ts';
+import type { JoinPlan } from '../host/join-plan.ts';
 import type { Participation } from '../host/participation.ts';
 import type { TransportFactory, TransportName } from '../peer/transports.ts';
 import type { PersistOptions } from '../replica/compaction.ts';

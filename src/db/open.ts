@@ -8,9 +8,10 @@ import { type DatabaseLimits, DEFAULT_SETTINGS } from '../command/database-setti
 import { declareFunctions } from '../functions/declare.ts';
 import type { ChainCatalog } from '../host/chains/record.ts';
 import type { WriteCopy } from '../host/found-on-copy.ts';
-import { foundersIn, type JoinPlan } from '../host/founding.ts';
+import { foundersIn } from '../host/founding.ts';
 import type { Group } from '../host/group.ts';
 import type { GroupPlan } from '../host/hosted-group.ts';
+import type { JoinPlan } from '../host/join-plan.ts';
 import { FIRST_GROUP, CLUSTER_GROUP } from '../host/node-ports.ts';
 import { type OpenedNode, openNode as openHost } from '../host/open-node.ts';
 import { ENTRY_FORMAT } from '../machine/entry.ts';

@@ -11,8 +11,9 @@
 import { must } from '../base/assert.ts';
 import type { Statement } from '../command/command.ts';
 import { SqliteError } from '../engine/errors.ts';
+import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
-import { createRowsWriter, type RowsWriter, type StatementFailure } from '../result/rows-writer.ts';
+import type { RowsWriter, StatementFailure } from '../result/rows-writer.ts';
 import { Executor } from './executor.ts';
 import { describeFailure } from './failure.ts';
 import { Outcomes } from './outcomes.ts';

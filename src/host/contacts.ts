@@ -4,7 +4,7 @@ import type { Hello, Transport } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
 import type { Measures } from '../replica/measures.ts';
 import { Absence } from './absence.ts';
-import type { JoinPlan } from './founding.ts';
+import type { JoinPlan } from './join-plan.ts';
 import { isUnchanged } from './member.ts';
 
 /** Manages this node's connections to its peers and tracks disconnected members. */

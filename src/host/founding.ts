@@ -5,6 +5,7 @@ import { holdsData } from '../chain/placement.ts';
 import { EMPTY_CONFIG, encodeConfig } from '../raft/config-codec.ts';
 import type { Config, Member } from '../raft/config.ts';
 import type { Write } from '../raft/effects.ts';
+import type { JoinPlan } from './join-plan.ts';
 import type { RestoredGroup } from './node-ports.ts';
 
 /**
@@ -72,19 +73,6 @@ export function foundersOfCopy(config: Config, self: Member, isChain: boolean): 
     'Cannot create the database: this node does not vote, or is leaving the cluster. ' +
       `Send the request to one of ${others.join(', ')}`,
   );
-}
-
-/** Settings that tell a new node how to join or bootstrap a cluster. */
-export interface JoinPlan {
-  /** Addresses of the nodes to join, or to bootstrap a cluster with. */
-  readonly join: readonly Address[];
-  /**
-   * The comma-separated addresses of a new cluster's initial members. Empty if the node runs alone
-   * or joins an existing cluster.
-   */
-  readonly founders: string;
-  /** Whether the node creates a single-node cluster. */
-  readonly isAlone: boolean;
 }
 
 /** Empty join settings: the node waits until it is given addresses. */

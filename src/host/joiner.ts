@@ -3,7 +3,7 @@ import type { ClusterId, NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Hello } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
-import type { JoinPlan } from './founding.ts';
+import type { JoinPlan } from './join-plan.ts';
 import { decodeJoinAnswer, encodeJoin } from './join.ts';
 import { memberOf } from './member.ts';
 

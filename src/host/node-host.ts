@@ -13,23 +13,18 @@ import { admit, removedText } from './admission.ts';
 import { Chains } from './chains/chains.ts';
 import { Contacts } from './contacts.ts';
 import { foundingWriteOnCopy, type InitialData, type WriteCopy } from './found-on-copy.ts';
-import {
-  foundedGroup,
-  foundersOfCopy,
-  foundingWrite,
-  foundingWriteOfOne,
-  type JoinPlan,
-} from './founding.ts';
+import { foundedGroup, foundersOfCopy, foundingWrite, foundingWriteOfOne } from './founding.ts';
 import { Group } from './group.ts';
 import { Groups } from './groups.ts';
 import { Host } from './host.ts';
 import { membersIn } from './hosted-group.ts';
+import type { JoinPlan } from './join-plan.ts';
 import { Joiner } from './joiner.ts';
 import { memberOf } from './member.ts';
+import type { NodeHostEvents } from './node-events.ts';
 import {
   CLUSTER_GROUP,
   FIRST_GROUP,
-  type NodeHostEvents,
   type NodeHostOptions,
   type NodePorts,
   type RestoredGroup,

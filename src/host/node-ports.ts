@@ -11,8 +11,7 @@ import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { SnapshotStore } from '../storage/snapshots.ts';
 import type { InitialData } from './found-on-copy.ts';
-import type { JoinPlan } from './founding.ts';
-import type { Group } from './group.ts';
+import type { JoinPlan } from './join-plan.ts';
 import type { Participation } from './participation.ts';
 
 /**
@@ -100,16 +99,4 @@ export interface NodeHostOptions extends Participation {
  */
 export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boolean {
   return role === 'witness' && group !== CLUSTER_GROUP;
-}
-
-/** Events that the node reports to its owner. */
-export interface NodeHostEvents {
-  /** Called once the node is a cluster member. `group` is the Raft group for membership. */
-  onEntered(group: Group): void;
-  /** Called when a group becomes available to clients. */
-  onAwake(group: Group): void;
-  /** Called when a group is unloaded from memory and stops serving clients. */
-  onAsleep(group: GroupId): void;
-  /** Called when the node has stopped because of a fatal error. */
-  onStopped(error: Error): void;
 }

@@ -2,8 +2,8 @@ import { isLoopback, isWildcard } from '../base/address.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Address } from '../base/ids.ts';
 import type { ServerTlsSettings } from '../tls/settings.ts';
+import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings } from './server-settings.ts';
-import type { NodeSettings } from './start-node.ts';
 
 /**
  * The longest idle time that can be configured for a transaction. An open transaction needs its

@@ -4,7 +4,8 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { RunningNode } from '../db/node.ts';
 import type { DiscoveredNode, Discovery } from '../discovery/discovery.ts';
-import { EMPTY_JOIN_PLAN, type JoinPlan } from '../host/founding.ts';
+import { EMPTY_JOIN_PLAN } from '../host/founding.ts';
+import type { JoinPlan } from '../host/join-plan.ts';
 
 /** Interval between queries to the discovery service. */
 const POLL_MS = 1000;

@@ -9,8 +9,8 @@ import { DEFAULTS } from '../api/options.ts';
 import { Quorlite } from '../api/quorlite.ts';
 import type { Databases } from '../db/databases.ts';
 import type { Backup, BackupRequest, ReadRequest, Reply, WriteRequest } from '../db/request.ts';
+import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
-import { createRowsWriter } from '../result/rows-writer.ts';
 import { NodePort } from './node-port.ts';
 
 /**

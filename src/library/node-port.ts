@@ -1,10 +1,9 @@
 import type { UserDirectory } from '../access/directory.ts';
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
-import type { ChangesQuestion } from '../api/changes.ts';
 import type { Cluster } from '../api/cluster.ts';
 import type { Databases } from '../api/databases.ts';
 import { IdempotencyKeys } from '../api/idempotency-keys.ts';
-import type { SqlResponse, Outcome, Port, SqlRequest } from '../api/port.ts';
+import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
 import type { Reader } from '../base/reader.ts';
 import type { HistoryPart } from '../changes/history-files.ts';

@@ -23,8 +23,9 @@ import {
 import { checkSettings, type OptionNames } from './check.ts';
 import { NODE_DEFAULTS } from './defaults.ts';
 import { NodePort } from './node-port.ts';
+import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
-import { type NodeSettings, type StartedNode, startNode } from './start-node.ts';
+import { type StartedNode, startNode } from './start-node.ts';
 
 /** Options of `open`. Addresses are `host:port`; times are in milliseconds. */
 export interface OpenOptions extends Partial<Defaults> {

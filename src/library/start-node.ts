@@ -10,57 +10,18 @@ import { makeDatabases, openNode } from '../catalog/open.ts';
 import type { NodeOptions, RunningNode } from '../db/node.ts';
 import type { BackupCounts } from '../db/report.ts';
 import type { Discovery } from '../discovery/discovery.ts';
-import { type DiscoveryOptions, parseDiscovery } from '../discovery/parse.ts';
+import { parseDiscovery } from '../discovery/parse.ts';
 import { keepReporting } from '../discovery/reporting.ts';
 import { PLAIN_PARTICIPATION } from '../host/participation.ts';
 import { checkPackageFiles } from '../package/files.ts';
-import type { Sidecar } from '../sidecar/sidecar.ts';
 import { readCdcConfig } from '../sinks/cdc-config.ts';
 import { Sinks } from '../sinks/sinks.ts';
 import { PeerTls } from '../tls/peers.ts';
-import type { PeerTlsSettings } from '../tls/settings.ts';
 import { authenticatesPeers } from './check.ts';
 import { guide } from './guide.ts';
 import { guardOf } from './join-guard.ts';
-import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+import type { NodeSettings } from './node-settings.ts';
 import { type Servers, startServers } from './servers.ts';
-
-/** The settings of a node and its servers. If `http` is null, no HTTP server is started. */
-export interface NodeSettings extends Omit<
-  NodeOptions,
-  | 'clientAddress'
-  | 'grpcAddress'
-  | 'initialFile'
-  | 'peerTls'
-  | 'usesDiscovery'
-  | 'mayJoin'
-  | 'keepsChanges'
-  | 'showChanges'
-> {
-  readonly http: HttpSettings | null;
-  /** If omitted, gRPC is off and its packages are not loaded. */
-  readonly grpc?: GrpcSettings | undefined;
-  /** Path of this node's local users file, in rqlite's format, or null. */
-  readonly auth: string | null;
-  /** TLS for connections between nodes; null for no encryption. */
-  readonly tls: PeerTlsSettings | null;
-  /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */
-  readonly leavesOnStop: boolean;
-  /** Path of the configuration file for automatic backups, or null to disable them. */
-  readonly autoBackup: string | null;
-  /** Path of the configuration file for restoring a backup into a new cluster, or null. */
-  readonly autoRestore: string | null;
-  /**
-   * Where to send the row changes of the database `main`: a URL, `stdout`, or the path of a
-   * configuration file, as in rqlite's `-cdc-config` flag. If null, the change data capture
-   * settings of that database apply.
-   */
-  readonly cdcConfig: string | null;
-  /** Service discovery settings; null to use the `join` addresses. */
-  readonly discovery: DiscoveryOptions | null;
-  /** An optional sidecar that replicates an application's SQLite file through this node. */
-  readonly sidecar?: Sidecar;
-}
 
 /** Time allowed for running requests to finish at shutdown. */
 const GRACE_MS = 10_000;

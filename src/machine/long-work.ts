@@ -3,8 +3,8 @@ import type { BackupContent } from '../command/backup.ts';
 import type { Unfinished, Work } from '../execute/work.ts';
 import type { State } from '../pages/readers.ts';
 import type { TransactionState } from '../replica/machine.ts';
+import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
-import { createRowsWriter } from '../result/rows-writer.ts';
 import type { PackedBody } from './entry.ts';
 
 /** A read that runs on a worker thread because it is too slow or unsuitable for the main thread. */

@@ -1,6 +1,6 @@
 import { LOCK, type Heap, type VirtualFile } from '../engine/files.ts';
 import { PAGE_BYTES } from './base-file.ts';
-import type { PageReader } from './page-reader.ts';
+import type { State } from './readers.ts';
 import { READER_SETTINGS } from './settings.ts';
 
 /**
@@ -12,13 +12,20 @@ const COUNTER_AT = 24;
 /** Offset of the header's version-valid-for number, which must equal the change counter. */
 const VALID_FOR_AT = 92;
 
+/** The part of a `PageReader` that a file uses. */
+export interface PageSource extends State {
+  begin(): number;
+  end(): void;
+  read(offset: number, length: number, into: Uint8Array, at: number): void;
+}
+
 /** A read-only database file that does not change during a transaction. */
 export class ReaderFile implements VirtualFile {
   readonly #heap: Heap;
-  readonly #reader: PageReader;
+  readonly #reader: PageSource;
   #isLocked = false;
 
-  constructor(heap: Heap, reader: PageReader) {
+  constructor(heap: Heap, reader: PageSource) {
     this.#heap = heap;
     this.#reader = reader;
   }

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { createRowsWriter } from './create-writer.ts';
 import { PLAIN_FORMAT, type ResultProtocol } from './format.ts';
 import { readHranaResults } from './hrana-results.ts';
-import { createRowsWriter, type RowsWriter } from './rows-writer.ts';
+import type { RowsWriter } from './rows-writer.ts';
 import { ValueRow } from './value-row.ts';
 
 const INSERTED = { changed: true, lastInsertId: 3n, rowsAffected: 1, seconds: 0 };

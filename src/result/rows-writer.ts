@@ -1,8 +1,4 @@
-import type { ResultFormat } from './format.ts';
-import { HranaWriter } from './hrana-writer.ts';
 import type { RowSource } from './row-source.ts';
-import { RqliteWriter } from './rqlite-writer.ts';
-import { TypedWriter } from './typed-writer.ts';
 
 /**
  * A column of a result. The encoded form of a column list is cached by array identity. To benefit
@@ -89,17 +85,3 @@ export interface RowsWriter {
 
 /** A callback that sends the rows written so far, before the result is complete. */
 export type SendPiece = (piece: Uint8Array) => void;
-
-/** Creates the writer for a format. A streaming format passes pieces of its output to `send`. */
-export function createRowsWriter(format: ResultFormat, send: SendPiece | null = null): RowsWriter {
-  switch (format.protocol) {
-    case 'rqlite':
-      return new RqliteWriter(format);
-    case 'hrana':
-      return new HranaWriter({ isCursor: false });
-    case 'hrana-cursor':
-      return new HranaWriter({ isCursor: true });
-    case 'typed':
-      return new TypedWriter(send);
-  }
-}

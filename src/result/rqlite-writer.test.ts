@@ -3,9 +3,10 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
+import { createRowsWriter } from './create-writer.ts';
 import { replyFailure } from './failure.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT, type ResultFormat } from './format.ts';
-import { createRowsWriter, type ResultColumn, type RowsWriter } from './rows-writer.ts';
+import type { ResultColumn, RowsWriter } from './rows-writer.ts';
 import { type ResultValue, ValueRow } from './value-row.ts';
 
 const NO_CHANGES = { changed: false, lastInsertId: 0n, rowsAffected: 0, seconds: 0 };

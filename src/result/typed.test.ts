@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 
 import { NO_BYTES } from '../base/bytes.ts';
+import { createRowsWriter } from './create-writer.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT } from './format.ts';
-import { createRowsWriter, type RowsWriter } from './rows-writer.ts';
+import type { RowsWriter } from './rows-writer.ts';
 import { PieceReader, readTyped, type TypedResult, type TypedValue } from './typed-reader.ts';
 import { type ResultValue, ValueRow } from './value-row.ts';
 

@@ -14,7 +14,8 @@ import type { SinkSettings } from '../command/sink-settings.ts';
 import { mayBeKeptElsewhere } from '../db/changes.ts';
 import type { Database } from '../db/database.ts';
 import { type Encoded, ENVELOPES, type EntryChanges, type Source } from './envelopes.ts';
-import { openTarget, type Place, type Target } from './target.ts';
+import { openTarget } from './open-target.ts';
+import type { Place, Target } from './target.ts';
 
 /** Timeout for each database request that waits for new changes or saves the sink's position. */
 const WAIT_MS = 5000;

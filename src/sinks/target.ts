@@ -1,4 +1,3 @@
-import type { SinkSettings } from '../command/sink-settings.ts';
 import type { Encoded } from './envelopes.ts';
 
 /** A destination for a database's row changes, such as an HTTP server or a file. */
@@ -15,25 +14,4 @@ export interface Place {
   readonly sinkId: string;
   /** The node's data directory, used by file sinks. */
   readonly directory: string;
-}
-
-/**
- * Matches an environment variable in a sink URL. Only `QUORLITE_SINK_*` variables are expanded, so
- * that a user who configures a sink cannot send the node's other variables to their own server.
- */
-const VARIABLE = /\$(QUORLITE_SINK_\w+)/g;
-
-/** Opens the target for a sink's URL. */
-export async function openTarget(sink: SinkSettings, place: Place): Promise<Target> {
-  const url = sink.url.replaceAll(VARIABLE, (_, name: string) => process.env[name] ?? '');
-  switch (/^[a-z]+/.exec(url)?.[0]) {
-    case 'nats':
-      return (await import('./nats-target.ts')).openNats(url, place);
-    case 'file':
-      return (await import('./file-target.ts')).openFile(url.slice('file:'.length), place);
-    case 'stdout':
-      return (await import('./file-target.ts')).openOutput();
-    default:
-      return (await import('./http-target.ts')).openHttp(url, sink);
-  }
 }

@@ -9,7 +9,7 @@ import { ABSENT } from '../shell/commands/all.ts';
 import type { Shell } from '../shell/commands/command.ts';
 import { Output } from '../shell/output.ts';
 import { Repl } from '../shell/repl.ts';
-import { PLAIN } from '../shell/rows.ts';
+import { PLAIN } from '../shell/row-format.ts';
 import { Session } from '../shell/session.ts';
 import { hasColours } from '../shell/shell.ts';
 import { TypedLines } from '../shell/typed-lines.ts';

@@ -5,7 +5,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../base/logger.ts';
-import type { NodeSettings, StartedNode } from '../../library/start-node.ts';
+import type { NodeSettings } from '../../library/node-settings.ts';
+import type { StartedNode } from '../../library/start-node.ts';
 import { parseArguments } from './arguments.ts';
 import { isSwitch } from './flags.ts';
 import { takePeers } from './peers.ts';

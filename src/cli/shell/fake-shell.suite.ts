@@ -9,7 +9,7 @@ import { Client } from './client.ts';
 import { ABSENT, COMMANDS } from './commands/all.ts';
 import { type DotCommand, runDotCommand, type Shell } from './commands/command.ts';
 import { Output } from './output.ts';
-import { PLAIN } from './rows.ts';
+import { PLAIN } from './row-format.ts';
 import { Session } from './session.ts';
 
 /** A shell whose cluster is a fake server. */

@@ -1,7 +1,7 @@
 import { styleText } from 'node:util';
 
 import { type Cell, plain, type RowSet, visible } from './cell.ts';
-import type { RowFormat } from './rows.ts';
+import type { RowFormat } from './row-format.ts';
 import { cut, displayWidth, pad } from './width.ts';
 
 /** The characters used to draw the borders of a table. */

@@ -3,7 +3,8 @@ import { test } from 'node:test';
 
 import type { RowMode } from '../options.ts';
 import type { RowSet } from './cell.ts';
-import { formatRows, nameOf, PLAIN, type RowFormat } from './rows.ts';
+import { PLAIN, type RowFormat } from './row-format.ts';
+import { formatRows, nameOf } from './rows.ts';
 
 function format(rows: RowSet, mode: RowMode, more: Partial<RowFormat> = {}): string {
   return formatRows(rows, { ...PLAIN, mode, ...more });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { QuorliteError } from '../../base/errors.ts';
 import type { Connection, RunSettings, StatementOutcome } from './connection.ts';
 import { Output } from './output.ts';
-import { PLAIN } from './rows.ts';
+import { PLAIN } from './row-format.ts';
 import { runScript } from './script-run.ts';
 import { Session } from './session.ts';
 

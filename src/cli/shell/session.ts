@@ -9,7 +9,8 @@ import {
   ScriptError,
   ScriptPlan,
 } from './plan.ts';
-import { formatRows, type RowFormat } from './rows.ts';
+import type { RowFormat } from './row-format.ts';
+import { formatRows } from './rows.ts';
 import { Runner } from './runner.ts';
 
 /** Printed after BEGIN, to explain why the following statements produce no output yet. */

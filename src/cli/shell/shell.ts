@@ -10,7 +10,7 @@ import { runDotCommand, type Shell } from './commands/command.ts';
 import { countOf, runFile } from './commands/files.ts';
 import { Output } from './output.ts';
 import { Repl } from './repl.ts';
-import { PLAIN } from './rows.ts';
+import { PLAIN } from './row-format.ts';
 import { runScript } from './script-run.ts';
 import { Session } from './session.ts';
 import { TypedLines } from './typed-lines.ts';

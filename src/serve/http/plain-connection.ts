@@ -1,13 +1,27 @@
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 
-import { ArrivingBody, UNCOUNTED_BYTES } from './body-budget.ts';
+import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from './body-budget.ts';
 import { joined } from './body.ts';
 import { answerLate } from './client-error.ts';
+import type { ConnectionTracker } from './connection-tracker.ts';
+import type { Exchange } from './exchange.ts';
+import type { HttpLimits } from './limits.ts';
 import { PlainAnswer } from './plain-answer.ts';
-import type { PlainConnectionsOptions } from './plain-connections.ts';
 import { type PlainHead, parsePlainHead } from './plain-head.ts';
 import { SLOW_READER_MS } from './unread-responses.ts';
+
+/** The server components needed to serve requests directly from a socket, without `node:http`. */
+export interface PlainConnectionsOptions {
+  readonly limits: HttpLimits;
+  readonly tracker: ConnectionTracker;
+  readonly budget: BodyBudget;
+  /** Decides from the request line and headers whether to serve a request without `node:http`. */
+  readonly takes: (head: PlainHead) => boolean;
+  readonly handle: (exchange: Exchange) => void;
+  /** Hands the connection to Node's HTTP server, which has not read from it yet. */
+  readonly takeOver: (socket: Socket) => void;
+}
 
 /** Options for a connection whose requests are served directly, bypassing Node's HTTP server. */
 export interface PlainConnectionOptions extends PlainConnectionsOptions {

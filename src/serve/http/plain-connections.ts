@@ -7,24 +7,7 @@
 
 import type { Socket } from 'node:net';
 
-import type { BodyBudget } from './body-budget.ts';
-import type { ConnectionTracker } from './connection-tracker.ts';
-import type { Exchange } from './exchange.ts';
-import type { HttpLimits } from './limits.ts';
-import { PlainConnection } from './plain-connection.ts';
-import type { PlainHead } from './plain-head.ts';
-
-/** The server components needed to serve requests directly from a socket, without `node:http`. */
-export interface PlainConnectionsOptions {
-  readonly limits: HttpLimits;
-  readonly tracker: ConnectionTracker;
-  readonly budget: BodyBudget;
-  /** Decides from the request line and headers whether to serve a request without `node:http`. */
-  readonly takes: (head: PlainHead) => boolean;
-  readonly handle: (exchange: Exchange) => void;
-  /** Hands the connection to Node's HTTP server, which has not read from it yet. */
-  readonly takeOver: (socket: Socket) => void;
-}
+import { PlainConnection, type PlainConnectionsOptions } from './plain-connection.ts';
 
 /** How often connections are checked for idle and request timeouts. */
 const CHECK_INTERVAL_MS = 1_000;

@@ -1,7 +1,7 @@
 import { READ_LEVELS } from '../../../base/read-level.ts';
 import { ROW_MODES } from '../../options.ts';
 import { duration, durationText, ValueError } from '../../options/value.ts';
-import type { RowFormat } from '../rows.ts';
+import type { RowFormat } from '../row-format.ts';
 import type { Session, Switches } from '../session.ts';
 import { choose, type DotCommand, refusal, type Shell, joinArguments } from './command.ts';
 

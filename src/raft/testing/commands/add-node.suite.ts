@@ -1,6 +1,6 @@
 import { configOf, logOf } from '../cluster.suite.ts';
+import type { Command } from '../command.suite.ts';
 import { emptyImage } from '../member.suite.ts';
-import type { Command } from '../script.suite.ts';
 
 /**
  * Adds a node that starts with the given Raft state. `log` lists the term of each log entry.

@@ -1,6 +1,6 @@
 import { configOf } from '../cluster.suite.ts';
+import type { Command } from '../command.suite.ts';
 import { emptyImage } from '../member.suite.ts';
-import type { Command } from '../script.suite.ts';
 
 /**
  * The script command `add-nodes 3 [leases=true] [learners=1] [outside=1]`. This example creates

@@ -1,6 +1,6 @@
 import type { ConfigStep } from '../../config.ts';
 import { memberOf } from '../cluster.suite.ts';
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `change n1 add-learner=n4 promote=n4,n5 remove=n2`: proposes one membership change on n1. */
 export const change: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `close n2 n1`: n2 sees its connection to n1 end. */
 export const close: Command = (cluster, words) => {

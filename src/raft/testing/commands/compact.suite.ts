@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `compact n1 5`: compacts the log of n1 up to index 5. */
 export const compact: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `crash n1 [noticed]`: crashes n1. With `noticed`, other nodes see its connections close. */
 export const crash: Command = (cluster, words) => {

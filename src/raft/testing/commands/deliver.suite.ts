@@ -1,6 +1,6 @@
 import type { Message } from '../../message.ts';
 import type { Filter } from '../cluster.suite.ts';
-import type { Command, Words } from '../script.suite.ts';
+import type { Command, Words } from '../command.suite.ts';
 
 /** `deliver [from=n1] [to=n2] [kind=vote]`: delivers pending messages, but not their replies. */
 export const deliver: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 import { filterOf } from './deliver.suite.ts';
 
 /** `drop [from=n1] [to=n2] [kind=vote]`: drops pending messages. */

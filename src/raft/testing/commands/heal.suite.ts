@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `heal`: removes all network partitions. */
 export const heal: Command = (cluster) => {

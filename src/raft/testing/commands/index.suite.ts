@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 import { addNode } from './add-node.suite.ts';
 import { addNodes } from './add-nodes.suite.ts';
 import { change } from './change.suite.ts';

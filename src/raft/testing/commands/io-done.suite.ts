@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /**
  * `io-done n1 [count]`: completes n1's oldest pending disk writes (by default all), and prints the

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /**
  * Script command that sets a node's disk speed. After `io n1 slow`, the writes of node n1 stay

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `lease [n1 …]`: prints whether each node holds a valid lease. */
 export const lease: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `log [n1 …]`: prints the term of every entry in each node's log. */
 export const log: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `partition n1 n2,n3`: blocks all messages between the groups. */
 export const partition: Command = (cluster, words) => {

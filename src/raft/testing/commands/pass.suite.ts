@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `pass 1000`: advances the time without ticking any node. */
 export const pass: Command = (cluster, words) => {

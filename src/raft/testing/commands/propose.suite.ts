@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `propose n1 a b c`: proposes the commands a, b and c on n1 as one batch. */
 export const propose: Command = (cluster, words) => {

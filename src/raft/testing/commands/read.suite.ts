@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `read n1 7`: requests a read index on n1, with 7 as the read's id. */
 export const read: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /**
  * `restart n1 [lose=2] [forget=2] [unnoticed]`: restarts a node. `lose=2` deletes its last two

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `run 1000`: runs all nodes for 1000 ms with instant delivery, then prints the leader. */
 export const run: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `snapshot n1 n2`: transfers a snapshot from n1 to n2. */
 export const snapshot: Command = (cluster, words) => {

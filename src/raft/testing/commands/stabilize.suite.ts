@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /**
  * `stabilize [quiet]`: completes writes and delivers messages until the cluster is idle, without

@@ -1,5 +1,5 @@
 import type { Cluster } from '../cluster.suite.ts';
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `status [n1 …]`: prints each node's status and, for a leader, the progress of its peers. */
 export const status: Command = (cluster, words) => {

@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `tick NODE [MS]`: advances the time by MS milliseconds, then runs the node's due timers. */
 export const tick: Command = (cluster, words) => {

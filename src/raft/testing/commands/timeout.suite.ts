@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /**
  * The test script command `timeout <node>`. Advances the clock until a timeout changes that node's

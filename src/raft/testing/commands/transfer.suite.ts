@@ -1,4 +1,4 @@
-import type { Command } from '../script.suite.ts';
+import type { Command } from '../command.suite.ts';
 
 /** `transfer n1 [n2]`: transfers leadership from n1 to n2, or by default to the best follower. */
 export const transfer: Command = (cluster, words) => {

@@ -1,0 +1,42 @@
+import type { NodeOptions } from '../db/node.ts';
+import type { DiscoveryOptions } from '../discovery/parse.ts';
+import type { Sidecar } from '../sidecar/sidecar.ts';
+import type { PeerTlsSettings } from '../tls/settings.ts';
+import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+
+/** The settings of a node and its servers. If `http` is null, no HTTP server is started. */
+export interface NodeSettings extends Omit<
+  NodeOptions,
+  | 'clientAddress'
+  | 'grpcAddress'
+  | 'initialFile'
+  | 'peerTls'
+  | 'usesDiscovery'
+  | 'mayJoin'
+  | 'keepsChanges'
+  | 'showChanges'
+> {
+  readonly http: HttpSettings | null;
+  /** If omitted, gRPC is off and its packages are not loaded. */
+  readonly grpc?: GrpcSettings | undefined;
+  /** Path of this node's local users file, in rqlite's format, or null. */
+  readonly auth: string | null;
+  /** TLS for connections between nodes; null for no encryption. */
+  readonly tls: PeerTlsSettings | null;
+  /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */
+  readonly leavesOnStop: boolean;
+  /** Path of the configuration file for automatic backups, or null to disable them. */
+  readonly autoBackup: string | null;
+  /** Path of the configuration file for restoring a backup into a new cluster, or null. */
+  readonly autoRestore: string | null;
+  /**
+   * Where to send the row changes of the database `main`: a URL, `stdout`, or the path of a
+   * configuration file, as in rqlite's `-cdc-config` flag. If null, the change data capture
+   * settings of that database apply.
+   */
+  readonly cdcConfig: string | null;
+  /** Service discovery settings; null to use the `join` addresses. */
+  readonly discovery: DiscoveryOptions | null;
+  /** An optional sidecar that replicates an application's SQLite file through this node. */
+  readonly sidecar?: Sidecar;
+}
