@@ -7,7 +7,7 @@ import type { Calls } from '../peer/calls.ts';
 import type { Packet } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
 import type { Write } from '../raft/effects.ts';
-import type { Index, Position } from '../raft/entry.ts';
+import type { Index } from '../raft/entry.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
@@ -17,16 +17,16 @@ import type { Group } from './group.ts';
 import {
   durableAfterClose,
   type GroupPlan,
-  isBehind,
+  type HostedGroup,
   isJoining,
   isOutdated,
   logStartOf,
   settledMembersOf,
-  type HostedGroup,
 } from './hosted-group.ts';
+import { IdleGroups } from './idle-groups.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
 import type { RestoredGroup } from './node-ports.ts';
-import { endOf, logOf, sleepPosition, SleepAgreement, type Sleeping } from './sleep.ts';
+import { endOf, logOf } from './sleep.ts';
 import { Usage } from './usage.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
@@ -67,19 +67,6 @@ export interface GroupsPort {
   fatal(error: Error): void;
 }
 
-/** Interval between checks for idle groups. */
-const CHECK_INTERVAL_MS = 1000;
-
-/** Polling interval while waiting for a group's data to become durable. */
-const SETTLE_LOOK_MS = 10;
-const SETTLE_LOOKS = 100;
-
-/**
- * Maximum number of groups that one periodic check processes. For each group, the check applies
- * pending log entries or tries to unload the group. Each group can block the thread for 1 ms.
- */
-const KEPT_UP_PER_LOOK = 128;
-
 /** Interval between checks for groups whose members differ from the cluster's. */
 const ALIGN_MS = 100;
 
@@ -101,20 +88,20 @@ export class Groups {
   /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
   readonly #port: GroupsPort;
-  readonly #agreement: SleepAgreement;
+  readonly #idle: IdleGroups;
   readonly #alignment = new Alignment();
   readonly #groups = new Map<GroupId, HostedGroup>();
   /** The members of the cluster, which every group should also have. Empty if not known yet. */
   #members: readonly Member[] = [];
-  #timer: Timer | null = null;
   #alignTimer: Timer | null = null;
   #closed = false;
 
   constructor(port: GroupsPort) {
     this.#port = port;
-    this.#agreement = new SleepAgreement(port.calls, port.channel, {
-      settle: (group, done) => this.#settleFor(group, done),
-      sleep: (sleeping) => this.#sleepAt(sleeping),
+    this.#idle = new IdleGroups(this.#groups, {
+      ...port,
+      use: (hosted) => this.#use(hosted),
+      sleep: (hosted) => this.#sleep(hosted),
     });
   }
 
@@ -267,7 +254,7 @@ export class Groups {
 
   close(): void {
     this.#closed = true;
-    this.#timer?.cancel();
+    this.#idle.close();
     this.#alignTimer?.cancel();
   }
 
@@ -330,11 +317,11 @@ export class Groups {
     else if (hosted.isWanted) this.#lead(group);
     else if (hosted.waiting.every(({ packet }) => packet.kind === 'call')) core.campaignSoon();
     group.membership.follow(this.#members);
-    if (isHeld) group.replica.hold();
+    if (isHeld) group.replica.repair.hold();
     if (!isHeld || hosted.isWanted) this.#use(hosted);
     hosted.isWanted = false;
     this.#deliver(hosted);
-    this.#lookSoon();
+    this.#idle.lookSoon();
   }
 
   /** Starts an election. A non-voter instead pings the voters, so that they open the group. */
@@ -357,125 +344,11 @@ export class Groups {
     hosted.isUsed = true;
     open.machine.open(() => {
       if (hosted.open !== open) return;
-      if (open.isHeld) open.group.replica.release();
+      if (open.isHeld) open.group.replica.repair.release();
       hosted.isReady = true;
       this.#port.onAwake(open.group);
       this.#deliver(hosted);
     });
-  }
-
-  #lookSoon(): void {
-    if (this.#closed) return;
-    this.#timer ??= this.#port.clock.after(CHECK_INTERVAL_MS, () => {
-      this.#timer = null;
-      const groups = [...this.#groups.values()];
-      const awake = groups.filter((one) => one.stage === 'awake' && !one.staysAwake);
-      if (awake.length > 0) this.#lookSoon();
-      const due = [...awake.filter(isBehind), ...awake.filter((one) => this.#mayOffer(one))];
-      for (const [at, hosted] of due.slice(0, KEPT_UP_PER_LOOK).entries())
-        this.#port.clock.after((at * CHECK_INTERVAL_MS) / KEPT_UP_PER_LOOK, () =>
-          this.#keepUp(hosted),
-        );
-    });
-  }
-
-  #keepUp(hosted: HostedGroup): void {
-    if (this.#closed) return;
-    // Apply replicated writes in the background, even if no local client needs them.
-    if (isBehind(hosted)) this.#use(hosted);
-    if (this.#mayOffer(hosted)) this.#offer(hosted);
-  }
-
-  #isUnused({ usage, staysAwake }: HostedGroup): boolean {
-    return !staysAwake && usage.idleMs >= this.#port.sleepAfterMs;
-  }
-
-  /** Whether this node may propose to unload the group. Only the leader of an idle group may. */
-  #mayOffer(hosted: HostedGroup): boolean {
-    const replica = hosted.open?.group.replica;
-    if (replica?.isReady !== true || hosted.isOffered || !this.#isUnused(hosted)) return false;
-    // Closing a group compacts its log, so wait until every follower has all the log entries.
-    const { progress, last } = replica.raft.status();
-    return progress.every(({ match }) => match >= last);
-  }
-
-  /** Unloads a group from memory if all its members agree that it is idle. */
-  #offer(hosted: HostedGroup): void {
-    const { replica } = must(hosted.open, () => 'The Raft group is not loaded in memory').group;
-    hosted.isOffered = true;
-    const { group } = hosted.plan;
-    // Move the group to the end of the map, so that other idle groups get their turn to unload.
-    this.#groups.delete(group);
-    this.#groups.set(group, hosted);
-    const end = (): void => {
-      hosted.isOffered = false;
-    };
-    this.#settle(hosted, (at) => {
-      if (at === null) {
-        end();
-        return;
-      }
-      const { members } = replica.raft.config;
-      const others = members.map(({ id }) => id).filter((id) => id !== replica.raft.leader);
-      this.#agreement.offer(others, { group, at }, (agreed) => {
-        end();
-        if (!agreed || !this.#canSleepAt(hosted, at)) return;
-        this.#agreement.tell(others, { group, at });
-        this.#sleep(hosted);
-      });
-    });
-  }
-
-  /** Handles the leader's request to save an idle group to disk before the group is unloaded. */
-  #settleFor(group: GroupId, done: (at: Position | null) => void): void {
-    const hosted = this.#groups.get(group);
-    if (hosted?.stage === 'asleep') {
-      done(hosted.log === null ? null : endOf(hosted.log));
-    } else if (hosted?.stage === 'awake' && this.#isUnused(hosted)) {
-      this.#settle(hosted, done);
-    } else done(null);
-  }
-
-  /** Saves a Raft group's state. `done` gets the log's end, or null if the group is busy. */
-  #settle(hosted: HostedGroup, done: (at: Position | null) => void): void {
-    const { open } = hosted;
-    const { clock } = this.#port;
-    if (open === null) {
-      done(null);
-      return;
-    }
-    const look = (left: number): void => {
-      const at = hosted.open === open ? this.#sleepPosition(hosted) : null;
-      if (at !== null || left === 0 || this.#closed) done(at);
-      else clock.after(SETTLE_LOOK_MS, () => look(left - 1));
-    };
-    const { replica } = open.group;
-    if (!hosted.isUsed && !isBehind(hosted)) {
-      look(SETTLE_LOOKS);
-      return;
-    }
-    this.#use(hosted);
-    open.machine.open(() => {
-      replica.whenApplied(replica.raft.commit, () => {
-        replica.compact(0, () => look(SETTLE_LOOKS));
-      });
-    });
-  }
-
-  #sleepPosition({ open, isUsed }: HostedGroup): Position | null {
-    return open === null ? null : sleepPosition(open.group.replica, isUsed);
-  }
-
-  #sleepAt({ group, at }: Sleeping): void {
-    const hosted = this.#groups.get(group);
-    if (hosted !== undefined && this.#canSleepAt(hosted, at)) this.#sleep(hosted);
-  }
-
-  #canSleepAt(hosted: HostedGroup, at: Position): boolean {
-    if (hosted.stage !== 'awake' || hosted.open === null || this.#closed) return false;
-    if (!this.#isUnused(hosted)) return false;
-    const now = this.#sleepPosition(hosted);
-    return now?.index === at.index && now.term === at.term;
   }
 
   #sleep(hosted: HostedGroup): void {

@@ -99,7 +99,7 @@ export class SnapshotTraffic {
   /** Completes a snapshot installation that a crash interrupted. */
   finish(snapshot: Snapshot): void {
     this.#receiver.finishing(true);
-    this.#replica.hold();
+    this.#replica.repair.hold();
     this.#store.verify(snapshot, (error) => {
       if (this.#closed) return;
       if (error !== null) {
@@ -108,7 +108,7 @@ export class SnapshotTraffic {
         return;
       }
       this.#measures.copiesInstalled++;
-      this.#replica.replaceState(snapshot.path, (index) => {
+      this.#replica.repair.replaceState(snapshot.path, (index) => {
         this.#receiver.finishing(false);
         this.#logger.info?.('Finished the installation of a snapshot', { index });
       });
@@ -297,14 +297,14 @@ export class SnapshotTraffic {
     path: string,
     done: (outcome: 'installed' | 'ignored') => void,
   ): void {
-    this.#replica.install(mark, (accepted) => {
+    this.#replica.repair.install(mark, (accepted) => {
       if (!accepted && !this.#replica.damaged) {
         this.#prune();
         done('ignored');
         return;
       }
       this.#measures.copiesInstalled++;
-      this.#replica.replaceState(path, () => {
+      this.#replica.repair.replaceState(path, () => {
         this.#prune();
         done('installed');
       });

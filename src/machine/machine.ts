@@ -12,14 +12,13 @@ import type { TableRights } from '../command/table-rights.ts';
 import type { Work as ExecutedWork } from '../execute/work.ts';
 import { PAGE_BYTES } from '../pages/base-file.ts';
 import type { MainFile } from '../pages/main-file.ts';
-import { type KeptState, plainState } from '../pages/readers.ts';
-import type { CheckpointInfo } from '../pages/state-record.ts';
+import type { KeptState } from '../pages/readers.ts';
 import { PageVersions } from '../pages/versions.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Finished, Machine, SnapshotOutcome } from '../replica/machine.ts';
+import { type BegunBackup, Copies } from './copies.ts';
 import { NO_BODY, NO_REPLIES, type PackedBody, packBody, unpackBody } from './entry.ts';
 import { failureOf } from './failure.ts';
-import { HeldStates } from './held-states.ts';
 import { KeptChanges } from './kept-changes.ts';
 import { LocalSqlite } from './local-sqlite.ts';
 import { LongCommands } from './long-commands.ts';
@@ -32,7 +31,6 @@ import {
 } from './long-work.ts';
 import { factsOf, stateOf } from './metadata.ts';
 import { moved } from './moved.ts';
-import { PendingCallbacks } from './pending-callbacks.ts';
 import { Queries, type Query } from './queries.ts';
 import { Replies } from './replies.ts';
 import { type Fields, Sequence } from './sequence.ts';
@@ -69,14 +67,6 @@ export interface ExecutionOptions {
   readonly reader?: Reader | undefined;
 }
 
-/** A backup in progress. */
-export interface BegunBackup {
-  /** Index of the newest entry that the backup includes. */
-  readonly index: Index;
-  /** Cancels the backup. */
-  readonly end: () => void;
-}
-
 const DEFAULT_TERMS: ExecutionOptions = { mayStayOpen: false, key: null };
 
 /**
@@ -94,7 +84,7 @@ export class DatabaseMachine implements Machine {
   readonly #longWork: LongWork;
   readonly #long: LongCommands;
   readonly #queries: Queries;
-  readonly #held: HeldStates;
+  readonly #copies: Copies;
   #sequence: Sequence;
   #replies: Replies;
   #applied: Index;
@@ -103,7 +93,6 @@ export class DatabaseMachine implements Machine {
   #holdsNext = false;
   /** If true, no checkpoint is written, because the database has failed or is being replaced. */
   #isBroken = false;
-  readonly #callbacks = new PendingCallbacks();
   /** Settings such as PRAGMA values, packed into one number. They may not be committed yet. */
   #settings: number;
 
@@ -121,8 +110,16 @@ export class DatabaseMachine implements Machine {
     this.#settings = start.settings;
     this.changes = new KeptChanges(main, clock, options.limits);
     main.beforeCheckpoint = () => this.changes.save();
-    this.#held = new HeldStates({ main, versions: this.#versions, clock });
     this.#longWork = options.makeLongWork(this.#versions);
+    this.#copies = new Copies({
+      ...options,
+      versions: this.#versions,
+      longWork: this.#longWork,
+      facts: () => factsOf(this.#sequence.complete, this.#replies.kept),
+      isBroken: () => this.#isBroken,
+      fail: (error) => this.#fail(error),
+      isDamage: (error) => this.#isDamage(error),
+    });
     this.#long = new LongCommands({
       ...options,
       longWork: this.#longWork,
@@ -299,70 +296,22 @@ export class DatabaseMachine implements Machine {
   }
 
   persist(done: (durable: Index) => void): void {
-    const { main, logger } = this.#options;
-    const saved = (): Index => main.mark?.index ?? 0;
-    const tell = this.#callbacks.add(done, saved);
-    if (this.#isBroken) {
-      tell(saved());
-      return;
-    }
-    main.checkpoint(this.#versions, this.#facts, ({ error }) => {
-      if (error instanceof QuorliteError && error.code === 'disk') this.#fail(error);
-      else if (error !== null && !this.#isDamage(error)) {
-        logger.warn?.('Cannot write a checkpoint now', { reason: error.message });
-      }
-      tell(saved());
-    });
+    this.#copies.persist(done);
   }
 
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
-    const tell = this.#callbacks.add<SnapshotOutcome>(done, () => {
-      return { ok: false, reason: 'the node is stopping' };
-    });
-    if (this.#isBroken) {
-      tell({ ok: false, reason: 'the database on this node is damaged or being replaced' });
-      return;
-    }
-    const source = { versions: this.#versions, facts: this.#facts };
-    this.#options.main.writeCopy(path, source, ({ error, result }) => {
-      if (error !== null) this.#isDamage(error);
-      tell(error === null ? { ok: true, ...result } : { ok: false, reason: error.message });
-    });
+    this.#copies.snapshot(path, done);
   }
 
-  /**
-   * Backs up the committed data. The last chunk goes to `settle`, all earlier ones to `channel`.
-   * The backup reads from a snapshot, and fails if the node discards that snapshot to free memory.
-   *
-   * @throws {QuorliteError} `overloaded` if too many snapshots are in use
-   */
-  backup(
-    { content, channel }: Pick<LongBackup, 'content' | 'channel'>,
-    settle: Settle<Uint8Array>,
-  ): BegunBackup {
-    const state = this.keep();
-    const job: LongBackup = { kind: 'backup', at: plainState(state), content, channel };
-    const end = this.#longWork.backup(job, {
-      resolve: (last) => {
-        // The snapshot may have been discarded without the worker noticing. If so, fail the backup.
-        const { isHeld } = state;
-        state.release();
-        if (isHeld) settle.resolve(last);
-        else settle.reject(new QuorliteError('timeout', 'The backup failed: its snapshot expired'));
-      },
-      reject: (error) => {
-        state.release();
-        this.#isDamage(error);
-        settle.reject(error);
-      },
-    });
-    return { index: state.version, end };
+  /** See `Copies.backup`. */
+  backup(job: Pick<LongBackup, 'content' | 'channel'>, settle: Settle<Uint8Array>): BegunBackup {
+    return this.#copies.backup(job, settle);
   }
 
   restore(path: string, done: (applied: Index) => void): void {
     this.#isBroken = true;
     this.#sqlite.reset();
-    this.#held.clear();
+    this.#copies.held.clear();
     this.#options.main.installCopy(path, this.#versions, ({ error, result: mark }) => {
       if (error !== null) {
         this.#fail(error);
@@ -395,37 +344,20 @@ export class DatabaseMachine implements Machine {
     return this.#sqlite.onlyReads(statements, rights);
   }
 
-  /** Checks the database file for damage, then hashes the snapshot taken at log index `index`. */
+  /** See `Copies.contentHash`. */
   contentHash(index: Index, settle: Settle<string>): void {
-    this.#held.hash(index, ({ error, result }) => {
-      if (error === null) settle.resolve(result);
-      else {
-        this.#isDamage(error);
-        settle.reject(failureOf(error));
-      }
-    });
+    this.#copies.contentHash(index, settle);
   }
 
   async close(): Promise<void> {
     const { main } = this.#options;
     this.#long.drop();
     await this.#longWork.close();
-    // A final checkpoint brings `main.db` up to date. On a full disk the file stays unchanged.
-    if (this.#versions.committed > (main.mark?.index ?? 0)) {
-      await new Promise((resolve) => {
-        this.persist(resolve);
-      });
-    }
-    this.#held.clear();
+    await this.#copies.finish();
     this.#sqlite.close();
     main.close();
     this.#versions.close();
-    this.#callbacks.close();
-  }
-
-  /** The digest and metadata to store with a checkpoint of the committed state. */
-  get #facts(): CheckpointInfo {
-    return factsOf(this.#sequence.complete, this.#replies.kept);
+    this.#copies.close();
   }
 
   #fail(error: unknown): void {
@@ -494,7 +426,7 @@ export class DatabaseMachine implements Machine {
     if (ends) this.#versions.commit(index);
     this.#replies.commit(index, replies);
     this.changes.take(index, step);
-    if (holds) this.#held.hold(index);
+    if (holds) this.#copies.held.hold(index);
     if (body !== null) this.#settings = this.#sequence.tip.settings;
   }
 }

@@ -15,9 +15,9 @@ function copy(group: TestGroup, from: TestNode, to: TestNode): SnapshotMark {
   });
   assert(mark !== null);
   let applied = -1;
-  to.replica.install(mark, (accepted) => {
+  to.replica.repair.install(mark, (accepted) => {
     assert(accepted || to.replica.damaged);
-    to.replica.replaceState(path, (index) => {
+    to.replica.repair.replaceState(path, (index) => {
       applied = index;
     });
   });

@@ -1,9 +1,8 @@
 import { assert } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
-import { QuorliteError } from '../base/errors.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { ConfigChange } from '../raft/config.ts';
-import type { Effects, Leadership, SnapshotMark, Write } from '../raft/effects.ts';
+import type { Effects, Leadership, Write } from '../raft/effects.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Raft, TransferOutcome } from '../raft/raft.ts';
 import { AppliedWaits } from './applied-waits.ts';
@@ -17,6 +16,7 @@ import type { ReplicaOptions, ReplicaPort } from './options.ts';
 import type { ProposalOutcome, ReadOutcome } from './outcome.ts';
 import { type Pending, Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
+import { Repair } from './repair.ts';
 
 /** Interval between checks for timed-out requests. */
 const SWEEP_MS = 100;
@@ -29,6 +29,8 @@ const SWEEP_MS = 100;
 export class Replica {
   readonly group: GroupId;
   readonly core: Core;
+  /** Installs snapshots, and pauses the replica for them. */
+  readonly repair: Repair;
   readonly #options: ReplicaOptions;
   readonly #port: ReplicaPort;
   readonly #carry: Carry;
@@ -41,9 +43,6 @@ export class Replica {
   readonly #leaderChanges: LeaderChanges;
   #leadership: Leadership;
   #sweepAt = 0;
-  /** Whether the database is damaged. If so, it is neither read nor updated until replaced. */
-  #damaged = false;
-  #installed: { ticket: number | null; readonly done: (accepted: boolean) => void } | null = null;
   /** Set by `close`. */
   isClosed = false;
 
@@ -56,7 +55,7 @@ export class Replica {
     this.#proposals = new Proposals({ clock, commits: measures.commits });
     this.#reads = new Reads({ retryMs: options.electionTimeoutMs / 2 });
     machine.onFatal = (error) => port.fatal(error);
-    machine.onDamaged = () => this.#onDamaged();
+    machine.onDamaged = () => this.repair.onDamaged();
     this.#carry = new Carry({
       group: options.group,
       send: (message) => port.send(message),
@@ -70,8 +69,7 @@ export class Replica {
         entries: (after, through) => core.entries(after, through),
         last: () => core.last,
         onApplied: (entries, through) => this.#onApplied(entries, through),
-        onDamaged: () =>
-          core.config.members.length === 1 ? this.#failOnDamage() : this.#onDamaged(),
+        onDamaged: () => this.repair.onDamagedEntry(),
       },
     });
     const { currentTerm: term, role, leader } = core;
@@ -87,6 +85,14 @@ export class Replica {
       writes: measures.writes,
     });
     this.#compaction = new Compaction({ ...options, applied: () => this.applied, schedule });
+    this.repair = new Repair({
+      ...options,
+      applier: this.#applier,
+      compaction: this.#compaction,
+      isClosed: () => this.isClosed,
+      updateFitness: () => this.#updateFitness(),
+      onReplaced: (applied) => this.#onReplaced(applied),
+    });
     this.#updateFitness();
   }
 
@@ -176,7 +182,7 @@ export class Replica {
   /** Whether no work is in progress and all completed work is durable. */
   get isIdle(): boolean {
     const isUsed = this.outstanding + this.waiting > 0 || !this.#execution.isIdle;
-    return !isUsed && !this.#damaged && this.#installed === null && this.core.isSettled;
+    return !isUsed && this.repair.isIdle && this.core.isSettled;
   }
 
   /** Queues a command. Its callback, `pending.done`, is called exactly once, asynchronously. */
@@ -262,7 +268,7 @@ export class Replica {
 
   /** Whether this node's state is damaged and must be replaced by a snapshot from another node. */
   get damaged(): boolean {
-    return this.#damaged;
+    return this.repair.damaged;
   }
 
   /** Runs the consensus timers, expires overdue requests, and compacts the log when it is due. */
@@ -320,61 +326,6 @@ export class Replica {
     this.#port.schedule();
   }
 
-  /**
-   * Resets the log to start after a received snapshot, and stops applying entries. Calls
-   * `done(true)` once the reset is durable; the caller must then load the snapshot with
-   * `replaceState`. If this node does not need the snapshot, only calls `done(false)`.
-   */
-  install(mark: SnapshotMark, done: (accepted: boolean) => void): void {
-    if (!this.core.snapshotReceived(mark)) {
-      done(false);
-      return;
-    }
-    this.#applier.pause();
-    this.#installed = { ticket: null, done };
-    this.#port.schedule();
-  }
-
-  /** Stops applying entries until `release` or `replaceState` is called. */
-  hold(): void {
-    this.#applier.pause();
-  }
-
-  /** Resumes applying entries after `hold`, unless the database is damaged. */
-  release(): void {
-    if (this.#damaged) return;
-    const { applied } = this.#options.machine;
-    if (applied < this.core.first - 1) this.#failOnDamage();
-    else this.#applier.resume(applied);
-    this.#port.schedule();
-  }
-
-  #failOnDamage(): void {
-    const text = 'its database is damaged, and no other node has a copy. Load a backup';
-    this.#port.fatal(new QuorliteError('corrupt', `Cannot open Raft group ${this.group}: ${text}`));
-  }
-
-  /**
-   * Replaces the database with the snapshot file at `path`, either to catch up with the leader or
-   * to repair damage. Log entries after the snapshot's index are then applied again.
-   */
-  replaceState(path: string, done: (applied: Index) => void): void {
-    this.#applier.pause();
-    this.#compaction.paused = true;
-    this.#options.machine.restore(path, (applied) => {
-      if (this.isClosed) return;
-      this.#damaged = false;
-      this.#compaction.paused = false;
-      this.#updateFitness();
-      this.#proposals.skipped(applied);
-      this.core.applied(applied);
-      this.#applier.resume(applied);
-      this.#wakeApplied();
-      done(applied);
-      this.#port.schedule();
-    });
-  }
-
   /** Saves the database to disk, then trims the log. `compacted` is true if the log shrank. */
   compact(trailingBytes: number, done: (compacted: boolean, durable: Index) => void): void {
     this.#compaction.compact(trailingBytes, done);
@@ -402,20 +353,6 @@ export class Replica {
     this.#reads.close();
   }
 
-  /** Stops using the damaged database, and requests a snapshot to replace it. */
-  #onDamaged(): void {
-    if (this.#damaged || this.isClosed) return;
-    // A single-node group has no other copy to repair from. Keep running, because only the
-    // statements that need the damaged page will fail.
-    if (this.core.config.members.length === 1) return;
-    this.#damaged = true;
-    this.#applier.pause();
-    this.#compaction.paused = true;
-    this.#updateFitness();
-    this.#port.onDamaged();
-    this.#port.schedule();
-  }
-
   /** Tells the consensus core whether this node has the data and disk space to be the leader. */
   #updateFitness(): void {
     if (this.#isUnfit) this.core.setFitness('unfit');
@@ -424,7 +361,7 @@ export class Replica {
 
   /** Whether this node has no usable database to execute commands on. */
   get #isUnfit(): boolean {
-    return this.#damaged || this.isWitness;
+    return this.repair.damaged || this.isWitness;
   }
 
   #interpret(effects: Effects<CoreMessage>): void {
@@ -446,16 +383,11 @@ export class Replica {
     core.ioDone(ticket);
     if (core.protocol === 'chain') this.#proposals.stored(core.durable, core.currentTerm);
     this.#port.schedule();
-    const installed = this.#installed;
-    if (installed === null || installed.ticket === null || installed.ticket > ticket) return;
-    this.#installed = null;
-    installed.done(true);
+    this.repair.onDurable(ticket);
   }
 
   #onWrite(write: Write): void {
-    if (write.installed !== null && this.#installed !== null) {
-      this.#installed.ticket = write.ticket;
-    }
+    this.repair.onWrite(write);
     this.#compaction.wrote(write);
   }
 
@@ -487,6 +419,14 @@ export class Replica {
     this.#wakeApplied();
   }
 
+  #onReplaced(applied: Index): void {
+    this.#updateFitness();
+    this.#proposals.skipped(applied);
+    this.core.applied(applied);
+    this.#applier.resume(applied);
+    this.#wakeApplied();
+  }
+
   #wakeApplied(): void {
     this.#reads.applied(this.#readable);
     this.#appliedWaits.reached(this.applied);
@@ -494,6 +434,6 @@ export class Replica {
 
   /** The highest log index that reads may see, or -1 while the database is damaged. */
   get #readable(): Index {
-    return this.#damaged ? -1 : this.applied;
+    return this.repair.damaged ? -1 : this.applied;
   }
 }

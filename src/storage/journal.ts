@@ -17,16 +17,16 @@ import type { ClusterId, GroupId } from '../base/ids.ts';
 import type { Write } from '../raft/effects.ts';
 import type { RecoveredGroup } from './conclude.ts';
 import { copyForward, pinsTooMuch } from './copy-forward.ts';
-import { writeChange, writeCheckpoint, writeDurableMark, writeFrames } from './encode.ts';
+import { writeChange, writeFrames } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
+import { JournalEnd } from './journal-end.ts';
 import type { JournalOptions, JournalStatus } from './journal-options.ts';
 import type { Change, Ledger } from './ledger.ts';
 import type { MetaFile } from './meta.ts';
 import { type OpenedJournal, openJournal } from './open-journal.ts';
-import type { CommitHint } from './record.ts';
 import type { RecoveryReport } from './report.ts';
 import { Retirement } from './retirement.ts';
-import { type Identity, type OpenSegment, SEGMENT_HEADER_BYTES } from './segment.ts';
+import type { Identity } from './segment.ts';
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
 
@@ -56,19 +56,10 @@ export class Journal {
   readonly #spares: Spares;
   readonly #retirement: Retirement;
   readonly #policy: SyncPolicy;
+  readonly #end: JournalEnd;
   readonly #writer = new FrameWriter();
-  /** Encodes the journal's own bookkeeping frames, separately from the frames of `append`. */
-  readonly #ownWriter = new FrameWriter();
 
   #identity: Identity;
-  #active: OpenSegment;
-  /** The byte offset in the active segment at which the next frames will be written. */
-  #tail: number;
-  /** Offset of the first unsynced byte in the active segment, or null if all of it is synced. */
-  #unsyncedFrom: number | null = null;
-  #lastSeq: number;
-  #durableSeq: number;
-  #chain: number;
 
   #pending: Flush = { changes: [], dones: [], entries: 0 };
   #state: 'open' | 'failed' | 'closed' = 'open';
@@ -82,8 +73,6 @@ export class Journal {
 
   #idleTimer: Timer | null = null;
   #activity = 0;
-  #markedSeq: number;
-  readonly #hints = new Map<GroupId, number>();
 
   /** Internal. Call `Journal.open` instead. */
   constructor(options: JournalOptions, opened: OpenedJournal) {
@@ -92,12 +81,7 @@ export class Journal {
     this.#ledger = opened.ledger;
     this.#meta = opened.meta;
     this.#spares = opened.spares;
-    this.#active = opened.active;
-    this.#tail = opened.tail;
-    this.#lastSeq = opened.lastSeq;
-    this.#durableSeq = opened.lastSeq;
-    this.#markedSeq = opened.lastSeq;
-    this.#chain = opened.chain;
+    this.#end = new JournalEnd(opened);
     this.#policy = new SyncPolicy(options.sync, options);
     const { disk, clock, directory } = options;
     const onFatal = (error: QuorliteError): void => this.#fail(error);
@@ -176,12 +160,12 @@ export class Journal {
 
   status(): JournalStatus {
     return {
-      segment: this.#active.seq,
+      segment: this.#end.active.seq,
       segments: this.#ledger.segments.length,
       spares: this.#spares.ready,
       bytes: this.#ledger.bytes,
       liveBytes: this.#ledger.liveBytes,
-      durableSeq: this.#durableSeq,
+      durableSeq: this.#end.durableSeq,
       syncMode: this.#policy.isInline(MANY_ENTRIES) ? 'inline' : 'background',
       syncMs: this.#policy.averageMs,
       spaceLow: this.#spares.low,
@@ -201,7 +185,7 @@ export class Journal {
     this.#pending = { changes: [], dones: [], entries: 0 };
     this.#spares.stop();
     this.#retirement.stop();
-    this.#active.file.close();
+    this.#end.active.file.close();
     this.#meta.close();
   }
 
@@ -232,7 +216,7 @@ export class Journal {
       return true;
     }
     try {
-      this.#write();
+      if (this.#end.write(this.#writer)) this.#onNewSegment();
       if (!this.#policy.isInline(flush.entries) && !this.#closing) {
         this.#syncSoon(flush);
         return false;
@@ -256,73 +240,22 @@ export class Journal {
     return true;
   }
 
-  /** Writes the buffered frames, starting a new segment if they do not fit. */
-  #write(): void {
-    const writer = this.#writer;
-    if (this.#tail + writer.sealedBytes > this.#active.bytes) this.#roll(writer.sealedBytes);
-    this.#place(writer, true);
-  }
-
-  #place(writer: FrameWriter, last: boolean): void {
-    this.#unsyncedFrom ??= this.#tail;
-    const sealed = writer.seal({
-      salt: this.#active.salt,
-      offset: this.#tail,
-      flushOffset: this.#unsyncedFrom,
-      seq: this.#lastSeq + 1,
-      durableSeq: this.#durableSeq,
-      chain: this.#chain,
-      last,
-    });
-    this.#active.file.write(sealed.bytes, this.#tail);
-    this.#tail += sealed.bytes.length;
-    this.#lastSeq = sealed.lastSeq;
-    this.#chain = sealed.chain;
-    writer.reset();
-  }
-
-  /** Starts a new segment with a summary of every group's state. The caller must sync it. */
-  #roll(bytes: number): void {
-    this.#syncDurableMark();
-    const checkpoint = {
-      previousEnd: this.#lastSeq,
-      previousSegment: this.#active.seq,
-      groups: this.#ledger.summaries(),
-    };
-    const writer = this.#ownWriter;
-    writeCheckpoint(writer, checkpoint);
-    this.#ledger.setEnd(this.#active.seq, this.#lastSeq);
-    const needed = SEGMENT_HEADER_BYTES + writer.sealedBytes + bytes;
-    const next = this.#spares.take(needed);
-    this.#active.file.close();
-    this.#active = next;
-    this.#tail = SEGMENT_HEADER_BYTES;
-    this.#ledger.addSegment(next.seq, next.bytes);
-    this.#place(writer, false);
-    this.#spares.refill();
+  #onNewSegment(): void {
     this.#collect = true;
     this.#metaStale = true;
-  }
-
-  /** Syncs the marker frame that `#markDurable` left unsynced. Call before closing a segment. */
-  #syncDurableMark(): void {
-    if (this.#unsyncedFrom === null) return;
-    this.#active.file.sync();
-    this.#unsyncedFrom = null;
-    this.#durableSeq = this.#lastSeq;
   }
 
   #syncInline(): void {
     const { clock } = this.#options;
     const start = clock.now();
-    this.#active.file.sync();
+    this.#end.active.file.sync();
     this.#synced(clock.now() - start, true);
   }
 
   #syncSoon(flush: Flush): void {
     const { clock } = this.#options;
     const start = clock.now();
-    this.#active.file.syncSoon((error) => {
+    this.#end.active.file.syncSoon((error) => {
       this.#synced(clock.now() - start, false);
       if (this.#state !== 'open') return;
       if (error) {
@@ -362,19 +295,18 @@ export class Journal {
 
   /** Records that a sync has finished and all frames written so far are durable. */
   #durable(flush: Flush): void {
-    this.#durableSeq = this.#lastSeq;
-    this.#unsyncedFrom = null;
+    this.#end.synced();
     this.#applyChanges(flush);
   }
 
   #applyChanges(flush: Flush): void {
-    const { seq } = this.#active;
+    const { seq } = this.#end.active;
     for (const change of flush.changes) {
       this.#ledger.apply(change, seq);
       switch (change.kind) {
         case 'entries':
         case 'commit':
-          this.#hints.set(change.group, change.commit);
+          this.#end.hints.set(change.group, change.commit);
           break;
         case 'hard-state':
           this.#metaStale = true;
@@ -382,7 +314,7 @@ export class Journal {
         case 'forgotten':
           this.#metaStale = true;
           this.#collect = true;
-          this.#hints.delete(change.group);
+          this.#end.hints.delete(change.group);
           break;
         case 'installed':
         case 'compacted':
@@ -409,8 +341,8 @@ export class Journal {
     this.#metaStale = false;
     this.#meta.save({
       identity: this.#identity,
-      segment: this.#active.seq,
-      durableSeq: this.#durableSeq,
+      segment: this.#end.active.seq,
+      durableSeq: this.#end.durableSeq,
       groups: this.#ledger.summaries(),
     });
   }
@@ -424,14 +356,14 @@ export class Journal {
     this.#collect = !mayCopy; // If copying is not allowed now, check again after the next flush.
     const ledger = this.#ledger;
     for (const seq of ledger.segments) {
-      if (seq === this.#active.seq || !ledger.isFree(seq)) break;
+      if (seq === this.#end.active.seq || !ledger.isFree(seq)) break;
       ledger.removeSegment(seq);
       this.#retirement.add(seq);
     }
     if (!mayCopy) return;
     const { disk, directory, segmentBytes } = this.#options;
     const oldest = ledger.segments[0];
-    if (oldest === undefined || oldest === this.#active.seq) return;
+    if (oldest === undefined || oldest === this.#end.active.seq) return;
     if (!pinsTooMuch(ledger, segmentBytes)) return;
     try {
       const place = { disk, directory, segment: oldest };
@@ -451,24 +383,10 @@ export class Journal {
     });
   }
 
-  /**
-   * Writes a marker frame that says that all earlier frames are durable. Recovery uses the marker
-   * to tell corruption from a torn write. It is not synced, because losing it loses no data.
-   */
   #markDurable(): void {
-    const writer = this.#ownWriter;
-    if (this.#state !== 'open' || this.#markedSeq === this.#durableSeq) return;
-    const hints: CommitHint[] = [];
-    for (const [group, commit] of this.#hints) hints.push({ group, commit });
-    writeDurableMark(writer, hints);
-    if (this.#tail + writer.sealedBytes > this.#active.bytes) {
-      writer.reset();
-      return;
-    }
-    this.#hints.clear();
+    if (this.#state !== 'open') return;
     try {
-      this.#place(writer, true);
-      this.#markedSeq = this.#durableSeq;
+      this.#end.mark();
     } catch (error) {
       this.#fail(error);
     }
@@ -480,7 +398,7 @@ export class Journal {
     this.#markDurable();
     if (this.#state !== 'open') return;
     try {
-      this.#syncDurableMark();
+      this.#end.syncMark();
       this.#saveMeta();
       this.#meta.sync();
     } catch (error) {
