@@ -1,25 +1,22 @@
 import type { Timer } from '../base/clock.ts';
-import { messageOf, QuorliteError, type ErrorCode } from '../base/errors.ts';
+import { type ErrorCode, QuorliteError } from '../base/errors.ts';
 import type { Address, ClusterId, GroupId, NodeId } from '../base/ids.ts';
-import { hexadecimal } from '../base/prng.ts';
 import type { Hello, Packet, TransportEvents } from '../peer/transport.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config, Member } from '../raft/config.ts';
-import type { Write } from '../raft/effects.ts';
 import type { Machine } from '../replica/machine.ts';
 import { Measures } from '../replica/measures.ts';
-import { TOPIC } from '../replica/topics.ts';
 import { admit, removedText } from './admission.ts';
 import { Chains } from './chains/chains.ts';
 import { Contacts } from './contacts.ts';
-import { foundingWriteOnCopy, type InitialData, type WriteCopy } from './found-on-copy.ts';
-import { foundedGroup, foundersOfCopy, foundingWrite, foundingWriteOfOne } from './founding.ts';
+import { Entrance, newClusterId } from './entrance.ts';
+import { foundingWriteOnCopy, type WriteCopy } from './found-on-copy.ts';
+import { foundedGroup, foundersOfCopy } from './founding.ts';
 import { Group } from './group.ts';
 import { Groups } from './groups.ts';
 import { Host } from './host.ts';
 import { membersIn } from './hosted-group.ts';
 import type { JoinPlan } from './join-plan.ts';
-import { Joiner } from './joiner.ts';
 import { memberOf } from './member.ts';
 import type { NodeHostEvents } from './node-events.ts';
 import {
@@ -53,6 +50,7 @@ export class NodeHost implements TransportEvents {
   readonly #events: NodeHostEvents;
   readonly #host: Host;
   readonly #contacts: Contacts;
+  readonly #entrance: Entrance;
   readonly #reaper: Reaper;
   /** All groups that are in memory. */
   readonly #awake = new Map<GroupId, Group>();
@@ -60,12 +58,7 @@ export class NodeHost implements TransportEvents {
   #removalTimer: Timer | null = null;
   #cluster: ClusterId | null;
   #peerAddress: Address = '';
-  #joiner: Joiner | null = null;
   #refusesWrites = false;
-  /** Whether this node started without belonging to a cluster. */
-  #isNew = false;
-  /** If this node just created the first database from existing data: that database's log. */
-  #first: RestoredGroup | null = null;
   /** Callbacks waiting for the first cluster configuration. */
   readonly #unconfigured: (() => void)[] = [];
   #stopped = false;
@@ -78,6 +71,15 @@ export class NodeHost implements TransportEvents {
     this.#roster = new Roster(options.incarnation);
     const { id: self, plan } = options;
     this.#contacts = new Contacts(ports, { self, plan, measures: this.measures });
+    this.#entrance = new Entrance({
+      options,
+      ports,
+      contacts: this.#contacts,
+      self: () => this.self,
+      belongTo: (cluster) => this.#belongTo(cluster),
+      enter: (log) => this.#enter(log),
+      fail: (error) => this.fail(error),
+    });
     this.#host = new Host(ports);
     this.chains = new Chains(options, ports, this.#host);
     this.groups = this.#makeGroups();
@@ -147,7 +149,7 @@ export class NodeHost implements TransportEvents {
     if (restored !== null && membersIn(restored).length > 0) {
       // The cluster id is missing if this node crashed while creating the cluster. An id is saved
       // before it is sent to other nodes, so no node knows the lost id and a new one is safe.
-      if (this.#cluster === null) this.#belongTo(this.#newCluster());
+      if (this.#cluster === null) this.#belongTo(newClusterId(this.#ports.random));
       this.#enter(restored);
       return true;
     }
@@ -156,10 +158,9 @@ export class NodeHost implements TransportEvents {
       this.#enter(restored);
       return true;
     }
-    this.#forgetFirst();
+    this.#entrance.forgetFirst();
     this.#connect();
-    this.#joiner = this.#makeJoiner();
-    this.#joiner.start();
+    this.#entrance.start();
     return this.#contacts.plan.isAlone && this.#options.initialData === null;
   }
 
@@ -168,18 +169,10 @@ export class NodeHost implements TransportEvents {
     if (this.#stopped) return;
     const { founders } = this.#contacts.plan;
     this.#contacts.setJoinPlan(plan);
-    this.#joiner?.setJoinPlan(plan);
+    this.#entrance.setJoinPlan(plan);
     if (this.#cluster === null && plan.founders !== founders)
       this.#contacts.greetAgain(this.#hello());
     this.#connect();
-  }
-
-  /** Deletes any database left behind by an interrupted attempt to create a cluster. */
-  #forgetFirst(): void {
-    const { journal, snapshots } = this.#ports;
-    this.#isNew = true;
-    if (this.#ports.restored(FIRST_GROUP) !== null) journal.forget(FIRST_GROUP, () => {});
-    snapshots.forget(FIRST_GROUP);
   }
 
   /** Gives a new group its initial data. The `write` callback writes that data to a file. */
@@ -191,7 +184,7 @@ export class NodeHost implements TransportEvents {
       journal.append(group, first, resolve);
       journal.flush();
     });
-    if (group === FIRST_GROUP) this.#first = foundedGroup(first);
+    if (group === FIRST_GROUP) this.#entrance.firstLog = foundedGroup(first);
     else this.groups.founded(group, foundedGroup(first));
   }
 
@@ -210,7 +203,7 @@ export class NodeHost implements TransportEvents {
   /** Stops all groups and timers. The caller must close the transport and the journal. */
   close(): void {
     this.#stopped = true;
-    this.#joiner?.stop();
+    this.#entrance.stop();
     this.#reaper.close();
     this.#removalTimer?.cancel();
     this.chains.close();
@@ -280,91 +273,10 @@ export class NodeHost implements TransportEvents {
     return { ...this.self, cluster: this.#cluster, version, entryFormat, founders, recovering };
   }
 
-  #newCluster(): ClusterId {
-    return hexadecimal(this.#ports.random, 32);
-  }
-
   #belongTo(cluster: ClusterId): void {
     this.#ports.rememberCluster(cluster);
     this.#cluster = cluster;
     this.#ports.transport.setHello(this.#hello());
-  }
-
-  #makeJoiner(): Joiner {
-    const { clock, logger, transport, calls } = this.#ports;
-    return new Joiner({
-      self: this.self,
-      joinAs: this.#options.joinAs,
-      timeoutMs: this.#options.joinTimeoutMs,
-      plan: this.#contacts.plan,
-      clock,
-      logger,
-      port: {
-        connected: () => transport.connected(),
-        askToJoin: (to, body, timeoutMs, done) => {
-          const question = { group: CLUSTER_GROUP, topic: TOPIC.join, body, timeoutMs };
-          calls.call(to, question, (result) => {
-            done(result.ok ? { body: result.body } : { error: result.message });
-          });
-        },
-        bootstrap: (members) => {
-          const { initialData } = this.#options;
-          if (initialData === null) this.#bootstrap(foundingWrite(members));
-          else void this.#bootstrapOn(initialData, members);
-        },
-        adopt: (cluster, members) => {
-          this.#belongTo(cluster);
-          logger.info?.('Joined the cluster', { cluster });
-          this.#contacts.meet(members);
-          this.#enter(null);
-        },
-        refused: (reason) => {
-          const colon = reason.indexOf(': ');
-          const code = reason.startsWith('not-ready') ? 'not-ready' : 'not-member';
-          this.fail(new QuorliteError(code, reason.slice(colon + 2)));
-        },
-      },
-    });
-  }
-
-  /** Creates a cluster whose first database starts with the given initial data. */
-  async #bootstrapOn(
-    { write, isOptional }: InitialData,
-    members: readonly Member[],
-  ): Promise<void> {
-    const { snapshots, journal, logger } = this.#ports;
-    let first: Write;
-    try {
-      first = await foundingWriteOnCopy(FIRST_GROUP, members, snapshots, write);
-    } catch (error) {
-      if (isOptional && !this.#stopped) {
-        logger.error?.('Cannot load the initial data. The new cluster starts empty', {
-          reason: messageOf(error),
-        });
-        this.#bootstrap(foundingWrite(members));
-      } else this.fail(QuorliteError.from(error, 'disk'));
-      return;
-    }
-    if (this.#stopped) return;
-    this.#first = foundedGroup(first);
-    journal.append(FIRST_GROUP, first, () => {});
-    this.#bootstrap(foundingWriteOfOne(this.self, members));
-  }
-
-  /** Creates a cluster. Makes the first log entry durable before announcing the cluster. */
-  #bootstrap(write: Write): void {
-    const { journal, logger } = this.#ports;
-    journal.append(CLUSTER_GROUP, write, () => {
-      const cluster = this.#newCluster();
-      this.#belongTo(cluster);
-      const log = foundedGroup(write);
-      logger.info?.('Created a new cluster', {
-        cluster,
-        members: membersIn(log).map(({ id }) => id),
-      });
-      this.#enter(log);
-    });
-    journal.flush();
   }
 
   #enter(restored: RestoredGroup | null): void {
@@ -390,8 +302,7 @@ export class NodeHost implements TransportEvents {
       channel: CLUSTER_GROUP,
       isWitness: this.#options.role === 'witness',
       sleepAfterMs: this.#options.sleepAfterMs,
-      restored: (group) =>
-        group === FIRST_GROUP && (this.#isNew || this.#first) ? this.#first : restored(group),
+      restored: (group) => (group === FIRST_GROUP ? this.#entrance.firstLog : restored(group)),
       found: (group, write) => {
         journal.append(group, write, () => {});
         journal.flush();
