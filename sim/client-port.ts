@@ -17,7 +17,7 @@ import { NO_BOUNDS } from '../src/db/request.ts';
 import { rpcOver } from '../src/db/rpc-over-calls.ts';
 import type { Rpc } from '../src/db/rpc.ts';
 import { Verification, type Verified, type VerifyRequest } from '../src/db/verify.ts';
-import { Writes, type WrittenReply } from '../src/db/write.ts';
+import { WriteService, type WrittenReply } from '../src/db/write.ts';
 import type { Calls } from '../src/peer/calls.ts';
 import type { Index, Term } from '../src/raft/entry.ts';
 import type { Replica } from '../src/replica/replica.ts';
@@ -87,7 +87,7 @@ export function makeClientPort(parts: Parts): ClientPort {
   const rpc = rpcOver(calls, group.id);
   const reading = makeReading(parts, rpc);
   const common = { self: () => id, replica, rpc, clock };
-  const writes = new Writes({
+  const writes = new WriteService({
     ...common,
     limits: LIMITS,
     random,

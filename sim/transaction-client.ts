@@ -1,7 +1,7 @@
 /** Runs operations as multi-request transactions, as an application would. */
 import { QuorliteError } from '../src/base/errors.ts';
 import type { Settle } from '../src/base/settle.ts';
-import type { OutgoingWrite, Writes, WrittenReply } from '../src/db/write.ts';
+import type { OutgoingWrite, WriteService, WrittenReply } from '../src/db/write.ts';
 import type { Steps } from './machine-kind.ts';
 import type { Op } from './model.ts';
 import { type Step, workOfStep } from './work-encoding.ts';
@@ -11,7 +11,7 @@ import { type Step, workOfStep } from './work-encoding.ts';
  * receives the response to the last request, or the first error.
  */
 export function runTransaction(
-  writes: Writes,
+  writes: WriteService,
   { steps, op }: { readonly steps: Steps; readonly op: Op },
   time: Pick<OutgoingWrite, 'deadline' | 'leaderDeadline'>,
   settle: Settle<WrittenReply>,

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { QuorliteError } from '../base/errors.ts';
+import type { Value } from '../base/value.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import type { Change, ChangedRow } from '../changes/reader.ts';
 import type { ChangedTable } from '../changes/table.ts';
@@ -11,7 +12,6 @@ import {
   wantsTables,
 } from '../changes/transactions.ts';
 import type { ChangesQuestion, Port } from './port.ts';
-import type { Value } from './value.ts';
 
 /** Options for subscribing to the changes of a database. */
 export interface ChangesOptions {

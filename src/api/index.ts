@@ -19,4 +19,5 @@ export { Sql, sql, type TemplateValue } from './sql.ts';
 export { StatementError } from './statement-error.ts';
 export type { Transaction, TransactionCallback, TransactionOptions } from './transaction.ts';
 export type { DatabaseRights, UserFields, UserInfo, Users } from './users.ts';
-export type { Bindings, Parameter, Value } from './value.ts';
+export type { Bindings, Parameter } from './value.ts';
+export type { Value } from '../base/value.ts';

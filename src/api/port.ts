@@ -1,11 +1,11 @@
 import type { ReadLevel } from '../base/read-level.ts';
+import type { Value } from '../base/value.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import type { Statement } from '../command/command.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
 import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
 import type { Users } from './users.ts';
-import type { Value } from './value.ts';
 
 /** A request to run SQL statements, with all defaults filled in. */
 export interface SqlRequest {

@@ -1,6 +1,6 @@
+import type { Value } from '../base/value.ts';
 import type { SqlResponse, Outcome } from './port.ts';
 import { StatementError } from './statement-error.ts';
-import type { Value } from './value.ts';
 
 /** The default row type: values by column name. */
 export type AnyRow = Record<string, Value>;

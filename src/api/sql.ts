@@ -1,5 +1,6 @@
 import { QuorliteError } from '../base/errors.ts';
-import type { Statement, Value as StoredValue } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
+import type { Statement } from '../command/command.ts';
 import { toStored } from '../command/to-stored.ts';
 import { StatementSplitter } from '../sql/splitter.ts';
 import type { Bindings, Parameter } from './value.ts';
@@ -8,9 +9,9 @@ import type { Bindings, Parameter } from './value.ts';
 export class Sql implements Statement {
   readonly sql: string;
   /** Values for the `?` placeholders, in order. */
-  readonly positional: readonly StoredValue[];
+  readonly positional: readonly Value[];
   /** Named parameters, without the `:`, `@` or `$` prefix. */
-  readonly named: readonly (readonly [name: string, value: StoredValue])[];
+  readonly named: readonly (readonly [name: string, value: Value])[];
 
   /** @throws {QuorliteError} `invalid-request` when a value cannot be stored */
   constructor(sql: string, bindings: Bindings = []) {
@@ -44,7 +45,7 @@ export function sql(strings: TemplateStringsArray, ...values: readonly TemplateV
   const text = textOf(strings);
   if (values.every(isParameter)) return new Sql(text, values);
   let joined = strings[0] ?? '';
-  const parameters: StoredValue[] = [];
+  const parameters: Value[] = [];
   values.forEach((value, at) => {
     const part = value instanceof Sql ? value : null;
     if (part === null) parameters.push(toStored(value as Parameter));
@@ -105,7 +106,7 @@ function isParameter(value: TemplateValue): value is Parameter {
 /** Converts positional or named parameters by applying `store` to each value. */
 export function bind<T>(
   given: readonly T[] | Readonly<Record<string, T>>,
-  store: (value: T) => StoredValue,
+  store: (value: T) => Value,
 ): Pick<Statement, 'positional' | 'named'> {
   if (isList(given)) return { positional: given.map(store), named: NONE };
   const named = Object.entries(given);

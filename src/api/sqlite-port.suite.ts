@@ -2,9 +2,9 @@ import { DatabaseSync } from 'node:sqlite';
 
 import { assert } from '../base/assert.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
+import type { Value } from '../base/value.ts';
 import type { Condition, Statement } from '../command/command.ts';
 import { type SqlResponse, type Outcome, type Port, type SqlRequest, SKIPPED } from './port.ts';
-import type { Value } from './value.ts';
 
 /**
  * A test double for `Port`. It runs statements on an in-memory SQLite database, and handles

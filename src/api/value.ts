@@ -1,6 +1,4 @@
-/** A value in a row: NULL, INTEGER, REAL, TEXT or BLOB. */
-export type Value = null | number | bigint | string | Uint8Array;
-
+import type { Value } from '../base/value.ts';
 /** A statement parameter. `true` and `false` are stored as 1 and 0. */
 export type Parameter = Value | boolean;
 

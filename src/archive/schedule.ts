@@ -9,7 +9,7 @@ import { messageOf } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Database } from '../db/database.ts';
-import type { Databases } from '../db/databases.ts';
+import type { DatabaseRegistry } from '../db/databases.ts';
 import type { BackupCounts } from '../db/report.ts';
 import type { DatabaseStatus } from '../db/request.ts';
 import { prefixed, recordName, timed } from './object-name.ts';
@@ -34,7 +34,7 @@ const EMPTY_BYTES_MAX = 4096;
 /** The options of a `BackupSchedule`. */
 export interface ScheduleOptions {
   readonly plan: BackupPlan;
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   readonly self: NodeId;
   /** Path of the temporary file that holds a backup during its upload. */
   readonly file: string;

@@ -1,4 +1,5 @@
-import type { Value, Work } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
+import type { Work } from '../command/command.ts';
 import type { DatabaseGate } from '../db/database-gate.ts';
 import { NO_BOUNDS } from '../db/request.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';

@@ -2,16 +2,16 @@ import { pipeline } from 'node:stream/promises';
 
 import type { Users } from '../access/users.ts';
 import { LargeFile } from '../api/large-file.ts';
+import type { Caller } from '../base/caller.ts';
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
 import { hexadecimal, type Random } from '../base/prng.ts';
-import type { Reader } from '../base/reader.ts';
 import { checkSettings, type DatabaseSettings } from '../command/database-settings.ts';
 import type { DatabaseGate } from '../db/database-gate.ts';
 import type { Database } from '../db/database.ts';
-import type { DatabaseInfo, Databases, SinkPosition } from '../db/databases.ts';
+import type { DatabaseInfo, DatabaseRegistry, SinkPosition } from '../db/databases.ts';
 import { noData } from '../db/no-data.ts';
 import type { DatabaseNode } from '../db/open.ts';
 import type { ReplicatedDatabase } from '../db/replicated-database.ts';
@@ -45,7 +45,7 @@ const RETRY_MS_MAX = 30_000;
 const INDEX_GAP = 1_000_000_000;
 
 /** Manages the databases listed in the catalog. Each one is backed by a replication group. */
-export class NodeDatabases implements Databases {
+export class NodeDatabases implements DatabaseRegistry {
   readonly users: CatalogUsers;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -298,7 +298,7 @@ export class NodeDatabases implements Databases {
   async load(
     name: string,
     pieces: AsyncIterable<Uint8Array>,
-    reader?: Reader,
+    caller?: Caller,
   ): Promise<DatabaseInfo> {
     checkName(name);
     this.#needData();
@@ -313,7 +313,7 @@ export class NodeDatabases implements Databases {
       const write = (path: string): Promise<number> =>
         node.import(upload, path, { index, settings: 0 });
       const replaces = old?.record.id ?? null;
-      return await this.#make({ name, replaces, like: replaces, write, isForeign: true, reader });
+      return await this.#make({ name, replaces, like: replaces, write, isForeign: true, caller });
     } catch (error) {
       throw QuorliteError.from(error, isFull(error) ? 'disk-full' : 'disk');
     } finally {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { WaitingCaller } from '../base/caller.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { silentLogger } from '../base/logger.ts';
-import { WaitingReader } from '../base/reader.ts';
 import { dropDatabase, makeDatabase, type MakingParts, type Source } from './making.ts';
 
 const NEW_ID = 3;
@@ -83,9 +83,9 @@ test('makeDatabase() stops waiting for replication when the node stops', async (
 });
 
 test('makeDatabase() stops waiting for replication when the client disconnects', async () => {
-  const reader = new WaitingReader();
-  const made = new Fixture().make({ ...RENAME, reader });
-  reader.leave();
+  const caller = new WaitingCaller();
+  const made = new Fixture().make({ ...RENAME, caller });
+  caller.leave();
   await assert.rejects(made, /cancelled/);
 });
 

@@ -1,7 +1,7 @@
+import type { Caller } from '../base/caller.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Reader } from '../base/reader.ts';
 import type { DatabaseGate } from '../db/database-gate.ts';
 import type { DatabaseNode } from '../db/open.ts';
 import type { WriteCopy } from '../host/found-on-copy.ts';
@@ -79,7 +79,7 @@ export interface Source {
   /** Whether the content comes from outside the cluster and needs an integrity check. */
   readonly isForeign: boolean;
   /** Signals that the client disconnected, which aborts the creation. */
-  readonly reader?: Reader | undefined;
+  readonly caller?: Caller | undefined;
 }
 
 /**
@@ -91,9 +91,9 @@ export interface Source {
  */
 export async function makeDatabase(parts: MakingParts, source: Source): Promise<GroupId> {
   const { node, followed } = parts;
-  const { name, replaces, write, isForeign, isMove = false, reader } = source;
+  const { name, replaces, write, isForeign, isMove = false, caller } = source;
   let isWanted = true;
-  reader?.onDisconnect(() => {
+  caller?.onDisconnect(() => {
     isWanted = false;
   });
   const throwIfCancelled = (): void => {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { Value } from '../base/value.ts';
 import type { RowSource } from '../result/row-source.ts';
-import { type ResultValue, ValueRow } from '../result/value-row.ts';
+import { ValueRow } from '../result/value-row.ts';
 import { type Change, ChangesReader } from './reader.ts';
 import { encodeTable } from './table.ts';
 import { ChangesWriter, type WrittenTable } from './writer.ts';
@@ -16,7 +17,7 @@ const CITY = {
   ],
 };
 
-const row = (...values: ResultValue[]): RowSource => new ValueRow(values);
+const row = (...values: Value[]): RowSource => new ValueRow(values);
 
 function write(writer: ChangesWriter): void {
   const city: WrittenTable = { bytes: encodeTable(CITY), place: -1 };

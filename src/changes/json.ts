@@ -1,4 +1,4 @@
-import type { TypedValue } from '../result/typed-reader.ts';
+import type { Value } from '../base/value.ts';
 import type { Change, ChangedRow } from './reader.ts';
 import type { ChangedTable } from './table.ts';
 import type { ChangedTransaction } from './transactions.ts';
@@ -47,7 +47,7 @@ export function rowJson(
  * Encodes a value as JSON. A blob becomes `{"base64":"…"}` if `blobs` is 'object', and a plain
  * base64 string if `blobs` is 'text'.
  */
-export function valueJson(value: TypedValue, blobs: 'object' | 'text'): string {
+export function valueJson(value: Value, blobs: 'object' | 'text'): string {
   if (value instanceof Uint8Array) {
     const text = `"${Buffer.from(value).toString('base64')}"`;
     return blobs === 'text' ? text : `{"base64":${text}}`;

@@ -3,8 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { BUILT_IN } from '../base/built-in.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { foldName } from '../base/text.ts';
+import type { Value } from '../base/value.ts';
 import type { Index } from '../raft/entry.ts';
-import type { TypedValue } from '../result/typed-reader.ts';
 import { StatementSplitter } from '../sql/splitter.ts';
 import type { HistoryPart } from './history-files.ts';
 import { ChangesReader } from './reader.ts';
@@ -59,7 +59,7 @@ const ALL_TABLES = { has: (): boolean => true };
 export interface LiveRows {
   readonly columns: readonly string[];
   /** The values of all rows, flattened in row order. */
-  readonly values: readonly TypedValue[];
+  readonly values: readonly Value[];
 }
 
 /** A database that records its changes. */
@@ -77,7 +77,7 @@ export interface LiveSource<Parameters> {
 }
 
 /** A row, keyed by column name. */
-export type LiveRow = Readonly<Record<string, TypedValue>>;
+export type LiveRow = Readonly<Record<string, Value>>;
 
 /** The difference from the previous result. For the first result, all rows are in `added`. */
 export interface LiveChange {
@@ -105,7 +105,7 @@ export interface LiveQuery<Parameters> {
 /** The rows of a result by key, each with a serialized form for comparison. */
 type Rows = ReadonlyMap<string, readonly [text: string, row: LiveRow]>;
 
-interface Followed<Parameters> {
+interface WatchedQuery<Parameters> {
   readonly query: LiveQuery<Parameters>;
   /** The tables that the query reads; null if they must be looked up. */
   tables: Pick<ReadonlySet<string>, 'has'> | null;
@@ -122,7 +122,7 @@ interface Followed<Parameters> {
  */
 export class LiveQueries<Parameters> {
   readonly #source: LiveSource<Parameters>;
-  readonly #followed = new Set<Followed<Parameters>>();
+  readonly #followed = new Set<WatchedQuery<Parameters>>();
   #running = 0;
   /** The log index up to which changes have been read. Queries do not run while it is null. */
   #index: Index | null = null;
@@ -208,7 +208,7 @@ export class LiveQueries<Parameters> {
     }
   }
 
-  async #run(followed: Followed<Parameters>, index: Index): Promise<void> {
+  async #run(followed: WatchedQuery<Parameters>, index: Index): Promise<void> {
     const { sql, parameters, key, onChange } = followed.query;
     this.#running++;
     followed.isRunning = true;
@@ -256,14 +256,14 @@ export class LiveQueries<Parameters> {
     throw new QuorliteError('invalid-request', text);
   }
 
-  #fail(followed: Followed<Parameters>, error: unknown): void {
+  #fail(followed: WatchedQuery<Parameters>, error: unknown): void {
     if (this.#followed.delete(followed)) followed.query.onError(error);
   }
 }
 
 /** Estimates the size of the values in bytes. */
-export function bytesOf(values: readonly TypedValue[]): number {
-  const sizeOf = (value: TypedValue): number =>
+export function bytesOf(values: readonly Value[]): number {
+  const sizeOf = (value: Value): number =>
     typeof value === 'string' || value instanceof Uint8Array ? value.length : 0;
   return values.reduce<number>((sum, value) => sum + 8 + sizeOf(value), 0);
 }
@@ -300,7 +300,7 @@ function rowsOf({ columns, values }: LiveRows, given: readonly string[]): Rows {
   return rows;
 }
 
-function textOf(values: readonly TypedValue[]): string {
+function textOf(values: readonly Value[]): string {
   return JSON.stringify(
     values.map((value) => {
       if (typeof value === 'bigint' || value === Infinity || value === -Infinity)

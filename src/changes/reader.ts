@@ -1,10 +1,11 @@
 import { ByteReader } from '../base/bytes.ts';
-import { readTypedValue, type TypedValue } from '../result/typed-reader.ts';
+import type { Value } from '../base/value.ts';
+import { readTypedValue } from '../result/typed-reader.ts';
 import { CHANGES_VERSION, FLAG, KIND } from './layout.ts';
 import { type ChangedTable, readTable } from './table.ts';
 
 /** The values of a row, one for each column of its table; those of generated columns are null. */
-export type RowValues = readonly TypedValue[];
+export type RowValues = readonly Value[];
 
 /** One row change or schema change of a transaction. */
 export type Change =

@@ -1,8 +1,8 @@
 /** Parses responses of libSQL's Hrana protocol, with the extensions in docs/hrana.md. */
 
 import { type Outcome, SKIPPED } from '../api/port.ts';
-import type { Value } from '../api/value.ts';
 import { QuorliteError } from '../base/errors.ts';
+import type { Value } from '../base/value.ts';
 
 /** The parsed response of `/v3/pipeline`. */
 export interface PipelineAnswer {

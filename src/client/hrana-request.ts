@@ -1,7 +1,8 @@
 /** Builds requests of libSQL's Hrana protocol, with the extensions in docs/hrana.md. */
 
 import type { SqlRequest } from '../api/port.ts';
-import type { Condition, Statement, Value } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
+import type { Condition, Statement } from '../command/command.ts';
 
 /** Begins a read-only transaction. */
 const BEGIN_READ = '{"stmt":{"sql":"BEGIN TRANSACTION READONLY","want_rows":false}}';

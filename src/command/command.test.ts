@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 
 import { cpuMsOf } from '../base/cpu-time.suite.ts';
-import type { Condition, Statement, Value, Work } from './command.ts';
+import type { Value } from '../base/value.ts';
+import type { Condition, Statement, Work } from './command.ts';
 import { decodeWork } from './decode.ts';
 import { encodeWork } from './encode.ts';
 import type { TableRights } from './table-rights.ts';

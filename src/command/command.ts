@@ -1,10 +1,5 @@
+import type { Value } from '../base/value.ts';
 import type { TableRights } from './table-rights.ts';
-
-/**
- * A value as SQLite stores it: NULL, INTEGER (bigint), REAL (number), TEXT, BLOB. A number is
- * always REAL, also when it has no fraction.
- */
-export type Value = null | bigint | number | string | Uint8Array;
 
 /** One SQL statement with its parameters. */
 export interface Statement {

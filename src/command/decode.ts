@@ -1,6 +1,7 @@
 import { ByteReader } from '../base/bytes.ts';
 import { knownTextOf, textOf } from '../base/text.ts';
-import type { Condition, Statement, Value, Work } from './command.ts';
+import type { Value } from '../base/value.ts';
+import type { Condition, Statement, Work } from './command.ts';
 import { CONDITION, FLAG, TAG, WORK_VERSION, WORK_VERSION_LEAST } from './layout.ts';
 import { CONDITION_DEPTH_MAX, PARAMETERS_MAX, STATEMENTS_MAX, WORK_BYTES_MAX } from './limits.ts';
 import { readRights } from './table-rights.ts';

@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { ByteWriter, HASHED_LENGTH_MAX, SMALL_END } from '../base/bytes.ts';
-import type { Condition, Statement, Value, Work } from './command.ts';
+import type { Value } from '../base/value.ts';
+import type { Condition, Statement, Work } from './command.ts';
 import {
   CONDITION,
   FLAG,

@@ -4,7 +4,8 @@
  */
 
 import { QuorliteError } from '../base/errors.ts';
-import type { Condition, Value, Work } from './command.ts';
+import type { Value } from '../base/value.ts';
+import type { Condition, Work } from './command.ts';
 import { encodeWork } from './encode.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { QuorliteError } from '../base/errors.ts';
-import type { Value } from './command.ts';
+import type { Value } from '../base/value.ts';
 
 const ADVICE =
   'a value must be null, a number, a bigint, a string, a boolean or a Uint8Array; ' +

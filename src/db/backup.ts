@@ -14,12 +14,12 @@ export type BackUp = DatabaseMachine['backup'];
  */
 export async function beginBackup(
   backUp: BackUp,
-  { content, reader }: BackupRequest,
+  { content, caller }: BackupRequest,
 ): Promise<Omit<Backup, 'servedBy'>> {
   const channel = makeChannel();
   const last = Promise.withResolvers<Uint8Array>();
   const { index, end } = backUp({ content, channel }, last);
-  reader?.onDisconnect(end);
+  caller?.onDisconnect(end);
   const pieces = Readable.from(receivePieces(channel, last.promise));
   pieces.once('close', end);
   await once(pieces, 'readable');

@@ -61,7 +61,7 @@ test('read() waits for a new entry if the last applied entry is not in the histo
     rpc: { handle: () => {} },
     clock: { now: () => 0, after: () => ({ cancel: () => {} }) },
   } as unknown as ChangesOptions);
-  await changes.read({ after: 8, timeoutMs: 1000, reader: { onDisconnect: (left) => left() } });
+  await changes.read({ after: 8, timeoutMs: 1000, caller: { onDisconnect: (left) => left() } });
   assert.deepEqual(awaited, [10]);
 });
 

@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, NO_BYTES } from '../base/bytes.ts';
+import type { Caller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
-import type { Reader } from '../base/reader.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import { encodeRecords, readRecords } from '../changes/record.ts';
 import { unpackBody } from '../machine/entry.ts';
@@ -47,7 +47,7 @@ export interface ChangesRequest {
   readonly after: Index | null;
   /** How long to wait for the next change. */
   readonly timeoutMs: number;
-  readonly reader?: Reader | undefined;
+  readonly caller?: Caller | undefined;
   /** If true, return the changes as they are stored, without converting them for clients. */
   readonly isStored?: boolean;
 }
@@ -86,7 +86,7 @@ export class Changes {
     return show === undefined || request.isStored === true ? part : show(part);
   }
 
-  async #read({ after, timeoutMs, reader }: ChangesRequest): Promise<HistoryPart> {
+  async #read({ after, timeoutMs, caller }: ChangesRequest): Promise<HistoryPart> {
     const { replica, clock, kept } = this.#options;
     this.#checkKept();
     if (after === null && this.#options.isClosed()) throw moved();
@@ -106,7 +106,7 @@ export class Changes {
       const leftMs = deadline - clock.now();
       const asksAgain = own === null && index < applied && leftMs > ASK_AGAIN_MS;
       const waitMs = asksAgain ? ASK_AGAIN_MS : leftMs;
-      const end = await this.#wait(Math.max(index, applied) + 1, waitMs, reader);
+      const end = await this.#wait(Math.max(index, applied) + 1, waitMs, caller);
       if (end === 'disconnected' || (end === 'timeout' && !asksAgain))
         return { records: [], through: index };
     }
@@ -174,7 +174,7 @@ export class Changes {
   #wait(
     index: Index,
     timeoutMs: number,
-    reader: Reader | undefined,
+    caller: Caller | undefined,
   ): Promise<'applied' | 'timeout' | 'disconnected'> {
     const { replica, clock } = this.#options;
     if (timeoutMs <= 0) return Promise.resolve('timeout');
@@ -190,7 +190,7 @@ export class Changes {
         resolve(reason);
       };
       const timer = clock.after(timeoutMs, () => giveUp('timeout'));
-      reader?.onDisconnect(() => giveUp('disconnected'));
+      caller?.onDisconnect(() => giveUp('disconnected'));
     });
   }
 

@@ -1,5 +1,5 @@
+import type { Caller } from '../base/caller.ts';
 import type { ChainView } from '../base/chain-policy.ts';
-import type { Reader } from '../base/reader.ts';
 import type { DatabaseSettings } from '../command/database-settings.ts';
 import type { Database } from './database.ts';
 import type { NodeReport } from './report.ts';
@@ -27,7 +27,7 @@ export interface SinkPosition {
 }
 
 /** Finds and manages the databases of a cluster by name. Available on every node. */
-export interface Databases {
+export interface DatabaseRegistry {
   /** The default database, for requests that do not name one. */
   readonly main: Database;
   /**
@@ -57,7 +57,7 @@ export interface Databases {
    * the whole file is received and checked.
    * @throws {QuorliteError} `invalid-request` if the file is invalid or damaged; `disk-full`
    */
-  load(name: string, pieces: AsyncIterable<Uint8Array>, reader?: Reader): Promise<DatabaseInfo>;
+  load(name: string, pieces: AsyncIterable<Uint8Array>, caller?: Caller): Promise<DatabaseInfo>;
   /** Returns this node's metrics, or null if it is not in a cluster. */
   report(): NodeReport | null;
   /** Deletes a database and all its data. */

@@ -9,7 +9,7 @@ import { NODE } from './parts.suite.ts';
 import { ReadService } from './read.ts';
 import { NO_BOUNDS } from './request.ts';
 import type { Rpc } from './rpc.ts';
-import { Writes } from './write.ts';
+import { WriteService } from './write.ts';
 
 const LIMIT_MS = 5000;
 
@@ -31,7 +31,7 @@ test('a forwarded request that the leader cannot decode is an error, not an empt
     leaderContactAgeMs: () => 0,
   };
   // The constructors register the request handlers.
-  assert(new Writes({ ...common, execute: never }));
+  assert(new WriteService({ ...common, execute: never }));
   assert(new ReadService({ ...common, ...reads }));
   assert.deepEqual(answers, [
     'invalid-request: Malformed forwarded request',
@@ -58,7 +58,7 @@ test("a forwarded request that times out still gets the leader's response", () =
   };
   const common = { ...NODE, replica, rpc, clock };
   const never = (): never => assert.fail('a follower must not execute the request');
-  const writes = new Writes({ ...common, execute: never });
+  const writes = new WriteService({ ...common, execute: never });
   const reads = new ReadService({
     ...common,
     engine: { closedBy: 0, query: never, keep: never },
@@ -123,7 +123,7 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
       level: 'weak',
       timeoutMs: 5000,
       forward: true,
-      reader: { onDisconnect: (left) => (leave = left) },
+      caller: { onDisconnect: (left) => (leave = left) },
     },
     {
       resolve: () => assert.fail('a cancelled read must not resolve'),

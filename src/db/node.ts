@@ -7,7 +7,7 @@ import type { PersistOptions } from '../replica/compaction.ts';
 import type { PeerTls } from '../tls/peers.ts';
 import type { ShowChanges } from './changes.ts';
 import type { Database } from './database.ts';
-import type { Databases } from './databases.ts';
+import type { DatabaseRegistry } from './databases.ts';
 import type { TransactionLimits } from './open-transactions.ts';
 
 /** The complete options of a node. The CLI or the library fills in the defaults. */
@@ -83,7 +83,7 @@ export interface InitialFile {
 
 /** A running node. */
 export interface RunningNode {
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   /** The database named `main`. */
   readonly database: Database;
   readonly id: NodeId;

@@ -37,7 +37,7 @@ import type { DatabaseStatus } from './request.ts';
 import { rpcOver } from './rpc-over-calls.ts';
 import { databaseStatus } from './status.ts';
 import { Verification } from './verify.ts';
-import { Writes } from './write.ts';
+import { WriteService } from './write.ts';
 
 /** Maximum number of worker threads for all databases together. Each uses 15 MiB. */
 const THREADS_MAX = 64;
@@ -431,7 +431,7 @@ export class DatabaseNode {
       self: () => host.self,
       version: VERSION,
       replica,
-      writes: new Writes({
+      writes: new WriteService({
         ...common,
         execute: (work, deadline, terms) => machine.execute(work, deadline, terms),
       }),

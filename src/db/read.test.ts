@@ -87,7 +87,7 @@ function read(
       ...NO_BOUNDS,
       ...bounds,
       forward: true,
-      reader: { onDisconnect: (left) => (leave = left) },
+      caller: { onDisconnect: (left) => (leave = left) },
     },
     {
       resolve: ({ body }) => {

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { NO_BYTES } from '../base/bytes.ts';
+import { WaitingCaller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Histogram } from '../base/histogram.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import { below, type Random } from '../base/prng.ts';
-import { WaitingReader } from '../base/reader.ts';
 import type { Settle } from '../base/settle.ts';
 import type { Work } from '../command/command.ts';
 import type { TableRights } from '../command/table-rights.ts';
@@ -133,7 +133,7 @@ export class ReadService {
     const open = new OpenRead(settle);
     this.#begin(request, open);
     if (open.isOver) return;
-    request.reader?.onDisconnect(() => {
+    request.caller?.onDisconnect(() => {
       open.giveUp();
     });
   }
@@ -441,11 +441,11 @@ export class ReadService {
       answer(encodeError(forwarded), NO_BYTES);
       return undefined;
     }
-    const reader = new WaitingReader();
+    const caller = new WaitingCaller();
     const { transaction, ...request } = forwarded;
     const goesOn = transaction === null ? {} : { transaction };
     this.read(
-      { ...NO_BOUNDS, ...request, ...goesOn, forward: false, reader },
+      { ...NO_BOUNDS, ...request, ...goesOn, forward: false, caller },
       {
         resolve: (reply) => {
           answer(null, encodeForwardedReply(reply, forwarded));
@@ -456,7 +456,7 @@ export class ReadService {
       },
     );
     return () => {
-      reader.leave();
+      caller.leave();
     };
   }
 }

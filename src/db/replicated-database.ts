@@ -38,7 +38,7 @@ import {
 } from './request.ts';
 import type { Rpc } from './rpc.ts';
 import type { Verification, Verified, VerifyRequest } from './verify.ts';
-import type { Writes, WrittenReply } from './write.ts';
+import type { WriteService, WrittenReply } from './write.ts';
 
 const NESTED = 'Cannot start a transaction within a transaction: use SAVEPOINT and RELEASE';
 
@@ -75,7 +75,7 @@ export interface DatabaseParts {
   readonly self: () => Member;
   readonly version: string;
   readonly replica: Replica;
-  readonly writes: Writes;
+  readonly writes: WriteService;
   readonly reads: ReadService;
   readonly verification: Verification;
   readonly changes: Changes;
@@ -109,7 +109,7 @@ export class ReplicatedDatabase implements GroupDatabase {
   }
 
   execute(request: WriteRequest): Promise<Reply> {
-    const { work, timeoutMs, forward, reader } = request;
+    const { work, timeoutMs, forward, caller } = request;
     const { transaction = null, mayStayOpen = false, key = null } = request;
     return this.#answer(work, (settle) => {
       if (transaction !== null && work.transaction) {
@@ -128,7 +128,7 @@ export class ReplicatedDatabase implements GroupDatabase {
           mayStayOpen,
           key,
           isEarly: request.acknowledge === 'head',
-          reader,
+          caller,
         },
         settle,
       );
@@ -212,13 +212,13 @@ export class ReplicatedDatabase implements GroupDatabase {
   }
 
   async backup(request: BackupRequest): Promise<Backup> {
-    const { content, level, timeoutMs, reader } = request;
+    const { content, level, timeoutMs, caller } = request;
     checkBackup(content);
     if (this.#parts.replica.isWitness) throw noData(this.leader());
     if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
     const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
     // Run an empty read first. It waits until the local data meets the consistency level.
-    const { servedBy } = await this.query(reader === undefined ? read : { ...read, reader });
+    const { servedBy } = await this.query(caller === undefined ? read : { ...read, caller });
     return { ...(await beginBackup(this.#parts.backup, request)), servedBy };
   }
 

@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream';
 
+import type { Caller } from '../base/caller.ts';
 import type { Address, GroupId, NodeId } from '../base/ids.ts';
 import type { ReadLevel } from '../base/read-level.ts';
-import type { Reader } from '../base/reader.ts';
 import type { BackupContent } from '../command/backup.ts';
 import type { Work } from '../command/command.ts';
 import type { RequestKey } from '../command/request-key.ts';
@@ -34,7 +34,7 @@ export interface WriteRequest {
    * Signals that the client disconnected. If this request was going to leave its transaction open,
    * the running statement is interrupted. Otherwise the request runs to completion.
    */
-  readonly reader?: Reader | undefined;
+  readonly caller?: Caller | undefined;
 }
 
 /** Limits that a client can set on a read, in addition to its consistency level. */
@@ -68,7 +68,7 @@ export const NO_BOUNDS: ReadBounds = {
 /** A request to run read-only statements. A statement that writes gets an error as its result. */
 export interface ReadRequest extends ReadBounds {
   /** Signals that the client disconnected, which cancels the read. */
-  readonly reader?: Reader;
+  readonly caller?: Caller;
   /**
    * A shared buffer for streaming the result in chunks (see machine/piece-channel.ts). All chunks
    * except the last go through this buffer. The last is returned in the reply. The buffer is used
@@ -109,7 +109,7 @@ export interface BackupRequest {
    */
   readonly timeoutMs: number;
   /** Signals that the client disconnected, which cancels the backup. */
-  readonly reader?: Reader;
+  readonly caller?: Caller;
 }
 
 /** A backup that has started streaming. */

@@ -6,7 +6,7 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Message } from '../raft/message.ts';
 import { TestGroup, type TestNode } from '../replica/group.suite.ts';
 import { NODE } from './parts.suite.ts';
-import { type OutgoingWrite, Writes } from './write.ts';
+import { type OutgoingWrite, WriteService } from './write.ts';
 
 const WORK = { statements: [], transaction: false, rows: false, format: 1 };
 const USED = { client: 'used', number: 0, received: 0, since: 0, digest: '' };
@@ -28,7 +28,7 @@ function setUpLeader(known: Uint8Array | QuorliteError = NO_BYTES): {
 } {
   const group = new TestGroup(['a', 'b', 'c']);
   const leader = group.lead('a');
-  const writes = new Writes({
+  const writes = new WriteService({
     ...NODE,
     limits: { idleMs: 60_000, totalMs: 60_000 },
     replica: leader.replica,

@@ -12,7 +12,7 @@ import { decodeForwardedWrite } from './forward.ts';
 import { NODE } from './parts.suite.ts';
 import type { RpcOutcome } from './rpc.ts';
 import { WAITING_MAX } from './waiting.ts';
-import { Writes } from './write.ts';
+import { WriteService } from './write.ts';
 
 const NOT_SENT: RpcOutcome = { kind: 'not-sent', reason: 'n1 is not connected' };
 const LOST: RpcOutcome = { kind: 'lost', reason: 'The connection to n1 ended' };
@@ -44,7 +44,7 @@ function forward(
   const left = [...answers];
   const ended: string[] = [];
   let sent = 0;
-  const writes = new Writes({
+  const writes = new WriteService({
     ...NODE,
     replica: {
       isLeader: false,
@@ -139,7 +139,7 @@ test('write() reports that a request was executed before only if that execution 
       run?.();
       done(outcome);
     };
-    new Writes({
+    new WriteService({
       ...NODE,
       replica: { isLeader: true, propose } as unknown as Replica,
       rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
@@ -167,7 +167,7 @@ test('write() reports an unknown outcome if only a part of a request may be supe
     [NO_BYTES, false],
   ] as const) {
     const work = { ...WRITE.work, statements, transaction };
-    new Writes({
+    new WriteService({
       ...NODE,
       replica: { isLeader: true, propose } as unknown as Replica,
       rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },

@@ -1,9 +1,9 @@
 import { NO_BYTES } from '../base/bytes.ts';
+import { type Caller, WaitingCaller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
 import type { Random } from '../base/prng.ts';
-import { type Reader, WaitingReader } from '../base/reader.ts';
 import type { Settle } from '../base/settle.ts';
 import type { Work } from '../command/command.ts';
 import type { RequestKey } from '../command/request-key.ts';
@@ -52,7 +52,7 @@ export interface OutgoingWrite {
   /** For chain replication: reply once the first node has the write on disk, before the commit. */
   readonly isEarly?: boolean;
   /** Notifies this write if its client disconnects. */
-  readonly reader?: Reader | undefined;
+  readonly caller?: Caller | undefined;
 }
 
 /**
@@ -78,7 +78,7 @@ export interface WrittenReply extends ForwardedReply {
  * Routes writes to the leader. A write without an idempotency key is retried only if it certainly
  * had no effect. A write with a key is retried until its outcome is known or it times out.
  */
-export class Writes {
+export class WriteService {
   readonly #replica: Replica;
   readonly #rpc: Rpc;
   readonly #clock: Clock;
@@ -243,14 +243,14 @@ export class Writes {
    *   its statements were passed to a worker thread.
    */
   #commandOf(
-    { work, key, mayStayOpen, reader }: OutgoingWrite,
+    { work, key, mayStayOpen, caller }: OutgoingWrite,
     deadline: number,
   ): { readonly run: () => Uint8Array | null; refusal: QuorliteError | null; isDone: boolean } {
     const command = {
       refusal: null as QuorliteError | null,
       isDone: false,
       run: () => {
-        const result = this.#execute(work, deadline, { mayStayOpen, key, reader });
+        const result = this.#execute(work, deadline, { mayStayOpen, key, caller });
         command.isDone = result !== null;
         if (!(result instanceof QuorliteError)) return result;
         command.refusal = result;
@@ -315,7 +315,7 @@ export class Writes {
         else this.#fail(write, error, settle);
       }
     });
-    write.reader?.onDisconnect(leave);
+    write.caller?.onDisconnect(leave);
   }
 
   /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
@@ -363,14 +363,14 @@ export class Writes {
       answer(encodeError(forwarded), NO_BYTES);
       return undefined;
     }
-    const reader = new WaitingReader();
+    const caller = new WaitingCaller();
     const deadline = this.#clock.now() + forwarded.timeoutMs;
     this.write(
-      { ...forwarded, deadline, leaderDeadline: deadline, forward: false, reader },
+      { ...forwarded, deadline, leaderDeadline: deadline, forward: false, caller },
       {
         resolve: (reply) => {
           // Abort the transaction if the client disconnected, since nobody will receive its token.
-          if (reader.isGone && reply.transaction !== null) this.#open.abandon(reply.transaction);
+          if (caller.isGone && reply.transaction !== null) this.#open.abandon(reply.transaction);
           answer(null, encodeForwardedReply(reply, forwarded));
         },
         reject: (error) => {
@@ -379,7 +379,7 @@ export class Writes {
       },
     );
     return () => {
-      reader.leave();
+      caller.leave();
     };
   }
 }

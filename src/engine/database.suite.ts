@@ -1,9 +1,9 @@
+import type { Value } from '../base/value.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { Connection } from './connection.ts';
 import type { Heap, VirtualFile } from './files.ts';
 import { MemoryFiles } from './memory-files.ts';
 import { loadModule } from './module.ts';
-import type { Value } from './parameters.ts';
 import { Sqlite, type SqliteOptions } from './sqlite.ts';
 import type { Statement } from './statement.ts';
 

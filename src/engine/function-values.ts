@@ -1,9 +1,9 @@
 /** Arguments and results of functions that SQLite calls. */
 
+import type { Value } from '../base/value.ts';
 import { TYPE } from '../result/row-source.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import type { Instance } from './instance.ts';
-import type { Value } from './parameters.ts';
 
 /** SQLITE_TRANSIENT: makes SQLite copy the value, so that its memory can be freed at once. */
 const TRANSIENT = -1;

@@ -1,8 +1,6 @@
+import type { Value } from '../base/value.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import type { Instance } from './instance.ts';
-
-/** A value as SQLite stores it: NULL, INTEGER (bigint), REAL (number), TEXT, BLOB. */
-export type Value = null | bigint | number | string | Uint8Array;
 
 /**
  * For a string up to this length, we reserve the UTF-8 maximum of 3 bytes per character. That is

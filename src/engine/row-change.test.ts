@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
+import type { Value } from '../base/value.ts';
 import type { RowSource } from '../result/row-source.ts';
-import { readTypedValue, type TypedValue } from '../result/typed-reader.ts';
+import { readTypedValue } from '../result/typed-reader.ts';
 import { writeValues } from '../result/typed-values.ts';
 import { openEmpty } from './database.suite.ts';
 
-function valuesOf(row: RowSource): TypedValue[] {
+function valuesOf(row: RowSource): Value[] {
   const writer = new ByteWriter(64);
   writeValues(writer, row);
   const reader = new ByteReader(writer.copy());

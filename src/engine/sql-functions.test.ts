@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { Value } from '../base/value.ts';
 import { openEmpty, select, startSqlite } from './database.suite.ts';
 import { SqliteError } from './errors.ts';
-import type { Value } from './parameters.ts';
 import type { Aggregation, SqlFunction } from './sql-functions.ts';
 
 function made(name: string, given: Partial<SqlFunction>): SqlFunction {

@@ -1,8 +1,8 @@
 import { must } from '../base/assert.ts';
+import type { Value } from '../base/value.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import { giveError, giveResult, readArguments } from './function-values.ts';
 import type { Callback, Instance } from './instance.ts';
-import type { Value } from './parameters.ts';
 
 /** The declaration of an SQL function; see https://www.sqlite.org/c3ref/create_function.html. */
 export interface FunctionDeclaration {

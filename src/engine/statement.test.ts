@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { Value } from '../base/value.ts';
 import { TYPE } from '../result/row-source.ts';
 import { openEmpty, prepare, readRow, select } from './database.suite.ts';
 import type { SqliteError } from './errors.ts';
-import type { Value } from './parameters.ts';
 
 const VALUES: Value[] = [
   null,

@@ -1,7 +1,8 @@
+import type { Value } from '../base/value.ts';
 import { type RowSource, TYPE } from '../result/row-source.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import type { Instance } from './instance.ts';
-import { Parameters, type Value } from './parameters.ts';
+import { Parameters } from './parameters.ts';
 import { type Program, readProgram } from './program.ts';
 import { FLAG, TYPE_OF_FLAGS, VALUE } from './value-layout.ts';
 

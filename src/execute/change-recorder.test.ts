@@ -12,7 +12,7 @@ import { apply } from './follow.suite.ts';
 import { Runner } from './runner.ts';
 import { schemaOf } from './schema.ts';
 import { OverBudget } from './watch.ts';
-import { DEFAULT_LIMITS, type Limits, type Work } from './work.ts';
+import { DEFAULT_LIMITS, type Limits, type ConnectionWork } from './work.ts';
 
 const FORMAT = formatToNumber(PLAIN_FORMAT);
 
@@ -27,7 +27,7 @@ class Followed {
     version: () => NaN,
   });
 
-  run(said: readonly TestStatement[], more: Partial<Work & Limits> = {}): unknown[] {
+  run(said: readonly TestStatement[], more: Partial<ConnectionWork & Limits> = {}): unknown[] {
     const statements = said.map(statementOf);
     const work = { statements, transaction: false, rows: true, format: FORMAT, ...more } as const;
     const outcome = this.runner.run({ mode: 'write', ...work }, { ...DEFAULT_LIMITS, ...more });

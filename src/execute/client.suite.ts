@@ -1,13 +1,20 @@
 import assert from 'node:assert/strict';
 
-import type { Statement, Value } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
+import type { Statement } from '../command/command.ts';
 import type { Connection } from '../engine/connection.ts';
 import { MemoryFiles } from '../engine/memory-files.ts';
 import { loadModule } from '../engine/module.ts';
 import { Sqlite } from '../engine/sqlite.ts';
 import { formatToNumber, PLAIN_FORMAT, type ResultFormat } from '../result/format.ts';
 import { Runner } from './runner.ts';
-import { DEFAULT_LIMITS, type Done, type Limits, type Unfinished, type Work } from './work.ts';
+import {
+  DEFAULT_LIMITS,
+  type Done,
+  type Limits,
+  type Unfinished,
+  type ConnectionWork,
+} from './work.ts';
 
 /** Named parameter values. */
 type Named = Readonly<Record<string, Value>>;
@@ -16,7 +23,9 @@ type Named = Readonly<Record<string, Value>>;
 export type TestStatement = string | readonly [sql: string, ...values: (Value | Named)[]];
 
 /** The options of a request, apart from its statements. */
-export type Options = Partial<Omit<Work, 'statements' | 'format'> & ResultFormat & Limits>;
+export type Options = Partial<
+  Omit<ConnectionWork, 'statements' | 'format'> & ResultFormat & Limits
+>;
 
 /** A test client that runs requests on its own connection to an in-memory database. */
 export class Client {

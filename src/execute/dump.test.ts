@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
+import type { Value } from '../base/value.ts';
 import type { Connection } from '../engine/connection.ts';
 import { openEmpty, prepare, startSqlite } from '../engine/database.suite.ts';
-import type { Value } from '../engine/parameters.ts';
 import { dump } from './dump.ts';
 
 function dumpOf(connection: Connection, tables: readonly string[] = []): string {

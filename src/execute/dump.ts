@@ -10,8 +10,8 @@
 import { BUILT_IN } from '../base/built-in.ts';
 import { decodeText } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
+import type { Value } from '../base/value.ts';
 import type { Connection } from '../engine/connection.ts';
-import type { Value } from '../engine/parameters.ts';
 import type { Statement } from '../engine/statement.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';

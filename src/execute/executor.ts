@@ -2,12 +2,12 @@ import type { Statement } from '../command/command.ts';
 import { RESULT, SqliteError } from '../engine/errors.ts';
 import type { Statement as PreparedStatement } from '../engine/statement.ts';
 import type { ChangesResult, ResultColumn, RowsWriter } from '../result/rows-writer.ts';
+import type { ConnectionState } from './connection-state.ts';
 import { bindingOf } from './parameters.ts';
 import type { PragmaUse } from './pragmas.ts';
-import type { Session } from './session.ts';
 import type { Compiled } from './statements.ts';
 import { OverBudget } from './watch.ts';
-import type { Limits, Counters, Settings, Work } from './work.ts';
+import type { Limits, Counters, Settings, ConnectionWork } from './work.ts';
 
 const NO_COLUMNS: readonly ResultColumn[] = [];
 
@@ -15,8 +15,8 @@ const NO_COLUMNS: readonly ResultColumn[] = [];
 export class Executor {
   /** The new database settings, or null if the request has not changed them. */
   settings: Settings | null = null;
-  readonly #session: Session;
-  readonly #work: Work;
+  readonly #session: ConnectionState;
+  readonly #work: ConnectionWork;
   readonly #limits: Limits;
   readonly #writer: RowsWriter;
   /** The connection's total change count before the current statement. */
@@ -24,7 +24,7 @@ export class Executor {
   /** When the current SQL string began to execute, or null if no timings were requested. */
   #startedAt: number | null = null;
 
-  constructor(session: Session, work: Work, limits: Limits, writer: RowsWriter) {
+  constructor(session: ConnectionState, work: ConnectionWork, limits: Limits, writer: RowsWriter) {
     this.#session = session;
     this.#work = work;
     this.#limits = limits;

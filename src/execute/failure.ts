@@ -1,6 +1,6 @@
 import { RESULT, SqliteError } from '../engine/errors.ts';
 import type { StatementFailure } from '../result/rows-writer.ts';
-import type { Session } from './session.ts';
+import type { ConnectionState } from './connection-state.ts';
 import { OverBudget } from './watch.ts';
 import type { Budget } from './work.ts';
 
@@ -19,7 +19,7 @@ const RAISED = 1811;
  */
 export function describeFailure(
   cause: unknown,
-  session: Session,
+  session: ConnectionState,
   budget: Budget | null,
 ): StatementFailure {
   // The time budget ran out while SQLite was reading a page. Unwrap the original exception.
@@ -39,7 +39,7 @@ export function describeFailure(
 
 function messageOf(
   { code, message, primary }: SqliteError,
-  { guard, valueBytesMax }: Session,
+  { guard, valueBytesMax }: ConnectionState,
 ): string {
   if (primary === RESULT.nomem)
     return 'out of memory: the statement exceeded its memory limit; process less data at once';

@@ -1,7 +1,7 @@
+import type { Value } from '../base/value.ts';
 import type { Change, ChangedRow } from '../changes/reader.ts';
 import type { Connection } from '../engine/connection.ts';
 import { select } from '../engine/database.suite.ts';
-import type { Value } from '../engine/parameters.ts';
 
 /** Replays a change on another database, as a subscriber to the change stream would. */
 export function apply(connection: Connection, change: Change): void {

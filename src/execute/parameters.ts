@@ -1,4 +1,5 @@
-import type { Statement, Value } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
+import type { Statement } from '../command/command.ts';
 import { RESULT, SqliteError } from '../engine/errors.ts';
 
 /** The parameter values of one statement. */

@@ -14,10 +14,10 @@ import { SqliteError } from '../engine/errors.ts';
 import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
 import type { RowsWriter, StatementFailure } from '../result/rows-writer.ts';
+import type { ConnectionState } from './connection-state.ts';
 import { Executor } from './executor.ts';
 import { describeFailure } from './failure.ts';
 import { Outcomes } from './outcomes.ts';
-import type { Session } from './session.ts';
 import { type Compiled, SHORT_TEXT_LENGTH } from './statements.ts';
 import { OverBudget } from './watch.ts';
 import {
@@ -27,7 +27,7 @@ import {
   type Counters,
   type Place,
   type Unfinished,
-  type Work,
+  type ConnectionWork,
 } from './work.ts';
 
 /** A placeholder for the position of a transaction's BEGIN, if that was in an earlier request. */
@@ -58,8 +58,8 @@ interface ResumePoint {
 
 /** A request being executed. */
 export class Request {
-  readonly #session: Session;
-  readonly #work: Work;
+  readonly #session: ConnectionState;
+  readonly #work: ConnectionWork;
   readonly #limits: Limits;
   readonly #writer: RowsWriter;
   readonly #executor: Executor;
@@ -86,7 +86,12 @@ export class Request {
   #opened: { readonly text: number; readonly length: number } | null;
   #isStopped = false;
 
-  constructor(session: Session, work: Work, limits: Limits, from: Unfinished | null) {
+  constructor(
+    session: ConnectionState,
+    work: ConnectionWork,
+    limits: Limits,
+    from: Unfinished | null,
+  ) {
     const format = formatFromNumber(work.format);
     this.#session = session;
     this.#work = work;

@@ -2,10 +2,10 @@ import type { Statement } from '../command/command.ts';
 import type { TableRights } from '../command/table-rights.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { ChangeRecorder } from './change-recorder.ts';
+import { ConnectionState } from './connection-state.ts';
 import { Request } from './request.ts';
-import { Session } from './session.ts';
 import { SHORT_TEXT_LENGTH } from './statements.ts';
-import type { Done, Limits, Settings, Unfinished, Work } from './work.ts';
+import type { Done, Limits, Settings, Unfinished, ConnectionWork } from './work.ts';
 
 /**
  * The fixed cost of preparing one statement, expressed in characters of SQL. The total cost of
@@ -41,13 +41,13 @@ export interface RunnerOptions {
 export class Runner {
   /** Whether the previous request has ended, and left the connection unfit for other clients. */
   isSpoiled = false;
-  readonly #session: Session;
+  readonly #session: ConnectionState;
   readonly #versionOf: () => number;
   /** The version of the database during the previous request. */
   #version = NaN;
 
   constructor(connection: Connection, options: RunnerOptions) {
-    this.#session = new Session(connection, options.now, options.recorder);
+    this.#session = new ConnectionState(connection, options.now, options.recorder);
     this.#versionOf = options.version;
   }
 
@@ -64,7 +64,7 @@ export class Runner {
    * @throws if the storage fails. The caller must then close the connection, and cannot know
    *   whether the latest changes were written.
    */
-  run(work: Work, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
+  run(work: ConnectionWork, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
     this.#enter(limits, work.rights);
     const outcome = new Request(this.#session, work, limits, from).run();
     // Keep the client's temporary tables and PRAGMAs if its work continues on this connection. That

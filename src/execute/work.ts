@@ -1,9 +1,9 @@
-import type { Work as Asked } from '../command/command.ts';
+import type { Work } from '../command/command.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
 import type { Unsuccessful } from './outcomes.ts';
 
 /** A client's request, as it is executed on one connection. */
-export interface Work extends Asked {
+export interface ConnectionWork extends Work {
   /** In mode `read`, statements that would change the database are rejected. */
   readonly mode: 'write' | 'read';
   /** Whether the request may leave a transaction open. By default that is an error. */

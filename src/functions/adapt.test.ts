@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Value } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
 import { adapt } from './adapt.ts';
 
 const LARGE = 2n ** 60n;

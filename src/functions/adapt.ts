@@ -1,7 +1,7 @@
 import { format } from 'node:util';
 
 import { messageOf } from '../base/errors.ts';
-import type { Value } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
 import { toStored } from '../command/to-stored.ts';
 import { RESULT, SqliteError } from '../engine/errors.ts';
 import type { Aggregation, SqlFunction } from '../engine/sql-functions.ts';

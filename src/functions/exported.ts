@@ -1,6 +1,6 @@
 /** Types for user-defined SQL functions, which the user exports from a JavaScript module. */
 
-import type { Value } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
 
 /** Options common to all kinds of functions. */
 export interface FunctionOptions {

@@ -3,7 +3,7 @@ import { type Cluster, memberOf } from '../api/cluster.ts';
 import { type Databases, piecesOf } from '../api/databases.ts';
 import type { Users } from '../api/users.ts';
 import type { Database } from '../db/database.ts';
-import type { Databases as NodeDatabases } from '../db/databases.ts';
+import type { DatabaseRegistry as NodeDatabases } from '../db/databases.ts';
 
 /** Timeout for cluster management requests. */
 export const CLUSTER_MS = 30_000;

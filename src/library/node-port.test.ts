@@ -7,7 +7,7 @@ import type { UserDirectory } from '../access/directory.ts';
 import { backupOf } from '../api/backup.ts';
 import { DEFAULTS } from '../api/options.ts';
 import { Quorlite } from '../api/quorlite.ts';
-import type { Databases } from '../db/databases.ts';
+import type { DatabaseRegistry } from '../db/databases.ts';
 import type { Backup, BackupRequest, ReadRequest, Reply, WriteRequest } from '../db/request.ts';
 import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
@@ -27,12 +27,12 @@ class FakeDatabase {
   }
 
   query(request: ReadRequest): Promise<Reply> {
-    request.reader?.onDisconnect(() => {});
+    request.caller?.onDisconnect(() => {});
     return this.#answer(`query ${request.level}`, request);
   }
 
-  backup({ reader }: BackupRequest): Promise<Backup> {
-    reader?.onDisconnect(() => {});
+  backup({ caller }: BackupRequest): Promise<Backup> {
+    caller?.onDisconnect(() => {});
     return Promise.resolve({ index: 1, servedBy: '', pieces: Readable.from(['data']) });
   }
 
@@ -58,7 +58,7 @@ class FakeDatabase {
 
 function open(): { readonly db: Quorlite; readonly port: NodePort; readonly asked: string[] } {
   const database = new FakeDatabase();
-  const databases = { find: () => Promise.resolve(database) } as unknown as Databases;
+  const databases = { find: () => Promise.resolve(database) } as unknown as DatabaseRegistry;
   const port = new NodePort(databases, {
     name: 'main',
     forward: true,

@@ -5,11 +5,11 @@ import type { Databases } from '../api/databases.ts';
 import { IdempotencyKeys } from '../api/idempotency-keys.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
-import type { Reader } from '../base/reader.ts';
+import type { Caller } from '../base/caller.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import type { Work } from '../command/command.ts';
 import type { Database } from '../db/database.ts';
-import type { Databases as NodeDatabases } from '../db/databases.ts';
+import type { DatabaseRegistry as NodeDatabases } from '../db/databases.ts';
 import { queryInPieces } from '../db/pieces.ts';
 import { NO_BOUNDS, type ReadRequest, type Reply } from '../db/request.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
@@ -80,7 +80,7 @@ export class NodePort implements Port {
     const reply =
       signal === null
         ? database.query(request)
-        : withReader(signal, (reader) => database.query({ ...request, reader }));
+        : withCaller(signal, (caller) => database.query({ ...request, caller }));
     return this.#answer(await reply, question);
   }
 
@@ -92,8 +92,8 @@ export class NodePort implements Port {
     ]);
     const level = question.level === 'none' ? 'none' : 'linearizable';
     const database = await this.#find();
-    const reader = { onDisconnect: whenAborted(signal) };
-    const request = { ...this.#readOf({ ...question, level }), reader };
+    const caller = { onDisconnect: whenAborted(signal) };
+    const request = { ...this.#readOf({ ...question, level }), caller };
     const pieces = new PieceReader(question.bigints);
     try {
       for await (const piece of queryInPieces(database, request)) yield pieces.read(piece);
@@ -110,9 +110,9 @@ export class NodePort implements Port {
     const database = await this.#find();
     const request = { content, level, timeoutMs };
     if (signal === null) return database.backup(request);
-    const { reader, release } = readerOf(signal);
+    const { caller, release } = callerOf(signal);
     try {
-      const backup = await database.backup({ ...request, reader });
+      const backup = await database.backup({ ...request, caller });
       backup.pieces.once('close', release);
       return backup;
     } catch (error) {
@@ -124,7 +124,7 @@ export class NodePort implements Port {
   async changes({ after, timeoutMs, signal }: ChangesQuestion): Promise<HistoryPart> {
     const database = await this.#find();
     if (signal === null) return database.changes({ after, timeoutMs });
-    return withReader(signal, (reader) => database.changes({ after, timeoutMs, reader }));
+    return withCaller(signal, (caller) => database.changes({ after, timeoutMs, caller }));
   }
 
   abandon(transaction: string): void {
@@ -190,24 +190,24 @@ function transactionOf({ transaction, mayStayOpen }: SqlRequest): {
 }
 
 /**
- * Calls `run` with a `Reader` (a waiting client) that reports a disconnect when `signal` is
+ * Calls `run` with a `Caller` (a waiting client) that reports a disconnect when `signal` is
  * aborted. Removes the abort listeners afterwards. Otherwise they would accumulate on a signal that
  * is used for many requests.
  */
-async function withReader<T>(signal: AbortSignal, run: (reader: Reader) => Promise<T>): Promise<T> {
-  const { reader, release } = readerOf(signal);
+async function withCaller<T>(signal: AbortSignal, run: (caller: Caller) => Promise<T>): Promise<T> {
+  const { caller, release } = callerOf(signal);
   try {
-    return await run(reader);
+    return await run(caller);
   } finally {
     release();
   }
 }
 
 /**
- * Creates a `Reader` (a waiting client) that reports a disconnect when `signal` is aborted. Call
- * `release` to remove the reader's listeners from `signal`.
+ * Creates a `Caller` (a waiting client) that reports a disconnect when `signal` is aborted. Call
+ * `release` to remove the caller's listeners from `signal`.
  */
-function readerOf(signal: AbortSignal): { readonly reader: Reader; readonly release: () => void } {
+function callerOf(signal: AbortSignal): { readonly caller: Caller; readonly release: () => void } {
   const listeners: (() => void)[] = [];
   const onDisconnect = (listener: () => void): void => {
     listeners.push(listener);
@@ -216,7 +216,7 @@ function readerOf(signal: AbortSignal): { readonly reader: Reader; readonly rele
   const release = (): void => {
     for (const listener of listeners) signal.removeEventListener('abort', listener);
   };
-  return { reader: { onDisconnect }, release };
+  return { caller: { onDisconnect }, release };
 }
 
 function whenAborted(signal: AbortSignal): (left: () => void) => void {

@@ -1,5 +1,5 @@
 import type { Done } from '../api/result.ts';
-import type { Value as ResultValue } from '../api/value.ts';
+import type { Value as ResultValue } from '../base/value.ts';
 import type { IntMode, Row, Value } from './types.ts';
 
 /** The result of a statement, in the format of libSQL's clients. */

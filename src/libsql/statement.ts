@@ -1,5 +1,6 @@
 import { bind } from '../api/sql.ts';
-import type { Statement, Value as StoredValue } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
+import type { Statement } from '../command/command.ts';
 import { toStored } from '../command/to-stored.ts';
 import type { InArgs, InStatement, InValue } from './types.ts';
 
@@ -21,7 +22,7 @@ export function toStatement(given: Given): Statement {
  * Converts a parameter to a SQLite value. As in libSQL, every JavaScript number is bound as REAL.
  * SQLite still stores a whole number as an integer if the column has INTEGER affinity.
  */
-function store(value: InValue): StoredValue {
+function store(value: InValue): Value {
   if (typeof value === 'number') return value;
   if (value instanceof Date) return value.getTime();
   if (value instanceof ArrayBuffer) return new Uint8Array(value);

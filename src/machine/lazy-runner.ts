@@ -3,7 +3,7 @@ import type { TableRights } from '../command/table-rights.ts';
 import type { Connection } from '../engine/connection.ts';
 import type { ChangeRecorder } from '../execute/change-recorder.ts';
 import { Runner, type RunnerOptions } from '../execute/runner.ts';
-import type { Done, Limits, Unfinished, Work } from '../execute/work.ts';
+import type { Done, Limits, Unfinished, ConnectionWork } from '../execute/work.ts';
 import { packSettings, unpackSettings } from './settings.ts';
 
 /** Holds a connection, and can be told to close it between requests to free its memory. */
@@ -58,7 +58,7 @@ export class LazyRunner {
    * @throws if storage failed; uncommitted changes are then rolled back
    */
   run(
-    work: Work,
+    work: ConnectionWork,
     limits: Limits,
     settings: number,
     from: Unfinished | null = null,

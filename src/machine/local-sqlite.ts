@@ -7,7 +7,7 @@ import {
   type Done,
   type Limits,
   type Unfinished,
-  type Work,
+  type ConnectionWork,
 } from '../execute/work.ts';
 import { PageReader } from '../pages/page-reader.ts';
 import type { State } from '../pages/readers.ts';
@@ -118,7 +118,7 @@ export class LocalSqlite {
    *
    * @throws on a severe failure. All changes that are not yet part of a log entry are then lost.
    */
-  write(work: Work, settings: number): Done | Unfinished | null {
+  write(work: ConnectionWork, settings: number): Done | Unfinished | null {
     const { maxBytes, changes } = this.#limits();
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
     this.#maxBytes = maxBytes;
@@ -142,7 +142,7 @@ export class LocalSqlite {
    * Runs a read on the snapshot `at`, or on the newest committed state if `at` is null. Returns
    * null if the read was not started and must run on a worker thread.
    */
-  read(work: Work, settings: number, at: State | null): Done | Unfinished | null {
+  read(work: ConnectionWork, settings: number, at: State | null): Done | Unfinished | null {
     this.#reader.begin(at ?? undefined);
     try {
       return this.#run(this.#reading, work, this.#readLimits, settings);
@@ -186,7 +186,12 @@ export class LocalSqlite {
     this.#reader.close();
   }
 
-  #run(runner: LazyRunner, work: Work, limits: Limits, settings: number): Done | Unfinished | null {
+  #run(
+    runner: LazyRunner,
+    work: ConnectionWork,
+    limits: Limits,
+    settings: number,
+  ): Done | Unfinished | null {
     const { length, 0: first } = work.statements;
     const text = length === 1 ? first?.sql : undefined;
     if (text !== undefined && this.#forThreads.has(text)) return null;

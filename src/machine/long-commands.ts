@@ -1,10 +1,10 @@
 import { must } from '../base/assert.ts';
+import type { Caller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
 import type { QuorliteError } from '../base/errors.ts';
-import type { Reader } from '../base/reader.ts';
 import type { DatabaseLimits } from '../command/database-settings.ts';
 import type { RequestKey } from '../command/request-key.ts';
-import type { Unfinished, Work } from '../execute/work.ts';
+import type { Unfinished, ConnectionWork } from '../execute/work.ts';
 import type { Pin } from '../pages/pins.ts';
 import type { PageVersions } from '../pages/versions.ts';
 import {
@@ -17,13 +17,13 @@ import {
 
 /** A command that a worker thread has to finish. */
 export interface LongCommand {
-  readonly work: Work;
+  readonly work: ConnectionWork;
   /** Where to resume the command, or null to run it from the start. */
   readonly from: Unfinished | null;
   readonly deadline: number;
   readonly key: RequestKey | null;
   /** The client waiting for the result. Used to detect that the client has disconnected. */
-  readonly reader: Reader | undefined;
+  readonly caller: Caller | undefined;
 }
 
 /**
@@ -113,7 +113,7 @@ export class LongCommands {
         answer(failedWrite(job, error));
       },
     });
-    if (leavesOpen(job)) command.reader?.onDisconnect(end);
+    if (leavesOpen(job)) command.caller?.onDisconnect(end);
   }
 
   /** Abandons the current command and any open transaction. */

@@ -1,6 +1,6 @@
 import type { Settle } from '../base/settle.ts';
 import type { BackupContent } from '../command/backup.ts';
-import type { Unfinished, Work } from '../execute/work.ts';
+import type { Unfinished, ConnectionWork } from '../execute/work.ts';
 import type { State } from '../pages/readers.ts';
 import type { TransactionState } from '../replica/machine.ts';
 import { createRowsWriter } from '../result/create-writer.ts';
@@ -14,7 +14,7 @@ export interface LongRead {
    * The snapshot to read, which the main thread keeps alive. Null reads the latest committed data.
    */
   readonly at: State | null;
-  readonly work: Work;
+  readonly work: ConnectionWork;
   readonly from: Unfinished | null;
   /** Time limit of each statement, in milliseconds. */
   readonly statementMs: number;
@@ -113,6 +113,6 @@ export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'contin
 export function mayCommitParts({
   statements,
   transaction,
-}: Pick<Work, 'statements' | 'transaction'>): boolean {
+}: Pick<ConnectionWork, 'statements' | 'transaction'>): boolean {
   return !transaction && (statements.length > 1 || /;\s*\S/.test(statements[0]?.sql ?? ''));
 }

@@ -1,15 +1,15 @@
 import { NO_BYTES } from '../base/bytes.ts';
+import type { Caller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Reader } from '../base/reader.ts';
 import type { Settle } from '../base/settle.ts';
 import type { Statement, Work } from '../command/command.ts';
 import type { DatabaseLimits } from '../command/database-settings.ts';
 import type { RequestKey } from '../command/request-key.ts';
 import type { TableRights } from '../command/table-rights.ts';
-import type { Work as ExecutedWork } from '../execute/work.ts';
+import type { ConnectionWork } from '../execute/work.ts';
 import { PAGE_BYTES } from '../pages/base-file.ts';
 import type { MainFile } from '../pages/main-file.ts';
 import type { KeptState } from '../pages/readers.ts';
@@ -64,7 +64,7 @@ export interface ExecutionOptions {
   /** The idempotency key. If null, every retry is executed again. */
   readonly key: RequestKey | null;
   /** The client. If it disconnects before the response, its open transaction is rolled back. */
-  readonly reader?: Reader | undefined;
+  readonly caller?: Caller | undefined;
 }
 
 const DEFAULT_TERMS: ExecutionOptions = { mayStayOpen: false, key: null };
@@ -179,19 +179,19 @@ export class DatabaseMachine implements Machine {
   execute(
     work: Work,
     deadline: number,
-    { key, mayStayOpen, reader }: ExecutionOptions = DEFAULT_TERMS,
+    { key, mayStayOpen, caller }: ExecutionOptions = DEFAULT_TERMS,
   ): Uint8Array | QuorliteError | null {
     const known = key === null ? null : this.#replies.find(key);
     if (known !== null) return known;
     if (this.closedBy !== 0) return moved();
-    const request: ExecutedWork = { ...work, mode: 'write', mayStayOpen };
+    const request: ConnectionWork = { ...work, mode: 'write', mayStayOpen };
     if (!this.#long.isOpen) this.#abandon();
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
     // statements could commit separately, run it on a worker thread, which commits them together.
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || leavesOpen({ work: request, continues })) {
-      this.#long.give({ work: request, from: null, deadline, key, reader });
+      this.#long.give({ work: request, from: null, deadline, key, caller });
       return null;
     }
     try {
@@ -202,7 +202,7 @@ export class DatabaseMachine implements Machine {
         if (key !== null) this.#replies.add(key, outcome.results);
         return outcome.results;
       }
-      this.#long.give({ work: request, from: outcome, deadline, key, reader });
+      this.#long.give({ work: request, from: outcome, deadline, key, caller });
       return null;
     } catch (error) {
       // This is fatal, because the failure also undid earlier commands that were not yet logged.

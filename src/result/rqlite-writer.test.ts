@@ -3,11 +3,12 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
+import type { Value } from '../base/value.ts';
 import { createRowsWriter } from './create-writer.ts';
 import { replyFailure } from './failure.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT, type ResultFormat } from './format.ts';
 import type { ResultColumn, RowsWriter } from './rows-writer.ts';
-import { type ResultValue, ValueRow } from './value-row.ts';
+import { ValueRow } from './value-row.ts';
 
 const NO_CHANGES = { changed: false, lastInsertId: 0n, rowsAffected: 0, seconds: 0 };
 
@@ -21,7 +22,7 @@ function written(format: Partial<ResultFormat>, write: (writer: RowsWriter) => v
 /** Returns the JSON of a result with the given columns and rows. */
 function rows(
   columns: readonly (readonly [name: string, type: string | null])[],
-  list: readonly (readonly ResultValue[])[],
+  list: readonly (readonly Value[])[],
   format: Partial<ResultFormat> = {},
 ): string {
   const named: ResultColumn[] = columns.map(([name, type]) => ({ name, type, table: 'city' }));
@@ -252,7 +253,7 @@ test('BOOLEAN, DATE, DATETIME and TIMESTAMP columns are converted', () => {
     ['c', 'DATE'],
     ['d', 'TIMESTAMP'],
   ] as const;
-  const cases: readonly (readonly [readonly ResultValue[], string])[] = [
+  const cases: readonly (readonly [readonly Value[], string])[] = [
     [
       [1n, 1700000000n, '2004-02-14', '2004-02-14 07:15:00'],
       '[true,"2023-11-14T22:13:20Z","2004-02-14T00:00:00Z","2004-02-14T07:15:00Z"]',

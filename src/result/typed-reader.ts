@@ -1,11 +1,9 @@
 import { ByteReader } from '../base/bytes.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { knownTextOf, textOf } from '../base/text.ts';
+import type { Value } from '../base/value.ts';
 import { namesOfCode } from './result-codes.ts';
 import { KIND, MARK, NAME_END, TAG } from './typed-layout.ts';
-
-/** A SQLite value in JavaScript. */
-export type TypedValue = null | number | bigint | string | Uint8Array;
 
 interface Changes {
   /** The number of rows that the statement inserted, updated or deleted. */
@@ -26,13 +24,13 @@ export type TypedResult =
       Changes & {
         readonly kind: 'done';
         /** The values of all rows, flattened in row order. */
-        readonly values: readonly TypedValue[];
+        readonly values: readonly Value[];
       })
   /** `code` is SQLite's name for the error; null if the error did not come from SQLite. */
   | { readonly kind: 'error'; readonly message: string; readonly code: string | null };
 
 const NO_COLUMNS: Columns = { columns: [], types: [] };
-const NO_VALUES: readonly TypedValue[] = [];
+const NO_VALUES: readonly Value[] = [];
 const NO_CHANGES: Changes = { rowsAffected: 0, lastInsertRowid: 0 };
 
 /** Maximum size of the cache of decoded column lists. */
@@ -78,7 +76,7 @@ export class PieceReader {
       this.#columns = columnsOf(knownTextOf(reader.blob()));
     }
     const { columns, types } = this.#columns;
-    const values: TypedValue[] = [];
+    const values: Value[] = [];
     const mark = readRows(reader, columns.length, { bigints: this.#bigints, values });
     if (mark === KIND.error) return readError(reader);
     if (mark !== MARK.end && mark !== MARK.row) reader.fail();
@@ -102,7 +100,7 @@ function readResult(reader: ByteReader, bigints: boolean): TypedResult {
       return { kind: 'done', ...NO_COLUMNS, values: NO_VALUES, ...readEnd(reader, bigints) };
     case KIND.rows: {
       const { columns, types } = columnsOf(knownTextOf(reader.blob()));
-      const values: TypedValue[] = [];
+      const values: Value[] = [];
       if (readRows(reader, columns.length, { bigints, values }) !== MARK.end) reader.fail();
       return { kind: 'done', columns, types, values, ...readEnd(reader, bigints) };
     }
@@ -144,7 +142,7 @@ function columnsOf(text: string): Columns {
 function readRows(
   reader: ByteReader,
   width: number,
-  { bigints, values }: { readonly bigints: boolean; readonly values: TypedValue[] },
+  { bigints, values }: { readonly bigints: boolean; readonly values: Value[] },
 ): number {
   while (reader.left > 0) {
     const mark = reader.u8();
@@ -155,7 +153,7 @@ function readRows(
 }
 
 /** Reads one value with its type tag. If `bigints` is true, even small INTEGERs become bigints. */
-export function readTypedValue(reader: ByteReader, bigints: boolean): TypedValue {
+export function readTypedValue(reader: ByteReader, bigints: boolean): Value {
   const tag = reader.u8();
   switch (tag) {
     case TAG.null:

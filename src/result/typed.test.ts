@@ -4,11 +4,12 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 
 import { NO_BYTES } from '../base/bytes.ts';
+import type { Value } from '../base/value.ts';
 import { createRowsWriter } from './create-writer.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT } from './format.ts';
 import type { RowsWriter } from './rows-writer.ts';
-import { PieceReader, readTyped, type TypedResult, type TypedValue } from './typed-reader.ts';
-import { type ResultValue, ValueRow } from './value-row.ts';
+import { PieceReader, readTyped, type TypedResult } from './typed-reader.ts';
+import { ValueRow } from './value-row.ts';
 
 const CHANGES = { changed: true, lastInsertId: -(2n ** 63n), rowsAffected: 300, seconds: 0 };
 
@@ -16,13 +17,13 @@ function makeWriter(): RowsWriter {
   return createRowsWriter(formatFromNumber(formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' })));
 }
 
-function writeRows(writer: RowsWriter, names: string[], rows: ResultValue[][]): void {
+function writeRows(writer: RowsWriter, names: string[], rows: Value[][]): void {
   writer.open(names.map((name) => ({ name, type: name === '' ? null : 'Text', table: null })));
   for (const row of rows) writer.row(new ValueRow(row));
   writer.close(CHANGES);
 }
 
-function done(columns: string[], values: TypedValue[]): TypedResult {
+function done(columns: string[], values: Value[]): TypedResult {
   const { lastInsertId: lastInsertRowid, rowsAffected } = CHANGES;
   const types = columns.map((name) => (name === '' ? '' : 'Text'));
   return { kind: 'done', columns, types, values, rowsAffected, lastInsertRowid };

@@ -1,16 +1,14 @@
 import { encodeText, NO_BYTES } from '../base/bytes.ts';
+import type { Value } from '../base/value.ts';
 import { type RowSource, TYPE } from './row-source.ts';
-
-/** A SQLite value. A `number` is a REAL, and a `bigint` is an INTEGER. */
-export type ResultValue = null | bigint | number | string | Uint8Array;
 
 /** A row of JavaScript values. */
 export class ValueRow implements RowSource {
   bytes: Uint8Array = NO_BYTES;
   readonly start = 0;
-  readonly #values: readonly ResultValue[];
+  readonly #values: readonly Value[];
 
-  constructor(values: readonly ResultValue[]) {
+  constructor(values: readonly Value[]) {
     this.#values = values;
   }
 

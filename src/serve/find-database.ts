@@ -1,7 +1,7 @@
 import type { Access } from '../access/access.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Database } from '../db/database.ts';
-import type { Databases } from '../db/databases.ts';
+import type { DatabaseRegistry } from '../db/databases.ts';
 
 /** Database names in error messages are truncated to this length. */
 const NAME_LENGTH_MAX = 128;
@@ -13,7 +13,7 @@ const NAME_LENGTH_MAX = 128;
  *   has the `status` permission
  */
 export async function findDatabase(
-  databases: Databases,
+  databases: DatabaseRegistry,
   name: string,
   access: Access,
 ): Promise<Database> {

@@ -7,7 +7,7 @@ import type { Address } from '../base/ids.ts';
 import { listenError, malformedAddress } from '../base/listen-error.ts';
 import type { Logger } from '../base/logger.ts';
 import type { WriteQueueOptions } from '../command/write-queue-options.ts';
-import type { Databases } from '../db/databases.ts';
+import type { DatabaseRegistry } from '../db/databases.ts';
 import type { BackupCounts } from '../db/report.ts';
 import type { TlsAcceptor } from '../tls/acceptor.ts';
 import { changeRoutes } from './changes/routes.ts';
@@ -59,7 +59,7 @@ export { DEFAULT_WRITE_QUEUE } from './http/write-queue.ts';
 export interface HttpServerOptions extends GateOptions {
   /** The user store that the `/users` routes modify. */
   readonly directory: UserDirectory;
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   readonly logger: Logger;
   /** The version of quorlite, shown in `/status`. */
   readonly version: string;
@@ -108,7 +108,7 @@ export class HttpServer {
   readonly #plain: PlainConnections;
   readonly #measures = new RequestMeasures();
   /** The active change subscriptions and live queries. */
-  readonly #followers = new Set<{ leave(): void }>();
+  readonly #subscribers = new Set<{ leave(): void }>();
   readonly #changeSockets: ChangeSockets;
   readonly #process = new ProcessMeasures();
   readonly #startedAt = new Date();
@@ -134,7 +134,7 @@ export class HttpServer {
       ...new DataRoutes({ answers, inFlight, queues: this.#queues }).routes,
       ...clusterRoutes({ answers, logger, server: () => this.#status() }),
       ...backupRoutes({ answers, logger }),
-      ...changeRoutes({ answers, gate, followers: this.#followers }),
+      ...changeRoutes({ answers, gate, subscribers: this.#subscribers }),
       ...databaseRoutes(databases, answers),
       ...loadRoutes(databases, answers),
       ...userRoutes(options.directory, answers),
@@ -146,7 +146,7 @@ export class HttpServer {
       ...otherRoutes(answers),
     });
     this.#router = new Router({ routes: this.routes, databases, gate, answers, logger, measures });
-    this.#changeSockets = new ChangeSockets({ databases, gate, followers: this.#followers });
+    this.#changeSockets = new ChangeSockets({ databases, gate, subscribers: this.#subscribers });
     const tracker = this.#tracker;
     const sockets = new HranaSockets({
       databases,
@@ -204,7 +204,7 @@ export class HttpServer {
 
   async #stop(graceMs: number): Promise<void> {
     this.#answers.closeAfterAnswers();
-    for (const follower of this.#followers) follower.leave();
+    for (const follower of this.#subscribers) follower.leave();
     const { promise: closed, resolve } = Promise.withResolvers<void>();
     // Ignore the callback's error. It can only mean that the server was not listening.
     this.#server.close(() => {

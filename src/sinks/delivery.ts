@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { WaitingCaller } from '../base/caller.ts';
 import { messageOf, QuorliteError } from '../base/errors.ts';
-import { WaitingReader } from '../base/reader.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import type { Change } from '../changes/reader.ts';
 import {
@@ -81,7 +81,7 @@ export interface DeliveryStatus {
 /** Sends the changes of a database to one sink, in order, each at least once. */
 export class Delivery {
   readonly #options: DeliveryOptions;
-  readonly #reader = new WaitingReader();
+  readonly #caller = new WaitingCaller();
   readonly #wants: (change: Change) => boolean;
   /** Delivery resumes after the first `count` transactions of log entry `index`. */
   #position: { readonly index: number; readonly count: number };
@@ -111,7 +111,7 @@ export class Delivery {
   /** Delivers changes until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
     const leave = (): void => {
-      this.#reader.leave();
+      this.#caller.leave();
     };
     signal.addEventListener('abort', leave, { once: true });
     let target: Target | null = null;
@@ -157,7 +157,7 @@ export class Delivery {
     };
     for (let after = this.#position.index - 1; ;) {
       const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - performance.now())));
-      const request = { after, timeoutMs: leftMs, reader: this.#reader };
+      const request = { after, timeoutMs: leftMs, caller: this.#caller };
       const { records, through } = this.#rest ?? (await changes(request));
       this.#rest = null;
       for (const [at, record] of records.entries()) {

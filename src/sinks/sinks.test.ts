@@ -9,11 +9,11 @@ import { Sinks } from './sinks.ts';
 test('run() saves no position for a sink that was removed', async (t) => {
   const end = new AbortController();
   let sinks: object = { out: { url: 'stdout:' } };
-  const changes: Database['changes'] = ({ reader }) =>
+  const changes: Database['changes'] = ({ caller }) =>
     new Promise((resolve) => {
       sinks = {};
       end.abort();
-      reader?.onDisconnect(() => {
+      caller?.onDisconnect(() => {
         resolve({ records: [], through: 5 });
       });
     });
@@ -53,13 +53,13 @@ test('run() restarts a sink that was given another position between two checks',
   const end = new AbortController();
   const out = { url: 'stdout:', position: '7' };
   const asked: (number | null)[] = [];
-  const changes: Database['changes'] = ({ after, reader }) =>
+  const changes: Database['changes'] = ({ after, caller }) =>
     new Promise((resolve) => {
       const answer = (): void => resolve({ records: [], through: 9 });
       if (asked.push(after) === 1) {
         out.position = '2';
         answer();
-      } else reader?.onDisconnect(answer);
+      } else caller?.onDisconnect(answer);
       if (after === 2) end.abort();
     });
   const databases = {

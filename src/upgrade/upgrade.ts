@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { messageOf, QuorliteError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import type { Value } from '../command/command.ts';
+import type { Value } from '../base/value.ts';
 import type { DatabaseGate } from '../db/database-gate.ts';
 import type { NodeOptions } from '../db/node.ts';
 import type { DatabaseNode } from '../db/open.ts';

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 
 import type { ReadLevel } from '../../src/base/read-level.ts';
-import type { Statement, Value, Work } from '../../src/command/command.ts';
+import type { Value } from '../../src/base/value.ts';
+import type { Statement, Work } from '../../src/command/command.ts';
 import type { Database } from '../../src/db/database.ts';
 import { NO_BOUNDS } from '../../src/db/request.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../src/result/format.ts';

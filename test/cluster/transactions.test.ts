@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { WaitingReader } from '../../src/base/reader.ts';
+import { WaitingCaller } from '../../src/base/caller.ts';
 import type { Database } from '../../src/db/database.ts';
 import { NO_BOUNDS, type WriteRequest } from '../../src/db/request.ts';
 import { TestCluster } from './nodes.ts';
@@ -15,7 +15,7 @@ const ENDLESS =
 /** A client with one transaction at a time. */
 class Session {
   readonly #database: Database;
-  readonly reader: WaitingReader = new WaitingReader();
+  readonly caller: WaitingCaller = new WaitingCaller();
   name: string | null = null;
 
   constructor(database: Database) {
@@ -29,7 +29,7 @@ class Session {
       timeoutMs: 30_000,
       forward: true,
       mayStayOpen: true,
-      reader: this.reader,
+      caller: this.caller,
       ...(this.name === null ? {} : { transaction: this.name }),
     };
     const { body, transaction } = await this.#database.execute(request);
@@ -154,7 +154,7 @@ for (const [what, texts] of [
       // Give the request above time to start on the leader, by waiting for a query sent after it.
       await rows(database, 'SELECT 1');
       const other = execute(leader, ['INSERT INTO t (b) VALUES (1)']);
-      session.reader.leave();
+      session.caller.leave();
       assert.match(await running, /cancelled/);
       await other;
       await assert.rejects(session.run('COMMIT'), { code: 'transaction-ended' });

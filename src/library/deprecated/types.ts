@@ -1,8 +1,8 @@
 /** The types of `openNode`, the library of release 0.1. */
 
-import type { Value } from '../../api/value.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { ReadLevel } from '../../base/read-level.ts';
+import type { Value } from '../../base/value.ts';
 
 /** Options of `openNode`. */
 export interface NodeOptions {

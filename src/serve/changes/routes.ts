@@ -8,8 +8,8 @@ import { parsePosition } from '../../changes/transactions.ts';
 import type { Gate } from '../gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import { checkReadsAll, Follower, KEEP_ALIVE_MS, type ChangeBatch } from './follower.ts';
 import { liveJson, LiveResult } from './live.ts';
+import { checkReadsAll, Subscriber, KEEP_ALIVE_MS, type ChangeBatch } from './subscriber.ts';
 
 /** How long a client should wait before it reconnects. */
 const RETRY_MS = 1000;
@@ -22,7 +22,7 @@ export interface ChangeRoutesOptions {
   readonly answers: Answers;
   readonly gate: Gate;
   /** The active subscriptions, which the server ends when it stops. */
-  readonly followers: Set<{ leave(): void }>;
+  readonly subscribers: Set<{ leave(): void }>;
 }
 
 /** `GET /db/changes`: row changes as server-sent events, or as binary records for our client. */
@@ -42,37 +42,43 @@ export function changeRoutes(options: ChangeRoutesOptions): Readonly<Record<stri
  * Streams row changes as server-sent events. See
  * https://html.spec.whatwg.org/multipage/server-sent-events.html.
  */
-function eventsHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler {
+function eventsHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handler {
   return async (exchange) => {
     const { database, name, parameters, response, sender, lastEventId } = exchange;
     const { since, tables } = parameters;
     const access = (): ReturnType<Gate['admit']> => gate.admit(sender, false);
     checkReadsAll(exchange.access, name);
-    const follower = new Follower({ database, name, since: lastEventId || since, tables, access });
+    const subscriber = new Subscriber({
+      database,
+      name,
+      since: lastEventId || since,
+      tables,
+      access,
+    });
     response.onDisconnect(() => {
-      follower.leave();
+      subscriber.leave();
     });
     // Read once before sending headers, so that an invalid request gets an HTTP error status.
-    const first = await follower.next(0);
+    const first = await subscriber.next(0);
     if (exchange.method === 'HEAD') {
       answers.empty(response, 200);
       return;
     }
-    followers.add(follower);
+    subscribers.add(subscriber);
     try {
       const fields = { contentType: 'text/event-stream', index: first?.index ?? 0 };
-      await answers.stream(response, fields, Readable.from(eventsOf(follower, first)));
+      await answers.stream(response, fields, Readable.from(eventsOf(subscriber, first)));
     } catch {
       // The client disconnected.
     } finally {
-      follower.leave();
-      followers.delete(follower);
+      subscriber.leave();
+      subscribers.delete(subscriber);
     }
   };
 }
 
 /** Streams the result of the query in parameter `q`, followed by its updates. */
-function liveHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler {
+function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handler {
   return async ({ access, database, method, name, parameters, response, sender }) => {
     checkReadsAll(access, name);
     const key = parameters.key.split(',').filter((column) => column !== '');
@@ -80,7 +86,7 @@ function liveHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler
     response.onDisconnect(() => {
       result.leave();
     });
-    followers.add(result);
+    subscribers.add(result);
     try {
       const first = await result.next(FIRST_MS);
       if (method === 'HEAD') answers.empty(response, 200);
@@ -96,7 +102,7 @@ function liveHandler({ answers, gate, followers }: ChangeRoutesOptions): Handler
       }
     } finally {
       result.leave();
-      followers.delete(result);
+      subscribers.delete(result);
     }
   };
 }
@@ -121,10 +127,13 @@ function errorEvent(cause: unknown): string {
   return `event: error\ndata: ${JSON.stringify({ code, error: messageOf(cause) })}\n\n`;
 }
 
-async function* eventsOf(follower: Follower, first: ChangeBatch | null): AsyncGenerator<string> {
+async function* eventsOf(
+  subscriber: Subscriber,
+  first: ChangeBatch | null,
+): AsyncGenerator<string> {
   yield `retry: ${RETRY_MS}\n\n`;
   try {
-    for (let batch = first; batch !== null; batch = await follower.next()) {
+    for (let batch = first; batch !== null; batch = await subscriber.next()) {
       for (const transaction of batch.transactions) {
         const id = transaction.id === null ? '' : `id: ${transaction.id}\n`;
         yield `${id}data: ${transactionJson(transaction)}\n\n`;
@@ -146,7 +155,7 @@ function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
     checkReadsAll(access, name);
     const start = since === '' ? null : parsePosition(since);
     const after = start === null ? null : start.index - 1;
-    const part = await database.changes({ after, timeoutMs, reader: response });
+    const part = await database.changes({ after, timeoutMs, caller: response });
     // Check the client's permissions again. They may have been revoked while it waited for changes.
     checkReadsAll(await gate.admit(exchange.sender, false), name);
     // A node that is cut off receives no changes. The error makes the client try another node.

@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws';
 
 import { QuorliteError } from '../../base/errors.ts';
 import { transactionJson } from '../../changes/json.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { findDatabase } from '../find-database.ts';
 import type { Gate } from '../gate.ts';
 import { endWith } from '../http/client-error.ts';
@@ -15,7 +15,7 @@ import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
 import { answerPings } from '../pings.ts';
 import { socketServer } from '../socket-server.ts';
-import { checkReadsAll, Follower, type ChangeBatch } from './follower.ts';
+import { checkReadsAll, Subscriber, type ChangeBatch } from './subscriber.ts';
 
 /** Maximum size of a client's message. It is small because the server ignores these messages. */
 const MESSAGE_BYTES_MAX = 1024;
@@ -26,10 +26,10 @@ const INTERNAL_ERROR = 1011;
 
 /** The server components needed to serve subscriptions to row changes. */
 export interface ChangeSocketsOptions {
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   readonly gate: Gate;
   /** The active subscriptions, which the server ends when it stops. */
-  readonly followers: Set<{ leave(): void }>;
+  readonly subscribers: Set<{ leave(): void }>;
 }
 
 /** Serves `GET /db/changes` over WebSocket, and sends one message for each transaction. */
@@ -54,18 +54,18 @@ export class ChangeSockets {
   /** Upgrades the connection to a WebSocket, or closes it with an HTTP error. */
   async accept(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
     try {
-      const follower = await this.#follow(request);
-      const first = await follower.next(0);
+      const subscriber = await this.#follow(request);
+      const first = await subscriber.next(0);
       this.#server.handleUpgrade(request, socket, head, (client) => {
         answerPings(client);
-        void this.#run(client, follower, first);
+        void this.#run(client, subscriber, first);
       });
     } catch (cause) {
       endWith(socket, refuse(QuorliteError.from(cause, 'not-ready')));
     }
   }
 
-  async #follow(request: IncomingMessage): Promise<Follower> {
+  async #follow(request: IncomingMessage): Promise<Subscriber> {
     const { databases, gate } = this.#options;
     const asked = { target: parseTarget(request.url ?? '/'), namespace: namespaceIn(request) };
     const { target, namespace } = namespaceOf(asked);
@@ -84,19 +84,19 @@ export class ChangeSockets {
     checkReadsAll(now, name);
     const { main } = databases;
     const database = name === MAIN ? main : await findDatabase(databases, name, now);
-    return new Follower({ database, name, since, tables, access });
+    return new Subscriber({ database, name, since, tables, access });
   }
 
-  async #run(client: WebSocket, follower: Follower, first: ChangeBatch | null): Promise<void> {
-    const { followers } = this.#options;
-    followers.add(follower);
+  async #run(client: WebSocket, subscriber: Subscriber, first: ChangeBatch | null): Promise<void> {
+    const { subscribers } = this.#options;
+    subscribers.add(subscriber);
     client.on('close', () => {
-      follower.leave();
+      subscriber.leave();
     });
     // An error needs no handling, because the WebSocket then closes itself.
     client.on('error', () => {});
     try {
-      for (let batch = first; batch !== null; batch = await follower.next()) {
+      for (let batch = first; batch !== null; batch = await subscriber.next()) {
         for (const transaction of batch.transactions)
           await send(client, transactionJson(transaction));
         if (batch.transactions.length === 0) client.ping();
@@ -106,7 +106,7 @@ export class ChangeSockets {
       const { code } = QuorliteError.from(cause, 'not-ready');
       client.close(INTERNAL_ERROR, code);
     } finally {
-      followers.delete(follower);
+      subscribers.delete(subscriber);
     }
   }
 }

@@ -3,10 +3,10 @@ import type { EventEmitter } from 'node:events';
 import type { Metadata, ServerUnaryCall } from '@grpc/grpc-js';
 
 import type { Access } from '../../access/access.ts';
+import { WaitingCaller } from '../../base/caller.ts';
 import type { Logger } from '../../base/logger.ts';
-import { WaitingReader } from '../../base/reader.ts';
 import type { Statement } from '../../command/command.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { NO_BOUNDS, type ReadRequest } from '../../db/request.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../result/format.ts';
 import { readTyped, type TypedResult } from '../../result/typed-reader.ts';
@@ -19,7 +19,7 @@ import type { InFlight } from '../in-flight.ts';
 
 /** The dependencies shared by a node's gRPC services. */
 export interface ServiceParts {
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   readonly gate: Gate;
   readonly inFlight: InFlight;
   readonly logger: Logger;
@@ -54,9 +54,9 @@ export async function openCall(
   const leftMs = Number(call.getDeadline()) - Date.now();
   const timeoutMs =
     leftMs === Infinity ? TIMEOUT_MS : Math.min(Math.max(1, leftMs), TIMEOUT_MS_MAX);
-  const reader = new WaitingReader();
-  whenEnded(call, () => reader.leave());
-  const read = { ...NO_BOUNDS, level: 'linearizable', timeoutMs, forward: true, reader } as const;
+  const caller = new WaitingCaller();
+  whenEnded(call, () => caller.leave());
+  const read = { ...NO_BOUNDS, level: 'linearizable', timeoutMs, forward: true, caller } as const;
   const key = fieldOf(metadata, 'idempotency-key');
   return { database, name, access, inFlight, transaction: null, key, read };
 }

@@ -6,7 +6,7 @@
  */
 
 import { ByteWriter, SMALL_END } from '../../base/bytes.ts';
-import type { Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
 import type { TypedResult } from '../../result/typed-reader.ts';
 import type { Done } from './messages.ts';
 

@@ -5,7 +5,7 @@ import type { Writable } from 'node:stream';
 import type { handleUnaryCall, ServerUnaryCall } from '@grpc/grpc-js';
 
 import { AssertionError } from '../../base/assert.ts';
-import { WaitingReader } from '../../base/reader.ts';
+import { WaitingCaller } from '../../base/caller.ts';
 import { type Call, type ServiceParts, whenEnded } from './call.ts';
 import { statusOf } from './status.ts';
 
@@ -37,7 +37,7 @@ export function streaming<Streamed extends Call & Writable>(
 }
 
 async function send(call: Call & Writable, responses: AsyncIterable<object>): Promise<void> {
-  const client = new WaitingReader();
+  const client = new WaitingCaller();
   whenEnded(call, () => client.leave());
   for await (const response of responses) {
     await new Promise<void>((resolve) => {

@@ -1,8 +1,9 @@
 /** Converts between our types and the messages of `proto/quorlite/v1/sql.proto`. */
 
 import { QuorliteError } from '../../base/errors.ts';
+import type { Value } from '../../base/value.ts';
 import type { Change, ChangedRow } from '../../changes/reader.ts';
-import type { Statement, Value } from '../../command/command.ts';
+import type { Statement } from '../../command/command.ts';
 import type { TypedResult } from '../../result/typed-reader.ts';
 import { StatementSplitter } from '../../sql/splitter.ts';
 import { SqlError } from './status.ts';

@@ -8,7 +8,7 @@ import { type handleUnaryCall, type ServerUnaryCall, status } from '@grpc/grpc-j
 import { decodeText } from '../../base/bytes.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
 import type { GrpcService } from '../../grpc/listener.ts';
 import type { ServiceName } from '../../grpc/proto.ts';
 import { NotLeaderError, statusOf } from './status.ts';

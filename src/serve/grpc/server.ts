@@ -8,7 +8,7 @@ import { QuorliteError } from '../../base/errors.ts';
 import type { Address, NodeId } from '../../base/ids.ts';
 import type { Logger } from '../../base/logger.ts';
 import { WORK_BYTES_MAX } from '../../command/limits.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { type GrpcListener, type GrpcListenerOptions, listenGrpc } from '../../grpc/listener.ts';
 import type { TlsAcceptor } from '../../tls/acceptor.ts';
 import { Gate, type GateOptions } from '../gate.ts';
@@ -28,7 +28,7 @@ const CALLS_MAX = 10_000;
 
 /** The settings and dependencies of the gRPC server. */
 export interface GrpcServerOptions extends Omit<GateOptions, 'allowOrigin'> {
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   readonly logger: Logger;
   readonly limits: HttpLimits;
   /** The HTTP server's tracker of running requests, or null without an HTTP server. */

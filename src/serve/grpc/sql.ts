@@ -6,7 +6,7 @@ import type { ReadRequest, Reply } from '../../db/request.ts';
 import type { GrpcService } from '../../grpc/listener.ts';
 import type { ServiceName } from '../../grpc/proto.ts';
 import { PieceReader } from '../../result/typed-reader.ts';
-import { checkReadsAll, Follower } from '../changes/follower.ts';
+import { checkReadsAll, Subscriber } from '../changes/subscriber.ts';
 import { checkPermissions } from '../gate.ts';
 import { Stream, type StreamOptions } from '../hrana/stream.ts';
 import { openCall, readOf, runOn, type ServiceParts, whenEnded } from './call.ts';
@@ -138,12 +138,12 @@ async function* changes(
   const opened = await openCall(parts, call);
   checkReadsAll(await opened.access(), opened.name);
   stopping.throwIfAborted();
-  const follower = new Follower({ ...opened, ...call.request, bigints: true });
-  const leave = (): void => follower.leave();
+  const subscriber = new Subscriber({ ...opened, ...call.request, bigints: true });
+  const leave = (): void => subscriber.leave();
   whenEnded(call, leave);
   stopping.addEventListener('abort', leave);
   try {
-    for (let news = await follower.next(0); news !== null; news = await follower.next()) {
+    for (let news = await subscriber.next(0); news !== null; news = await subscriber.next()) {
       for (const { id, timeMs, changes: changed } of news.transactions)
         yield { id, time_ms: timeMs, changes: changed.map(changeMessage) };
       if (news.transactions.length === 0 && news.id !== null) yield { id: news.id };

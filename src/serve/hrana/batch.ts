@@ -1,6 +1,7 @@
 /** Parses statements and batches sent in Hrana, the protocol of libSQL's clients. */
 
-import type { Condition, Statement, Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
+import type { Condition, Statement } from '../../command/command.ts';
 import { CONDITION_DEPTH_MAX, WORK_BYTES_MAX } from '../../command/limits.ts';
 import { splitScript } from '../../sql/splitter.ts';
 import { HranaError, malformed } from './error.ts';

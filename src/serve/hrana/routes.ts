@@ -5,8 +5,8 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import { WaitingCaller } from '../../base/caller.ts';
 import { type ErrorCode, libsqlCodeOf, messageOf, QuorliteError } from '../../base/errors.ts';
-import { WaitingReader } from '../../base/reader.ts';
 import { refuse } from '../http/error.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -95,11 +95,11 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
     try {
       const body = parseObject(await bodyOf(exchange), 'the body');
       const { transaction, texts } = readBaton(body['baton']);
-      const reader = new WaitingReader();
+      const caller = new WaitingCaller();
       response.onDisconnect(() => {
-        reader.leave();
+        caller.leave();
       });
-      const read = { ...readsOf(database, parameters, exchange.level), reader };
+      const read = { ...readsOf(database, parameters, exchange.level), caller };
       const { key } = exchange;
       const { access, name } = exchange;
       const stream = new Stream({
@@ -113,7 +113,7 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
       });
       const json = await run({ stream, texts }, body);
       // A client that has disconnected cannot continue its transaction, so roll it back.
-      if (reader.isGone) stream.close();
+      if (caller.isGone) stream.close();
       answers.pieces(response, 200, { contentType, ...stream.seen }, json);
     } catch (cause) {
       const { status, code, error } = refusalOf(cause);

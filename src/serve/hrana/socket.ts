@@ -1,7 +1,7 @@
 import type { WebSocket } from 'ws';
 
+import { type Caller, WaitingCaller } from '../../base/caller.ts';
 import { libsqlCodeOf, messageOf, QuorliteError } from '../../base/errors.ts';
-import { type Reader, WaitingReader } from '../../base/reader.ts';
 import { waitToParse } from '../http/exchange.ts';
 import { type Answer, answer, done, entriesOf, errorJson, failed, type Json } from './answer.ts';
 import { readBatch } from './batch.ts';
@@ -17,7 +17,7 @@ export interface HranaSocketOptions {
   readonly logIn: (token: string) => Promise<void>;
   /** Checks that the client may send requests. @throws {QuorliteError} `unauthorized` */
   readonly checkAccess: () => void;
-  readonly makeStream: (reader: Reader) => Stream;
+  readonly makeStream: (caller: Caller) => Stream;
   /** Reading from the socket pauses at this many pending requests and unsent responses. */
   readonly waitingMax: number;
   /** Reserves memory for a request and returns a function that releases it. */
@@ -44,7 +44,7 @@ interface OpenStream {
   readonly stream: Stream;
   /** Resolves when all requests queued so far have finished. */
   last: Promise<void>;
-  readonly reader: WaitingReader;
+  readonly caller: WaitingCaller;
 }
 
 /** The results of a batch, which the client fetches incrementally. */
@@ -181,9 +181,9 @@ export class HranaSocket {
     if (this.#streams.has(id)) throw malformed(`the stream ${id} is already open`);
     if (this.#streams.size >= STREAMS_MAX)
       throw new HranaError('TOO_MANY_STREAMS', `Cannot open more than ${STREAMS_MAX} streams`);
-    const reader = new WaitingReader();
-    const stream = this.#options.makeStream(reader);
-    this.#streams.set(id, { stream, reader, last: Promise.resolve() });
+    const caller = new WaitingCaller();
+    const stream = this.#options.makeStream(caller);
+    this.#streams.set(id, { stream, caller, last: Promise.resolve() });
   }
 
   async #closeStream(id: number): Promise<Answer> {
@@ -199,7 +199,7 @@ export class HranaSocket {
    * requests that have not started are skipped.
    */
   async #close(open: OpenStream): Promise<void> {
-    if (this.#isGone) open.reader.leave();
+    if (this.#isGone) open.caller.leave();
     await open.last;
     open.stream.close();
   }

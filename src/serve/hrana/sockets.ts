@@ -7,7 +7,7 @@ import { type Access, accessOf } from '../../access/access.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Database } from '../../db/database.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { findDatabase } from '../find-database.ts';
 import { checkPermissions, type Gate } from '../gate.ts';
 import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from '../http/body-budget.ts';
@@ -29,7 +29,7 @@ import { readsOf, Stream } from './stream.ts';
 
 /** The server components that Hrana WebSocket connections use. */
 export interface HranaSocketsOptions {
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   readonly gate: Gate;
   readonly answers: Answers;
   readonly inFlight: InFlight;
@@ -151,9 +151,9 @@ export class HranaSockets {
         checkAccess: () => {
           if (!isAuthorized()) checkPermissions(known, ['query'], name);
         },
-        makeStream: (reader) => {
+        makeStream: (caller) => {
           if (database instanceof QuorliteError) throw database;
-          const read = { ...readsOf(database, parameters, level), reader };
+          const read = { ...readsOf(database, parameters, level), caller };
           const access = (): Access | Promise<Access> =>
             gate.admit({ ...sender, authorization }, false);
           return new Stream({

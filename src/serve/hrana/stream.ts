@@ -208,7 +208,7 @@ export class Stream {
       timeoutMs: read.timeoutMs,
       forward: read.forward,
       acknowledge: read.acknowledge,
-      reader: read.reader,
+      caller: read.caller,
     });
     this.#mayHaveWritten = true;
     this.#keep(reply, false);

@@ -18,7 +18,7 @@ function backupHandler({ answers, logger }: Omit<ClusterRoutesOptions, 'server'>
     const { backup: content, noLeader, timeoutMs } = parameters;
     if (!noLeader && redirects(answers, exchange)) return;
     const level = noLeader ? 'none' : 'linearizable';
-    const request = { content, level, timeoutMs, reader: response } as const;
+    const request = { content, level, timeoutMs, caller: response } as const;
     const { index, servedBy, pieces } = await database.backup(request);
     if (method === 'HEAD') pieces.destroy();
     const contentType = content.format === 'sql' ? 'application/sql' : 'application/octet-stream';

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 
 import { DATABASE_PERMISSIONS, PERMISSIONS } from '../../access/permission.ts';
 import { QuorliteError } from '../../base/errors.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { packageFile } from '../../package/files.ts';
 import type { Handler, Route } from './exchange.ts';
 import { nodeDocument } from './nodes.ts';
@@ -11,7 +11,7 @@ import type { Answers } from './response.ts';
 /** Dependencies of the web console's routes. */
 export interface ConsoleRoutesOptions {
   readonly answers: Answers;
-  readonly databases: Pick<Databases, 'known'>;
+  readonly databases: Pick<DatabaseRegistry, 'known'>;
   readonly asksUsers: () => boolean;
 }
 

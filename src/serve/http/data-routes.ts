@@ -69,14 +69,14 @@ export class DataRoutes {
   }
 
   #ask(kind: DataKind, exchange: Admitted, statements: readonly Statement[]): Promise<Reply> {
-    const { parameters, response: reader, database } = exchange;
+    const { parameters, response: caller, database } = exchange;
     const write = (rows: boolean): Promise<Reply> =>
       database.execute(toWrite(statements, exchange, rows));
     if (kind === 'execute') return write(false);
     const rights = exchange.access.rightsOn(exchange.name, 'execute');
     if (kind === 'query' || database.onlyReads(statements, rights)) {
       const read = toRead(statements, exchange, levelOf(parameters.level, database));
-      return database.query({ ...read, reader });
+      return database.query({ ...read, caller });
     }
     return write(true);
   }

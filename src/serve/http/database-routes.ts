@@ -1,13 +1,13 @@
 import { QuorliteError } from '../../base/errors.ts';
 import { checkSettings } from '../../command/database-settings.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { parseObject } from './body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route, uploadOf } from './exchange.ts';
 import type { Answers } from './response.ts';
 
 /** `/databases` (quorlite extension): manages the databases of the cluster. */
 export function databaseRoutes(
-  databases: Databases,
+  databases: DatabaseRegistry,
   answers: Answers,
 ): Readonly<Record<string, Route>> {
   const list: Handler = async ({ response, parameters }) => {

@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http';
 
 import type { Access } from '../../access/access.ts';
 import type { Permission } from '../../access/permission.ts';
+import type { Caller } from '../../base/caller.ts';
 import { QuorliteError } from '../../base/errors.ts';
-import type { Reader } from '../../base/reader.ts';
 import type { Database } from '../../db/database.ts';
 import type { TraceFields } from '../../trace/tracer.ts';
 import type { Sender } from '../gate.ts';
@@ -45,7 +45,7 @@ export interface Exchange {
   readonly readBody: (then: (outcome: BodyOutcome) => void) => void;
   /** Streams the request body without a size limit. Cannot be combined with `readBody`. */
   readonly pieces: () => AsyncIterable<Uint8Array>;
-  readonly response: StreamPort & Reader;
+  readonly response: StreamPort & Caller;
 }
 
 /** An authorized request that matched a route and a method. */

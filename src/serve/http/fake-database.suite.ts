@@ -1,13 +1,13 @@
 import { Readable } from 'node:stream';
 
+import type { Caller } from '../../base/caller.ts';
 import { QuorliteError } from '../../base/errors.ts';
-import type { Reader } from '../../base/reader.ts';
 import type { HistoryPart } from '../../changes/history-files.ts';
 import type { Statement } from '../../command/command.ts';
 import { DEFAULT_SETTINGS } from '../../command/database-settings.ts';
 import type { ChangesRequest } from '../../db/changes.ts';
 import type { Database } from '../../db/database.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import type {
   Backup,
   BackupRequest,
@@ -22,8 +22,8 @@ import type {
 
 /** A call that reached the database. */
 export type Call =
-  | { readonly kind: 'execute'; readonly request: Omit<WriteRequest, 'reader'> }
-  | { readonly kind: 'query'; readonly request: Omit<ReadRequest, 'reader' | 'channel'> }
+  | { readonly kind: 'execute'; readonly request: Omit<WriteRequest, 'caller'> }
+  | { readonly kind: 'query'; readonly request: Omit<ReadRequest, 'caller' | 'channel'> }
   | { readonly kind: 'abandon'; readonly transaction: string }
   | { readonly kind: 'transfer'; readonly to: string | null; readonly timeoutMs: number }
   | { readonly kind: 'remove'; readonly id: string; readonly timeoutMs: number };
@@ -55,7 +55,7 @@ export class FakeDatabase implements Database {
   readonly abandoned: string[] = [];
   readonly backups: BackupRequest[] = [];
   /** The client that sent the latest request. Tests use this object to detect a disconnect. */
-  reader: Reader | undefined;
+  caller: Caller | undefined;
   /** Produces the replies of `execute` and `query`. Tests may replace it to delay a reply. */
   onData: (call: Call & { kind: 'execute' | 'query' }) => Promise<Reply> = (call) =>
     Promise.resolve(call.kind === 'execute' ? replyOf('{}') : replyOf(SELECT_ONE));
@@ -70,13 +70,13 @@ export class FakeDatabase implements Database {
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array> = [Buffer.from('all')];
   statusChanges: Partial<DatabaseStatus> = {};
 
-  execute({ reader, ...request }: WriteRequest): Promise<Reply> {
-    this.reader = reader;
+  execute({ caller, ...request }: WriteRequest): Promise<Reply> {
+    this.caller = caller;
     return this.#data({ kind: 'execute', request });
   }
 
-  query({ reader, ...request }: ReadRequest): Promise<Reply> {
-    this.reader = reader;
+  query({ caller, ...request }: ReadRequest): Promise<Reply> {
+    this.caller = caller;
     return this.#data({ kind: 'query', request });
   }
 
@@ -182,8 +182,8 @@ const STATUS: DatabaseStatus = {
   diskLow: false,
 };
 
-/** Returns a fake `Databases` that contains only the database `main`. */
-export function databasesOf(main: Database): Databases {
+/** Returns a fake `DatabaseRegistry` that contains only the database `main`. */
+export function databasesOf(main: Database): DatabaseRegistry {
   const refuse = (): Promise<never> => {
     return Promise.reject(new QuorliteError('unknown-database', 'only "main" exists'));
   };

@@ -24,7 +24,7 @@ function hold(database: FakeDatabase): {
   const before = database.onData;
   database.onData = () => {
     database.onData = before;
-    database.reader?.onDisconnect(() => {
+    database.caller?.onDisconnect(() => {
       answer.reject(new QuorliteError('invalid-request', 'left'));
       left.resolve();
     });
@@ -105,7 +105,7 @@ for (const [way, fields] of Object.entries(WAYS)) {
     await using setup = await setUp();
     let calls = 0;
     setup.database.onData = () => {
-      setup.database.reader?.onDisconnect(() => void calls++);
+      setup.database.caller?.onDisconnect(() => void calls++);
       return Promise.resolve(replyOf('{}'));
     };
     const client = await setup.connect();

@@ -1,4 +1,4 @@
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { type Admitted, type Handler, type Route, uploadOf } from './exchange.ts';
 import type { Answers } from './response.ts';
 import { runScript } from './run-script.ts';
@@ -11,7 +11,7 @@ const MAGIC = Buffer.from('SQLite format 3\0');
  * `/db/load` also accepts a SQL script, which it runs on the existing database.
  */
 export function loadRoutes(
-  databases: Databases,
+  databases: DatabaseRegistry,
   answers: Answers,
 ): Readonly<Record<string, Route>> {
   const load: Handler = async (exchange) => {

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 
-import type { Reader } from '../../base/reader.ts';
+import type { Caller } from '../../base/caller.ts';
 import type { StreamKind, StreamPort } from './answer-port.ts';
 import type { ConnectionTracker } from './connection-tracker.ts';
 
@@ -11,7 +11,7 @@ import type { ConnectionTracker } from './connection-tracker.ts';
  * A response that is written by Node's HTTP server. When it ends, the next pipelined request on its
  * connection starts.
  */
-export class NodeAnswer implements StreamPort, Reader {
+export class NodeAnswer implements StreamPort, Caller {
   isError = false;
   readonly #response: ServerResponse;
   readonly #socket: Socket;

@@ -2,7 +2,7 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 
 import { assert } from '../../base/assert.ts';
-import type { Reader } from '../../base/reader.ts';
+import type { Caller } from '../../base/caller.ts';
 import type { StreamPort } from './answer-port.ts';
 
 /**
@@ -25,7 +25,7 @@ export interface PlainAnswerOptions {
  * An HTTP response that is written directly to the socket, which is faster than using Node's HTTP
  * server. The bytes sent are the same. A small response takes a single write.
  */
-export class PlainAnswer implements StreamPort, Reader {
+export class PlainAnswer implements StreamPort, Caller {
   shouldKeepAlive = true;
   statusCode = 200;
   isError = false;

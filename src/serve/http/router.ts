@@ -2,7 +2,7 @@ import type { Access } from '../../access/access.ts';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Database } from '../../db/database.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { findDatabase } from '../find-database.ts';
 import { checkPermissions, type Gate } from '../gate.ts';
 import { reportInternal } from '../internal-error.ts';
@@ -24,7 +24,7 @@ import type { Answers } from './response.ts';
 export interface RouterOptions {
   /** Routes by path. A trailing `*` matches any suffix, as in rqlite. The longest match wins. */
   readonly routes: Readonly<Record<string, Route>>;
-  readonly databases: Databases;
+  readonly databases: DatabaseRegistry;
   readonly gate: Gate;
   readonly answers: Answers;
   readonly logger: Logger;

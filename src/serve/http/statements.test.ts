@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 
 import { QuorliteError } from '../../base/errors.ts';
-import type { Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
 import { STATEMENTS_MAX } from '../../command/limits.ts';
 import { parseStatements } from './statements.ts';
 

@@ -1,5 +1,6 @@
 import { QuorliteError } from '../../base/errors.ts';
-import type { Statement, Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
+import type { Statement } from '../../command/command.ts';
 import { STATEMENTS_MAX } from '../../command/limits.ts';
 import { checkJson } from './json-text.ts';
 import { markNumbers, sourceOf } from './number-marks.ts';

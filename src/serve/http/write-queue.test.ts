@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import { parseUser } from '../../access/user.ts';
 import { Users } from '../../access/users.ts';
+import { WaitingCaller } from '../../base/caller.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import { recordingLogger } from '../../base/logger.suite.ts';
-import { WaitingReader } from '../../base/reader.ts';
 import type { WriteQueueOptions } from '../../command/write-queue-options.ts';
 import type { WriteRequest } from '../../db/request.ts';
 import { FakeDatabase, replyOf } from './fake-database.suite.ts';
@@ -126,7 +126,7 @@ test('a failed request does not discard the other requests of its transaction', 
   };
   const queue = queueOf(database, { transaction: true, batchSize: 3 });
   const added = await Promise.all(
-    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingReader())),
+    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingCaller())),
   );
   assert.deepEqual(await Promise.all(added.map(({ written }) => written)), [null, 'no', null]);
   assert.deepEqual(committed, ['a', 'c']);
@@ -142,7 +142,7 @@ test('a full queue admits only as many waiting requests as fit', async () => {
     return Promise.resolve(replyOf(OK));
   };
   await Promise.all(
-    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingReader())),
+    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingCaller())),
   );
   await queue.close(60_000);
   assert.deepEqual(lengths, [1, 1, 1]);
@@ -151,16 +151,16 @@ test('a full queue admits only as many waiting requests as fit', async () => {
 test('a full queue limits the size of waiting requests, and drops abandoned ones', async () => {
   const database = new FakeDatabase();
   const queue = queueOf(database, { capacity: 1 });
-  await queue.add(plainStatement('a'), 60_000, new WaitingReader());
+  await queue.add(plainStatement('a'), 60_000, new WaitingCaller());
   // The queue estimates this request at 15 MB. Waiting requests are limited to 64 MiB in total, so
   // four can wait and a fifth is rejected.
   const large = [{ sql: 'b', positional: ['x'.repeat(5_000_000)], named: [] }];
-  const clients = Array.from({ length: 4 }, () => new WaitingReader());
-  const requests = [...clients, new WaitingReader()].map((client) =>
+  const clients = Array.from({ length: 4 }, () => new WaitingCaller());
+  const requests = [...clients, new WaitingCaller()].map((client) =>
     assert.rejects(queue.add(large, 60_000, client), { code: 'overloaded' }),
   );
   for (const client of clients) client.leave();
-  const later = queue.add(large, 60_000, new WaitingReader());
+  const later = queue.add(large, 60_000, new WaitingCaller());
   await Promise.all([...requests, later, queue.close(60_000)]);
   assert.equal(database.calls.length, 2);
 });
@@ -169,7 +169,7 @@ test('a queued transaction whose reply was lost is not reported as written', asy
   const database = new FakeDatabase();
   database.onData = () => Promise.reject(new QuorliteError('already-done', 'reply not kept'));
   const queue = queueOf(database, { transaction: true, batchSize: 1 });
-  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingReader());
+  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingCaller());
   assert.equal(await written, 'reply not kept');
 });
 
@@ -183,7 +183,7 @@ test('a queued request cannot end the transaction of other requests', async () =
   const queue = queueOf(database, { transaction: true, batchSize: 4 });
   const added = await Promise.all(
     ['a', "b 'begin'", 'ROLLBACK', 'c'].map((sql) =>
-      queue.add(plainStatement(sql), 60_000, new WaitingReader()),
+      queue.add(plainStatement(sql), 60_000, new WaitingCaller()),
     ),
   );
   await Promise.all(added.map(({ written }) => written));
@@ -194,7 +194,7 @@ test('a queued statement whose result was lost is not reported as successful', a
   const database = new FakeDatabase();
   database.onData = () => Promise.reject(new QuorliteError('already-done', 'reply not kept'));
   const queue = queueOf(database, { batchSize: 1 });
-  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingReader());
+  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingCaller());
   assert.equal(await written, 'reply not kept');
 });
 
@@ -213,7 +213,7 @@ test('a queued PRAGMA or temporary table does not affect other requests', async 
   ].flatMap((sql) => [[sql], inserts]);
   const queue = queueOf(database, {});
   for (const sql of expected.flat())
-    await queue.add(plainStatement(sql), 60_000, new WaitingReader());
+    await queue.add(plainStatement(sql), 60_000, new WaitingCaller());
   await queue.close(60_000);
   assert.deepEqual(batches, expected);
 });

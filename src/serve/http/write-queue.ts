@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 
+import type { Caller } from '../../base/caller.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { Reader } from '../../base/reader.ts';
 import type { Statement, Work } from '../../command/command.ts';
 import { checkWork, STATEMENTS_MAX, WORK_BYTES_MAX } from '../../command/limits.ts';
 import type { TableRights } from '../../command/table-rights.ts';
@@ -140,7 +140,7 @@ export class WriteQueue {
   async add(
     statements: readonly Statement[],
     timeoutMs: number,
-    client: Reader,
+    client: Caller,
   ): Promise<Accepted> {
     const mayStayOpen = !this.#options.transaction && statements.some(mayBegin);
     const all = mayStayOpen ? [...statements, ROLLBACK] : statements;

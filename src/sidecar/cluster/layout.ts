@@ -1,6 +1,6 @@
 // The tables of a shard: see docs/formats.md. They do not depend on the application's schema.
 
-import type { TypedValue } from '../../result/typed-reader.ts';
+import type { Value } from '../../base/value.ts';
 import { malformedRow, type Row } from '../rows/row.ts';
 
 /** The table that holds the newest version of every application row in a shard. */
@@ -27,7 +27,7 @@ export const CREATE_TABLES: readonly string[] = [
 export const ROW_WIDTH = 6;
 
 /** Decodes a row of the table `ROWS`. @throws {QuorliteError} `corrupt` */
-export function storedRow([object, key, time, hash, revision, data]: readonly TypedValue[]): Row {
+export function storedRow([object, key, time, hash, revision, data]: readonly Value[]): Row {
   if (data !== null && !(data instanceof Uint8Array)) throw malformedRow();
   return {
     object: Number(object),
@@ -39,7 +39,7 @@ export function storedRow([object, key, time, hash, revision, data]: readonly Ty
   };
 }
 
-function integerOf(value: TypedValue | undefined): bigint {
+function integerOf(value: Value | undefined): bigint {
   if (typeof value === 'bigint') return value;
   if (typeof value === 'number' && Number.isInteger(value)) return BigInt(value);
   throw malformedRow();

@@ -1,15 +1,15 @@
 import type { NodeId } from '../../base/ids.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { shardNames, STEP_MS } from './node-shards.ts';
 
 /** Returns the leader of each shard as known to this node, or null for a shard without one. */
-export async function leadersOf(databases: Databases): Promise<readonly (NodeId | null)[]> {
+export async function leadersOf(databases: DatabaseRegistry): Promise<readonly (NodeId | null)[]> {
   const shards = await Promise.all(shardNames(databases).map((name) => databases.find(name)));
   return shards.map((shard) => shard.leader()?.id ?? null);
 }
 
 /** Returns the reachable voters, sorted by id. */
-export async function candidatesOf(databases: Databases): Promise<readonly NodeId[]> {
+export async function candidatesOf(databases: DatabaseRegistry): Promise<readonly NodeId[]> {
   const nodes = await databases.main.nodes(0);
   return nodes.flatMap(({ id, voter, reachable }) => (voter && reachable ? [id] : [])).sort();
 }
@@ -19,7 +19,7 @@ export async function candidatesOf(databases: Databases): Promise<readonly NodeI
  * without that setting are assigned to the nodes round-robin. If `from` is given, only the shards
  * that node `from` currently leads are moved.
  */
-export async function spreadLeaders(databases: Databases, from?: NodeId): Promise<void> {
+export async function spreadLeaders(databases: DatabaseRegistry, from?: NodeId): Promise<void> {
   const names = shardNames(databases);
   const candidates = await candidatesOf(databases);
   const chosen = new Map(

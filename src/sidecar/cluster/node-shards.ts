@@ -3,7 +3,7 @@ import { QuorliteError } from '../../base/errors.ts';
 import { MAIN } from '../../catalog/names.ts';
 import { decodeWork } from '../../command/decode.ts';
 import type { Database } from '../../db/database.ts';
-import type { Databases } from '../../db/databases.ts';
+import type { DatabaseRegistry } from '../../db/databases.ts';
 import { NO_BOUNDS } from '../../db/request.ts';
 import type { Shards } from './shards.ts';
 
@@ -19,7 +19,7 @@ export function shardName(shard: number): string {
 }
 
 /** The names of the shards that exist, in order. */
-export function shardNames(databases: Databases): readonly string[] {
+export function shardNames(databases: DatabaseRegistry): readonly string[] {
   const known = new Set(databases.known().map(({ name }) => name));
   const names: string[] = [];
   while (known.has(shardName(names.length))) names.push(shardName(names.length));
@@ -27,7 +27,7 @@ export function shardNames(databases: Databases): readonly string[] {
 }
 
 /** Creates shards until there are `count`. Other nodes may do the same meanwhile. */
-export async function createShards(databases: Databases, count: number): Promise<void> {
+export async function createShards(databases: DatabaseRegistry, count: number): Promise<void> {
   if (shardNames(databases).length < count) await databases.list(STEP_MS);
   for (let shard = shardNames(databases).length; shard < count; shard++) {
     await databases.create(shardName(shard), STEP_MS).catch((error: unknown) => {
@@ -43,7 +43,7 @@ export async function createShards(databases: Databases, count: number): Promise
  * until there are at least `count`, and configures each to deliver its changes to `sink`.
  */
 export function nodeShards(
-  databases: Databases,
+  databases: DatabaseRegistry,
   { count, sink }: { readonly count: number; readonly sink: string | null },
 ): Shards {
   /**

@@ -1,12 +1,12 @@
 import { ByteWriter } from '../../base/bytes.ts';
 import { QuorliteError } from '../../base/errors.ts';
+import type { Value } from '../../base/value.ts';
 import { type Change, workOf } from '../../catalog/ask.ts';
 import type { HistoryPart } from '../../changes/history-files.ts';
 import { ChangesReader } from '../../changes/reader.ts';
-import type { Value } from '../../command/command.ts';
 import { encodeWork } from '../../command/encode.ts';
 import type { Reply } from '../../db/request.ts';
-import { readTyped, type TypedValue } from '../../result/typed-reader.ts';
+import { readTyped } from '../../result/typed-reader.ts';
 import { writeCell } from '../rows/cell.ts';
 import { BATCH } from '../rows/outbox.ts';
 import { type Key, malformedRow, type Row, sizeOf } from '../rows/row.ts';
@@ -157,7 +157,7 @@ export class Store {
     }
   }
 
-  async #read(shard: number, statement: Change): Promise<readonly TypedValue[]> {
+  async #read(shard: number, statement: Change): Promise<readonly Value[]> {
     return valuesOf(
       await this.#shards.query({ shard, work: encodeWork(workOf([statement], false)) }),
     );
@@ -237,8 +237,8 @@ function upsertSql(rows: number): string {
 }
 
 /** The values of the last result. @throws {QuorliteError} `sql` when a statement has failed */
-function valuesOf({ body }: Reply): readonly TypedValue[] {
-  let values: readonly TypedValue[] = [];
+function valuesOf({ body }: Reply): readonly Value[] {
+  let values: readonly Value[] = [];
   for (const result of readTyped(body, false)) {
     if (result.kind === 'error') throw new QuorliteError('sql', result.message);
     values = result.values;

@@ -6,7 +6,7 @@ import {
   SMALL_END,
   toHex,
 } from '../../base/bytes.ts';
-import type { Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
 import { TAG } from '../../result/typed-layout.ts';
 
 /**

@@ -1,5 +1,6 @@
 import { ByteReader } from '../../base/bytes.ts';
-import type { Statement, Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
+import type { Statement } from '../../command/command.ts';
 
 /** A log entry of release 0.1: the statements of one request, which every node executed. */
 export interface Command {

@@ -2,7 +2,7 @@ import { DatabaseSync, type StatementSync } from 'node:sqlite';
 
 import { decodeText } from '../../base/bytes.ts';
 import { Sfc32 } from '../../base/prng.ts';
-import type { Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
 import type { Command } from './command.ts';
 
 /** The size limit of a text, BLOB or row in release 0.1. */

@@ -1,7 +1,8 @@
 import { constants, type DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 
 import { messageOf } from '../../base/errors.ts';
-import type { Statement, Value } from '../../command/command.ts';
+import type { Value } from '../../base/value.ts';
+import type { Statement } from '../../command/command.ts';
 import { parameterNames } from '../../sql/parameters.ts';
 import { splitScript } from '../../sql/splitter.ts';
 import type { Command } from './command.ts';

@@ -9,7 +9,7 @@ import { splitChanges } from '../../changes/records.suite.ts';
 import { ChangesWriter } from '../../changes/writer.ts';
 import type { Database } from '../../db/database.ts';
 import { get, setUp } from '../http/server.suite.ts';
-import { Follower } from './follower.ts';
+import { Subscriber } from './subscriber.ts';
 
 /** Creates a fake database whose next change is a schema change at log index 7. */
 function databaseWith(changed: Promise<unknown>): Database {
@@ -18,11 +18,11 @@ function databaseWith(changed: Promise<unknown>): Database {
   writer.end();
   const [bytes = new Uint8Array()] = writer.take();
   const records = [{ index: 7, clockMs: 5, compression: 0, bytes }];
-  const changes: Database['changes'] = async ({ after, reader }) => {
+  const changes: Database['changes'] = async ({ after, caller }) => {
     await changed;
     if ((after ?? 0) < 7) return { records, through: 7 };
     return new Promise((resolve) => {
-      reader?.onDisconnect(() => {
+      caller?.onDisconnect(() => {
         resolve({ records: [], through: 7 });
       });
     });
@@ -33,21 +33,21 @@ function databaseWith(changed: Promise<unknown>): Database {
 test('a subscriber that loses read permission receives no further changes', async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   let access = FULL_ACCESS;
-  const follower = new Follower({
+  const subscriber = new Subscriber({
     database: databaseWith(promise),
     name: 'main',
     since: '',
     tables: [],
     access: () => access,
   });
-  const next = follower.next();
+  const next = subscriber.next();
   access = accessOf([{ perms: [], databases: { main: { perms: [], tables: { t: ['query'] } } } }]);
   resolve();
   await assert.rejects(next, { code: 'unauthorized', message: /the whole database/ });
   access = FULL_ACCESS;
-  assert.deepEqual((await follower.next())?.transactions[0]?.id, '7');
-  follower.leave();
-  assert.equal(await follower.next(), null);
+  assert.deepEqual((await subscriber.next())?.transactions[0]?.id, '7');
+  subscriber.leave();
+  assert.equal(await subscriber.next(), null);
 });
 
 test('GET /db/changes reports invalid requests with an HTTP status', async () => {
@@ -79,12 +79,12 @@ test('a WebSocket gets a message for each transaction', async () => {
 
 test('next() returns no resume id in the middle of a transaction', async () => {
   const database = { changes: splitChanges } as unknown as Database;
-  const follower = new Follower({
+  const subscriber = new Subscriber({
     database,
     name: 'main',
     since: '0',
     tables: [],
     access: () => FULL_ACCESS,
   });
-  for (const id of [null, null, '3']) assert.equal((await follower.next())?.id, id);
+  for (const id of [null, null, '3']) assert.equal((await subscriber.next())?.id, id);
 });

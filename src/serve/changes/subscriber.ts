@@ -1,6 +1,6 @@
 import type { Access } from '../../access/access.ts';
+import { WaitingCaller } from '../../base/caller.ts';
 import { QuorliteError } from '../../base/errors.ts';
-import { WaitingReader } from '../../base/reader.ts';
 import {
   type ChangedTransaction,
   parsePosition,
@@ -14,7 +14,7 @@ import { checkPermissions } from '../gate.ts';
 export const KEEP_ALIVE_MS = 15_000;
 
 /** A client's subscription to the changes of a database. */
-export interface Followed {
+export interface Subscription {
   readonly database: Database;
   readonly name: string;
   /**
@@ -42,16 +42,16 @@ export interface ChangeBatch {
 }
 
 /** Reads the changes of a database for one subscriber, transaction by transaction. */
-export class Follower {
-  readonly #followed: Followed;
-  readonly #reader = new WaitingReader();
+export class Subscriber {
+  readonly #followed: Subscription;
+  readonly #caller = new WaitingCaller();
   readonly #transactions: TransactionReader;
   /** The log index that the client resumed from. Earlier positions are never sent to it. */
   readonly #start: number;
   #after: number | null;
 
   /** @throws {QuorliteError} `invalid-request` if `followed.since` is malformed */
-  constructor(followed: Followed) {
+  constructor(followed: Subscription) {
     const { since, tables } = followed;
     const start = since === '' ? { index: 0, count: 0 } : parsePosition(since);
     if (start === null) {
@@ -66,7 +66,7 @@ export class Follower {
 
   /** Ends the subscription and cancels the wait of a pending `next`. */
   leave(): void {
-    this.#reader.leave();
+    this.#caller.leave();
   }
 
   /**
@@ -77,8 +77,8 @@ export class Follower {
    */
   async next(timeoutMs: number = KEEP_ALIVE_MS): Promise<ChangeBatch | null> {
     const { database, name, access } = this.#followed;
-    if (this.#reader.isGone) return null;
-    const request = { after: this.#after, timeoutMs, reader: this.#reader };
+    if (this.#caller.isGone) return null;
+    const request = { after: this.#after, timeoutMs, caller: this.#caller };
     const { records, through } = await database.changes(request);
     // The client may have lost its read permission during the wait.
     checkReadsAll(await access(), name);

@@ -21,7 +21,7 @@ const DEFER_KEYS = 'defer_foreign_keys';
  * A connection and its state. Clients share it, so their temporary tables and per-request PRAGMAs
  * are reset when each request ends.
  */
-export class Session {
+export class ConnectionState {
   readonly connection: Connection;
   readonly guard: Guard;
   readonly watch: Watch;

@@ -1,5 +1,5 @@
 /** A client that is waiting for a response. */
-export interface Reader {
+export interface Caller {
   /**
    * Registers the callback `left`, which runs when the client stops waiting. If the client has
    * already stopped, `left` runs immediately. `left` may run even after the response was sent.
@@ -7,8 +7,8 @@ export interface Reader {
   onDisconnect(left: () => void): void;
 }
 
-/** A `Reader` that keeps only the latest disconnect callback. `leave()` signals the disconnect. */
-export class WaitingReader implements Reader {
+/** A `Caller` that keeps only the latest disconnect callback. `leave()` signals the disconnect. */
+export class WaitingCaller implements Caller {
   #isGone = false;
   #left = (): void => undefined;
 
