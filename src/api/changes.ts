@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { isWorthRetry } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Value } from '../base/value.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
@@ -53,16 +54,6 @@ const WAIT_MS = 5000;
 const RETRY_TIMEOUT_MS = 60_000;
 const RETRY_MS = 200;
 
-/** Transient errors, after which a retry can succeed. */
-const TRANSIENT: ReadonlySet<string> = new Set([
-  'no-leader',
-  'not-ready',
-  'overloaded',
-  'stopping',
-  'timeout',
-  'moved',
-]);
-
 /**
  * Yields the transactions that change a database, in order, until `signal` is aborted. A second
  * signal, `closed`, reports that the database client was closed. After that, a failed request for
@@ -102,7 +93,8 @@ async function nextPart(
       return await port.changes({ after, timeoutMs: WAIT_MS, signal });
     } catch (error) {
       if (isOver()) return null;
-      const isTransient = error instanceof QuorliteError && TRANSIENT.has(error.code);
+      const isTransient =
+        isWorthRetry(error, 'soon') || (error instanceof QuorliteError && error.code === 'timeout');
       if (!isTransient || closed?.aborted === true || performance.now() > deadline) throw error;
       await delay(RETRY_MS);
     }

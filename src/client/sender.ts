@@ -1,10 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { isOutcomeUnknown, isWorthRetry } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { checkTls, type Credentials, type TlsOptions } from './credentials.ts';
 import { type Endpoint, Endpoints } from './endpoints.ts';
 import { type Answer, type Body, Connections, type ExchangeOutcome, isStream } from './exchange.ts';
-import { mayTryAgain, refusalOf } from './refusal.ts';
+import { refusalOf } from './refusal.ts';
 
 /** Options for discovering and connecting to the nodes of a cluster. */
 export interface SenderOptions extends Credentials {
@@ -132,10 +133,10 @@ export class Sender {
       if (task.isOnce !== true) task.signal?.throwIfAborted();
       const error = this.#classify(outcome, endpoint.url, task);
       if (error === null) return outcome as Answer;
-      const isLost = outcome.kind === 'lost' || error.code === 'unknown-outcome';
+      const isLost = outcome.kind === 'lost' || isOutcomeUnknown(error);
       if (isLost && task.isOnce === true) throw unknown(error);
       if (isLost && task.key !== undefined) doubt = unknown(error);
-      const isRefused = outcome.kind === 'answered' && !mayTryAgain(error);
+      const isRefused = outcome.kind === 'answered' && !isWorthRetry(error, 'soon', 'elsewhere');
       const isUsedUp = outcome.kind !== 'unsent' && isStream(task.body);
       if (isRefused || isUsedUp) throw doubt === null || CERTAIN.has(error.code) ? error : doubt;
       if (tries % this.#endpoints.size === 0) {
@@ -200,7 +201,7 @@ export class Sender {
       // saves another node from having to forward it.
       this.#endpoints.prefer(outcome.servedBy, now);
       this.#discoverSoon();
-    } else if (mayTryAgain(refusal)) this.#endpoints.rotate(url);
+    } else if (isWorthRetry(refusal, 'soon', 'elsewhere')) this.#endpoints.rotate(url);
     return refusal;
   }
 

@@ -1,6 +1,7 @@
 import { must } from '../base/assert.ts';
 import { NO_BYTES } from '../base/bytes.ts';
-import { type ErrorCode, QuorliteError } from '../base/errors.ts';
+import { decodeError } from '../base/error-table.ts';
+import { QuorliteError } from '../base/errors.ts';
 import type { Address, NodeId } from '../base/ids.ts';
 import { type OpenedNode, openNode } from '../host/open-node.ts';
 import type { Answer } from '../peer/calls.ts';
@@ -233,9 +234,9 @@ export class RaftNode implements AsyncDisposable {
         if (isUnknown) unknown = result;
         const mayRepeat = isUnknown ? key !== '' : /^not?-leader:/.test(result);
         if (!mayRepeat || clock.now() + RETRY_MS >= deadline) {
-          const [code, reason = ''] = (unknown ?? result).split(/: (.*)/s);
+          const { code, message: reason } = decodeError(unknown ?? result, 'unknown-outcome');
           const message = reason.startsWith('Cannot') ? reason : `Cannot ${what}: ${reason}`;
-          throw new QuorliteError(code as ErrorCode, message, { cause: this.#failure });
+          throw new QuorliteError(code, message, { cause: this.#failure });
         }
         await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
       }

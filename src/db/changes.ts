@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, NO_BYTES } from '../base/bytes.ts';
 import type { Caller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
+import { encodeError } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
@@ -11,7 +12,6 @@ import { moved } from '../machine/moved.ts';
 import type { Index } from '../raft/entry.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
-import { encodeError } from './forward.ts';
 import { outsideChain } from './no-data.ts';
 import type { Respond, Rpc } from './rpc.ts';
 

@@ -1,10 +1,10 @@
 import { ByteReader, ByteWriter, NO_BYTES } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
+import { decodeError, encodeError } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
-import { decodeError, encodeError } from './forward.ts';
 import type { DatabaseEngine } from './no-data.ts';
 import { errorOf, unknownOutcome } from './outcome-errors.ts';
 import type { Respond, Rpc } from './rpc.ts';

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
-import { type ErrorCode, QuorliteError } from '../base/errors.ts';
+import { QuorliteError } from '../base/errors.ts';
 import { READ_LEVELS, type ReadLevel } from '../base/read-level.ts';
 import type { Work } from '../command/command.ts';
 import { decodeWork } from '../command/decode.ts';
@@ -183,61 +183,4 @@ export function decodeForwardedReply(
   const transaction = isTransactional(request) ? reader.text() || null : null;
   const body = reader.raw(reader.left);
   return reader.failed ? null : { index, body, transaction };
-}
-
-/** Encodes an error as `code: message` for a response to another node. */
-export function encodeError(error: QuorliteError): string {
-  return `${error.code}: ${error.message}`;
-}
-
-/** The error codes accepted from other nodes. */
-const CODES = {
-  moved: true,
-  'invalid-request': true,
-  'unknown-database': true,
-  'name-taken': true,
-  'too-large': true,
-  overloaded: true,
-  forbidden: true,
-  unauthorized: true,
-  'wrong-host': true,
-  'not-leader': true,
-  'no-leader': true,
-  timeout: true,
-  'unknown-outcome': true,
-  superseded: true,
-  'already-done': true,
-  forgotten: true,
-  'not-kept': true,
-  'transaction-ended': true,
-  'stale-read': true,
-  stopping: true,
-  'not-ready': true,
-  unavailable: true,
-  membership: true,
-  'not-member': true,
-  'wrong-cluster': true,
-  'wrong-incarnation': true,
-  'wrong-version': true,
-  locked: true,
-  address: true,
-  disk: true,
-  'disk-full': true,
-  corrupt: true,
-  diverged: true,
-  'no-data': true,
-  sql: true,
-  configuration: true,
-} satisfies Record<ErrorCode, true>;
-
-/** Parses `code: message` into an error. Uses `otherwise` if the text has no known code. */
-export function decodeError(text: string, otherwise: ErrorCode): QuorliteError {
-  const colon = text.indexOf(': ');
-  const code = text.slice(0, Math.max(0, colon));
-  if (isCode(code)) return new QuorliteError(code, text.slice(colon + 2));
-  return new QuorliteError(otherwise, text);
-}
-
-function isCode(text: string): text is ErrorCode {
-  return Object.hasOwn(CODES, text);
 }

@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 
 import { must } from '../base/assert.ts';
 import { decodeText, encodeText, NO_BYTES } from '../base/bytes.ts';
+import { decodeError } from '../base/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../base/ids.ts';
 import { VERSION } from '../base/version.ts';
 import { type DatabaseLimits, DEFAULT_SETTINGS } from '../command/database-settings.ts';
@@ -26,7 +27,6 @@ import { TOPIC } from '../replica/topics.ts';
 import { Changes } from './changes.ts';
 import { Closing } from './closing.ts';
 import type { DatabaseGate } from './database-gate.ts';
-import { decodeError } from './forward.ts';
 import { isSingleSelect, NO_DATA } from './no-data.ts';
 import type { InitialFile, NodeOptions } from './node.ts';
 import { ReadService } from './read.ts';

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { NO_BYTES } from '../base/bytes.ts';
 import { WaitingCaller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
+import { decodeError, encodeError } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { Histogram } from '../base/histogram.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
@@ -16,10 +17,8 @@ import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import {
   ANSWER_MS,
-  decodeError,
   decodeForwardedRead,
   decodeForwardedReply,
-  encodeError,
   encodeForwardedRead,
   encodeForwardedReply,
 } from './forward.ts';

@@ -1,5 +1,6 @@
 import { NO_BYTES } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
+import { decodeError } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { GroupId, NodeId } from '../base/ids.ts';
 import type { Settle } from '../base/settle.ts';
@@ -20,7 +21,6 @@ import { TOPIC } from '../replica/topics.ts';
 import { type BackUp, beginBackup } from './backup.ts';
 import type { Changes, ChangesRequest } from './changes.ts';
 import type { Closing } from './closing.ts';
-import { decodeError } from './forward.ts';
 import type { GroupDatabase } from './group-database.ts';
 import { noData, outsideChain } from './no-data.ts';
 import { onlyReads } from './open-transactions.ts';

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, decodeText, encodeText, NO_BYTES } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
+import { decodeError, encodeError } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
 import type { Settle } from '../base/settle.ts';
@@ -8,7 +9,6 @@ import type { Member } from '../raft/config.ts';
 import type { ProposalOutcome } from '../replica/outcome.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
-import { decodeError, encodeError } from './forward.ts';
 import { errorOf } from './outcome-errors.ts';
 import type { NodeChecksum } from './request.ts';
 import type { Respond, Rpc } from './rpc.ts';

@@ -1,6 +1,7 @@
 import { NO_BYTES } from '../base/bytes.ts';
 import { type Caller, WaitingCaller } from '../base/caller.ts';
 import type { Clock } from '../base/clock.ts';
+import { decodeError, encodeError } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import type { NodeId } from '../base/ids.ts';
 import type { Random } from '../base/prng.ts';
@@ -16,10 +17,8 @@ import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import {
   ANSWER_MS,
-  decodeError,
   decodeForwardedReply,
   decodeForwardedWrite,
-  encodeError,
   encodeForwardedReply,
   encodeForwardedWrite,
   type ForwardedReply,

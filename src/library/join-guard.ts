@@ -1,9 +1,9 @@
 import type { Access } from '../access/access.ts';
 import type { Permission } from '../access/permission.ts';
 import type { Users } from '../access/users.ts';
+import { encodeError } from '../base/error-table.ts';
 import { QuorliteError } from '../base/errors.ts';
 import { MAIN } from '../catalog/names.ts';
-import { encodeError } from '../db/forward.ts';
 import type { JoinGuard } from '../host/participation.ts';
 
 /** Any of these permissions allows a non-voting replica to join. */

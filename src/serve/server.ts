@@ -204,7 +204,7 @@ export class HttpServer {
 
   async #stop(graceMs: number): Promise<void> {
     this.#answers.closeAfterAnswers();
-    for (const follower of this.#subscribers) follower.leave();
+    for (const subscriber of this.#subscribers) subscriber.leave();
     const { promise: closed, resolve } = Promise.withResolvers<void>();
     // Ignore the callback's error. It can only mean that the server was not listening.
     this.#server.close(() => {

@@ -1,4 +1,5 @@
 import type { Quorlite } from '../../api/quorlite.ts';
+import { isOutcomeUnknown } from '../../base/error-table.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import { connect, portTo } from '../../client/connect.ts';
 import type { Outcome } from './ledger.ts';
@@ -63,6 +64,6 @@ async function outcomeOf(write: Promise<unknown>): Promise<Outcome> {
     if (!(error instanceof QuorliteError)) throw error;
     // Every error code except `unknown-outcome` guarantees that the write had no effect. The demo
     // checks this against the database at the end.
-    return error.code === 'unknown-outcome' ? 'unknown' : 'refused';
+    return isOutcomeUnknown(error) ? 'unknown' : 'refused';
   }
 }

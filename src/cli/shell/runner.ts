@@ -1,3 +1,4 @@
+import { isOutcomeUnknown } from '../../base/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { RowSet } from './cell.ts';
 import type { Connection, RequestSettings, StatementOutcome } from './connection.ts';
@@ -129,7 +130,7 @@ function firstFailure(outcomes: readonly StatementOutcome[], expected: number): 
 function placed(error: unknown, statements: readonly PlacedStatement[]): ScriptError {
   const first = statements[0]?.line ?? 0;
   const last = statements.at(-1)?.line ?? first;
-  const unknown = error instanceof QuorliteError && error.code === 'unknown-outcome';
+  const unknown = isOutcomeUnknown(error);
   if (!unknown) return new ScriptError(first, messageOf(error));
   const which =
     statements.length === 1

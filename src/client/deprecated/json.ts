@@ -1,9 +1,10 @@
 /** Converts between the values of `QuorliteClient` and the JSON of rqlite's HTTP API. */
 
+import { knownCode } from '../../base/error-table.ts';
 import { type ErrorCode, QuorliteError } from '../../base/errors.ts';
 import { splitWithValues } from '../../sql/parameters.ts';
 import type { Answer } from '../exchange.ts';
-import { knownCode, refusalOf } from '../refusal.ts';
+import { refusalOf } from '../refusal.ts';
 import type { BindValue, Json, RowValue, StatementResult, StatementsInput } from './types.ts';
 
 /** An element of `results` in a response. */

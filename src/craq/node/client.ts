@@ -3,7 +3,8 @@ import { type ClientHttp2Session, connect, type IncomingHttpStatusHeader } from 
 import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
-import { type ErrorCode, messageOf, QuorliteError } from '../../base/errors.ts';
+import { isOutcomeUnknown, isWorthRetry } from '../../base/error-table.ts';
+import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Address } from '../../base/ids.ts';
 import { newKey } from '../../consensus/kept-results.ts';
 import { decodeJson, encodeJson } from '../formats.ts';
@@ -12,14 +13,6 @@ import type { Item } from '../operations.ts';
 import { type ChainStatus, parseError, PATH, type Request } from './protocol.ts';
 
 const RETRY_MS = 50;
-const TRANSIENT: readonly ErrorCode[] = [
-  'no-leader',
-  'not-leader',
-  'not-ready',
-  'unavailable',
-  'overloaded',
-  'unknown-outcome',
-];
 
 /** The options of a `CraqClient`. */
 export interface CraqClientOptions {
@@ -114,7 +107,7 @@ class Connection {
         return (await this.#attempt(request, signal)) as T;
       } catch (cause) {
         const error = QuorliteError.from(cause, 'address');
-        if (error.code === 'unknown-outcome') unknown = error;
+        if (isOutcomeUnknown(error)) unknown = error;
         // Prefer an earlier attempt's error, which is more informative than the timeout.
         if (last === null || !signal.aborted) last = error;
       }
@@ -122,7 +115,8 @@ class Connection {
       // duplicates. Retry with a new id, unless an earlier attempt may have been applied.
       const needsId = last.code === 'forgotten' && unknown === null;
       // Do not retry if no connection has ever succeeded, because the address is probably wrong.
-      const mayRepeat = this.#hasConnected && (needsId || TRANSIENT.includes(last.code));
+      const isPassing = isWorthRetry(last, 'soon') || last.code === 'not-leader';
+      const mayRepeat = this.#hasConnected && !this.#isClosed && (needsId || isPassing);
       if (mayRepeat) await setTimeout(RETRY_MS);
       if (needsId && request.kind === 'transact') request = { ...request, id: newKey() };
       if (mayRepeat && !signal.aborted) continue;

@@ -1,4 +1,5 @@
 import type { Access } from '../../access/access.ts';
+import { isOutcomeUnknown } from '../../base/error-table.ts';
 import { QuorliteError } from '../../base/errors.ts';
 import type { Statement } from '../../command/command.ts';
 import type { TableRights } from '../../command/table-rights.ts';
@@ -147,7 +148,7 @@ export class Stream {
     } catch (cause) {
       const isOpen = this.#transaction !== null;
       if (isOpen || statements.some(mayBegin)) this.close();
-      const isUnknown = cause instanceof QuorliteError && cause.code === 'unknown-outcome';
+      const isUnknown = isOutcomeUnknown(cause);
       if (!isUnknown || !commitNothing(statements, isOpen)) throw cause;
       const text = 'The transaction was rolled back because the leader was lost';
       throw new QuorliteError('transaction-ended', text, { cause });

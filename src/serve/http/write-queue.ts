@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 
 import type { Caller } from '../../base/caller.ts';
-import { type ErrorCode, messageOf, QuorliteError } from '../../base/errors.ts';
+import { isWorthRetry } from '../../base/error-table.ts';
+import { messageOf, QuorliteError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Statement, Work } from '../../command/command.ts';
 import { checkWork, STATEMENTS_MAX, WORK_BYTES_MAX } from '../../command/limits.ts';
@@ -43,15 +44,6 @@ const BYTES_MAX = 67_108_864;
 
 /** Maximum total size of the requests that wait for space in one queue. */
 const WAITER_BYTES_MAX = 67_108_864;
-
-/** Errors that a retry cannot fix. */
-const FINAL: ReadonlySet<ErrorCode> = new Set([
-  'invalid-request',
-  'too-large',
-  'unknown-database',
-  'already-done',
-  'forgotten',
-]);
 
 /**
  * The queue appends this statement to any request that might leave a transaction open. Otherwise,
@@ -255,8 +247,10 @@ export class WriteQueue {
         const errors = errorsOf(work.statements, body);
         return { errors, isRolledBack: work.transaction && errors.some((one) => one !== null) };
       } catch (cause) {
-        const error = QuorliteError.from(cause, 'sql');
-        if (FINAL.has(error.code)) return outcomeForAll(work, messageOf(error));
+        // The client was told that its write is queued, so an unexpected failure is retried too.
+        const error = QuorliteError.from(cause, 'not-ready');
+        if (!isWorthRetry(error, 'soon', 'elsewhere', 'later'))
+          return outcomeForAll(work, messageOf(error));
         this.#logger.warn?.('Queued writes failed; retrying', { reason: messageOf(error) });
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       }
