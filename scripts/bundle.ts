@@ -18,9 +18,10 @@ export async function bundle(): Promise<void> {
   const exported = exportedSources(manifest).flatMap(
     ({ source }) => /^src\/(.*)\.ts$/.exec(source)?.[1] ?? [],
   );
+  const entries = [...exported.map((name) => [name, name] as const), ...Object.entries(PROGRAMS)];
   await build({
     cwd: ROOT,
-    input: Object.fromEntries([...exported, ...PROGRAMS].map((name) => [name, `./src/${name}.ts`])),
+    input: Object.fromEntries(entries.map(([name, source]) => [name, `./src/${source}.ts`])),
     platform: 'neutral',
     external: [/^node:/, ...Object.keys({ ...dependencies, ...peerDependencies })],
     // The package must run on Node 22, which does not support `using` declarations.

@@ -9,7 +9,7 @@ import { type Finding, type Repository, isTest, resolveFrom } from './repository
  */
 export function checkDead(repository: Repository): Finding[] {
   const used = new Set([
-    ...PROGRAMS.map((name) => `src/${name}.ts`),
+    ...Object.values(PROGRAMS).map((name) => `src/${name}.ts`),
     ...exportedSources(readManifest(repository)).map(({ source }) => source),
     ...repository.sources.flatMap((file) =>
       file.strings

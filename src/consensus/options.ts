@@ -2,9 +2,8 @@ import { QuorliteError } from '../base/errors.ts';
 import type { Address, NodeId } from '../base/ids.ts';
 import { type Logger, silentLogger } from '../base/logger.ts';
 import { VERSION } from '../base/version.ts';
-import type { OpenNodeOptions } from '../host/open-node.ts';
+import type { OpenNodeOptions, SystemPorts } from '../host/open-node.ts';
 import { PLAIN_PARTICIPATION } from '../host/participation.ts';
-import type { SystemPorts } from '../host/system.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** The options of `RaftNode.open`. */

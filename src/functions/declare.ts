@@ -41,7 +41,7 @@ const LOAD_MS = 10_000;
  */
 export async function declareFunctions(url: string): Promise<FunctionsFile> {
   const workerData: DeclaringData = { url, module: loadModule() };
-  const worker = new Worker(programFile('functions/declaring'), { workerData });
+  const worker = new Worker(programFile('workers/functions'), { workerData });
   const ended = new AbortController();
   const late = setTimeout(() => {
     ended.abort(`the module did not load within ${LOAD_MS / 1000} s`);

@@ -29,7 +29,19 @@ import { CLUSTER_GROUP } from './node-ports.ts';
 import { type NodeStorage, openStorage } from './open-storage.ts';
 import type { Participation } from './participation.ts';
 import { SpaceWatch } from './space-watch.ts';
-import { SystemClock, type SystemPorts, SystemRandom } from './system.ts';
+import { SystemClock, SystemRandom } from './system.ts';
+
+/** Replacements for the system's clock, random numbers, file system and network. */
+export interface SystemPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  /**
+   * A custom file system. The data directory is not locked when this is set, so the caller must
+   * ensure that only one node uses it.
+   */
+  readonly disk: Disk;
+  readonly transport: TransportFactory;
+}
 
 /** How long a leader that is shutting down waits for another node to take over. */
 const HAND_OVER_MS = 2000;

@@ -2,20 +2,6 @@ import { randomFillSync } from 'node:crypto';
 
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Random } from '../base/prng.ts';
-import type { TransportFactory } from '../peer/transports.ts';
-import type { Disk } from '../storage/disk.ts';
-
-/** Replacements for the system's clock, random numbers, file system and network. */
-export interface SystemPorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  /**
-   * A custom file system. The data directory is not locked when this is set, so the caller must
-   * ensure that only one node uses it.
-   */
-  readonly disk: Disk;
-  readonly transport: TransportFactory;
-}
 
 /** The system's clocks and timers. `sim/clock.ts` is the simulated equivalent. */
 export class SystemClock implements Clock {

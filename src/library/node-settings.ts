@@ -1,8 +1,20 @@
-import type { NodeOptions } from '../db/node.ts';
+import type { HistoryPart } from '../changes/history-files.ts';
+import type { NodeOptions, RunningNode } from '../db/node.ts';
 import type { DiscoveryOptions } from '../discovery/parse.ts';
-import type { Sidecar } from '../sidecar/sidecar.ts';
+import type { Exposition } from '../serve/monitoring/exposition.ts';
 import type { PeerTlsSettings } from '../tls/settings.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+
+/** An application that runs inside a node, and adds to what the node shows. */
+export interface NodeExtension {
+  /** Returns further sections of `/status`. */
+  sections(): Readonly<Record<string, unknown>>;
+  writeMetrics(out: Exposition): void;
+  /** Rewrites the changes that subscribers and sinks get. */
+  showChanges(part: HistoryPart): Promise<HistoryPart>;
+  /** Runs until `signal` is aborted. A rejection stops the node. */
+  run(node: RunningNode, signal: AbortSignal): Promise<void>;
+}
 
 /** The settings of a node and its servers. If `http` is null, no HTTP server is started. */
 export interface NodeSettings extends Omit<
@@ -38,5 +50,5 @@ export interface NodeSettings extends Omit<
   /** Service discovery settings; null to use the `join` addresses. */
   readonly discovery: DiscoveryOptions | null;
   /** An optional sidecar that replicates an application's SQLite file through this node. */
-  readonly sidecar?: Sidecar;
+  readonly sidecar?: NodeExtension;
 }

@@ -63,7 +63,7 @@ export class ThreadedWork implements LongWork {
   }) {
     const { versions, main, directory, functions, clock, readWorkers, slots } = options;
     const common = {
-      url: programFile('machine/worker'),
+      url: programFile('workers/sql'),
       clock,
       slots,
       reportsStart: true,

@@ -3,19 +3,22 @@ import { existsSync } from 'node:fs';
 import { QuorliteError } from '../base/errors.ts';
 
 /**
- * The URL of this module, which is two levels below the package's root in both `src` and `dist`. In
- * an application's bundle it is the URL of the bundle, or undefined if that is CommonJS.
+ * The URL of this module. In an application's bundle it is the URL of the bundle, or undefined if
+ * that is CommonJS.
  */
 const HERE = import.meta.url as string | undefined;
 
-/** The modules that run as a process or a worker thread. Each is an entry point of the build. */
-export const PROGRAMS = [
-  'cli/main',
-  'functions/declaring',
-  'machine/worker',
-  'sidecar/restore-worker',
-  'sidecar/worker',
-] as const;
+/**
+ * The modules that run as a process or a worker thread: each path in `dist`, and its source in
+ * `src`. Each is an entry point of the build. Service files may name the path of the command.
+ */
+export const PROGRAMS = {
+  'cli/main': 'cli/main',
+  'workers/functions': 'functions/declaring',
+  'workers/sidecar': 'sidecar/worker',
+  'workers/sidecar-restore': 'sidecar/restore-worker',
+  'workers/sql': 'machine/worker',
+} as const;
 
 /**
  * Checks that this code runs from the installed package. A bundler copies the code, but not the
@@ -24,7 +27,7 @@ export const PROGRAMS = [
  * @throws {QuorliteError} `configuration`
  */
 export function checkPackageFiles(attempted: string): void {
-  if (HERE?.startsWith('file:') && existsSync(programFile('machine/worker'))) return;
+  if (HERE?.startsWith('file:') && existsSync(programFile('workers/sql'))) return;
   throw new QuorliteError(
     'configuration',
     `Cannot ${attempted}: the files of the quorlite package are missing, probably because its ` +
@@ -46,7 +49,7 @@ export function packageFile(path: string): URL {
  * starts the source file, unless QUORLITE_TEST_BUILT is 1. `npm test` sets that variable, because
  * the built files start faster and are what users run.
  */
-export function programFile(name: (typeof PROGRAMS)[number]): URL {
+export function programFile(name: keyof typeof PROGRAMS): URL {
   const isSource = HERE?.endsWith('.ts') && process.env['QUORLITE_TEST_BUILT'] !== '1';
-  return packageFile(isSource ? `src/${name}.ts` : `dist/${name}.js`);
+  return packageFile(isSource ? `src/${PROGRAMS[name]}.ts` : `dist/${name}.js`);
 }

@@ -17,7 +17,7 @@ export interface Restore {
  * @throws {QuorliteError} `invalid-request` if the restore fails. No rows are changed in that case.
  */
 export async function restore(workerData: Restore): Promise<void> {
-  const url = programFile('sidecar/restore-worker');
+  const url = programFile('workers/sidecar-restore');
   await once(new Worker(url, { workerData }), 'exit').catch((cause: unknown) => {
     throw new QuorliteError('invalid-request', `Cannot restore: ${messageOf(cause)}`, { cause });
   });

@@ -129,7 +129,7 @@ export class Sidecar {
     void node.entered.then(() => {
       this.#isMember = true;
     });
-    const url = programFile('sidecar/worker');
+    const url = programFile('workers/sidecar');
     const workerData: WorkerData = { ...options, port };
     const worker = new Worker(url, { workerData, transferList: [port] });
     worker.on('message', (message: WorkerMessage) => this.#onMessage(message));

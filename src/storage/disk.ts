@@ -43,3 +43,6 @@ export interface DiskFile {
   /** Closes the file once all syncs in progress have finished. */
   close(): void;
 }
+
+/** Size of a disk sector. A power failure leaves each sector fully written or unchanged. */
+export const SECTOR_BYTES = 512;

@@ -10,6 +10,7 @@ import * as fc from 'fast-check';
 
 import { decodeConfig } from '../raft/config-codec.ts';
 import { checksum } from './crc.ts';
+import { SECTOR_BYTES } from './disk.ts';
 import {
   writeChange,
   writeCheckpoint,
@@ -25,7 +26,6 @@ import {
   isBlankSector,
   readHeader,
   readPayload,
-  SECTOR_BYTES,
 } from './frame.ts';
 import { entriesFrom, markAt, writeOf } from './harness.suite.ts';
 import type { Change } from './ledger.ts';

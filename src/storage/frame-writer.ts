@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { ByteWriter } from '../base/bytes.ts';
 import { checksum } from './crc.ts';
+import { SECTOR_BYTES } from './disk.ts';
 import {
   applyMask,
   AT,
@@ -15,7 +16,6 @@ import {
   NODE_FRAME,
   PAD_BYTES_MIN,
   roundUp,
-  SECTOR_BYTES,
   writeU53,
 } from './frame.ts';
 

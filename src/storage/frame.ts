@@ -12,9 +12,7 @@
  *   mean that a write call stored only the first part of its data (scan.ts).
  */
 import { checksum } from './crc.ts';
-
-/** Size of a disk sector. A power failure leaves each sector fully written or unchanged. */
-export const SECTOR_BYTES = 512;
+import { SECTOR_BYTES } from './disk.ts';
 
 /** Size of a frame header. */
 export const FRAME_HEADER_BYTES = 64;

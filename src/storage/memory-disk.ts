@@ -1,7 +1,6 @@
 import { must } from '../base/assert.ts';
 import { QuorliteError } from '../base/errors.ts';
-import type { Disk, DiskFile, SyncDone } from './disk.ts';
-import { SECTOR_BYTES } from './frame.ts';
+import { type Disk, type DiskFile, SECTOR_BYTES, type SyncDone } from './disk.ts';
 import { MemoryFile } from './memory-file.ts';
 
 /** A disk call into which a fault can be injected. */

@@ -1,4 +1,4 @@
-import { SECTOR_BYTES } from './frame.ts';
+import { SECTOR_BYTES } from './disk.ts';
 
 /** The numbers of the sectors that have been written but not synced. */
 export type PendingSectors = ReadonlySet<number>;

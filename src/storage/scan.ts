@@ -1,4 +1,5 @@
 import { checksum } from './crc.ts';
+import { SECTOR_BYTES } from './disk.ts';
 import {
   type Frame,
   FRAME_HEADER_BYTES,
@@ -8,7 +9,6 @@ import {
   isBlank,
   isBlankSector,
   readHeader,
-  SECTOR_BYTES,
   storedPayload,
 } from './frame.ts';
 import { SEGMENT_HEADER_BYTES } from './segment.ts';
