@@ -1,6 +1,6 @@
 import { cpus, loadavg, release, totalmem } from 'node:os';
 
-import { DISK_MS_MIN, measureSyncs } from '../src/cli/bench/syncs.ts';
+import { DISK_MS_MIN, measureSyncs } from '../src/apps/cli/bench/syncs.ts';
 
 /** The machine on which the benchmark ran. */
 export interface Machine {

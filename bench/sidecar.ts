@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { formatMs, formatNumber, formatRate } from '../src/cli/bench/table.ts';
-import { openFile } from '../src/sidecar/file/install.ts';
-import { LOG } from '../src/sidecar/file/layout.ts';
-import { FileReplica } from '../src/sidecar/replica.ts';
+import { formatMs, formatNumber, formatRate } from '../src/apps/cli/bench/table.ts';
+import { openFile } from '../src/apps/sidecar/file/install.ts';
+import { LOG } from '../src/apps/sidecar/file/layout.ts';
+import { FileReplica } from '../src/apps/sidecar/replica.ts';
 import { Machines, openApp } from '../test/sidecar/machines.ts';
 import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';

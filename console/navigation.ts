@@ -1,7 +1,7 @@
 import type { FunctionComponent } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-import type { Permission } from '../src/access/permission.ts';
+import type { Permission } from '../src/cluster/users/permission.ts';
 import { Changes } from './pages/changes.tsx';
 import { Databases } from './pages/databases.tsx';
 import { Overview } from './pages/overview.tsx';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { build } from 'rolldown';
 
-import { PROGRAMS } from '../src/package/files.ts';
+import { PROGRAMS } from '../src/base/system/package-files.ts';
 import { ROOT } from './root.ts';
 import { type Manifest, exportedSources } from './tidy/manifest.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { must } from '../src/base/assert.ts';
+import { must } from '../src/base/pure/assert.ts';
 import { powerOff, scenario, SILENT_REMOVALS } from './chain/scenarios.ts';
 import { expectFinds, expectHolds, seeds } from './expect.suite.ts';
 import { planOf } from './handwritten.ts';

@@ -2,25 +2,29 @@
  * The client interface of a simulated node. It calls the production read and write paths directly,
  * without HTTP or any other client protocol.
  */
-import { must } from '../src/base/assert.ts';
-import { decodeText, encodeText } from '../src/base/bytes.ts';
-import type { Clock } from '../src/base/clock.ts';
-import { QuorliteError } from '../src/base/errors.ts';
-import { Histogram } from '../src/base/histogram.ts';
-import type { Random } from '../src/base/prng.ts';
-import type { Settle } from '../src/base/settle.ts';
-import type { RequestKey } from '../src/command/request-key.ts';
-import { NO_DATA } from '../src/db/no-data.ts';
-import type { TransactionLimits } from '../src/db/open-transactions.ts';
-import { ReadService } from '../src/db/read.ts';
-import { NO_BOUNDS } from '../src/db/request.ts';
-import { rpcOver } from '../src/db/rpc-over-calls.ts';
-import type { Rpc } from '../src/db/rpc.ts';
-import { Verification, type Verified, type VerifyRequest } from '../src/db/verify.ts';
-import { WriteService, type WrittenReply } from '../src/db/write.ts';
-import type { Calls } from '../src/peer/calls.ts';
-import type { Index, Term } from '../src/raft/entry.ts';
-import type { Replica } from '../src/replica/replica.ts';
+import { must } from '../src/base/pure/assert.ts';
+import { decodeText, encodeText } from '../src/base/pure/bytes.ts';
+import type { Clock } from '../src/base/pure/clock.ts';
+import { QuorliteError } from '../src/base/pure/errors.ts';
+import { Histogram } from '../src/base/pure/histogram.ts';
+import type { Random } from '../src/base/pure/prng.ts';
+import type { Settle } from '../src/base/pure/settle.ts';
+import { NO_DATA } from '../src/database/requests/no-data.ts';
+import type { TransactionLimits } from '../src/database/requests/open-transactions.ts';
+import { ReadService } from '../src/database/requests/read.ts';
+import { NO_BOUNDS } from '../src/database/requests/request.ts';
+import { rpcOver } from '../src/database/requests/rpc-over-calls.ts';
+import type { Rpc } from '../src/database/requests/rpc.ts';
+import {
+  Verification,
+  type Verified,
+  type VerifyRequest,
+} from '../src/database/requests/verify.ts';
+import { WriteService, type WrittenReply } from '../src/database/requests/write.ts';
+import type { Calls } from '../src/replication/peer/calls.ts';
+import type { Index, Term } from '../src/replication/raft/entry.ts';
+import type { Replica } from '../src/replication/replica/replica.ts';
+import type { RequestKey } from '../src/sqlite/request/request-key.ts';
 import { decodeExecuted, type Executions } from './executions.ts';
 import type { Level } from './history.ts';
 import type { ReadResult, MachineKind, SimulatedMachine } from './machine-kind.ts';

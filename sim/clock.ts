@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../src/base/clock.ts';
+import type { Clock, Timer } from '../src/base/pure/clock.ts';
 import type { Events } from './events.ts';
 import type { Lifetime } from './lifetime.ts';
 
@@ -38,7 +38,7 @@ export class MachineClock {
   }
 }
 
-/** The clock of one simulated process. The real implementation is in `src/host/system.ts`. */
+/** The clock of one simulated process. The real implementation is in `src/base/system/system.ts`. */
 export class SimulatedClock implements Clock {
   readonly #events: Events;
   readonly #lifetime: Lifetime;

@@ -1,6 +1,6 @@
-import type { NodeId } from '../src/base/ids.ts';
-import { CLUSTER_GROUP, FIRST_GROUP } from '../src/host/node-ports.ts';
-import type { Packet } from '../src/peer/transport.ts';
+import type { NodeId } from '../src/base/pure/ids.ts';
+import { CLUSTER_GROUP, FIRST_GROUP } from '../src/replication/host/node-ports.ts';
+import type { Packet } from '../src/replication/peer/transport.ts';
 import { SimulatedCatalog } from './chain/catalog.ts';
 import { type Coverage, type Counter, noCoverage } from './counters.ts';
 import { Events } from './events.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Disk, DiskFile } from '../src/storage/disk.ts';
+import type { Disk, DiskFile } from '../src/base/disk/disk.ts';
 import { MachineDisk } from './disk.ts';
 import { Events } from './events.ts';
 import { SECTOR_BYTES } from './inode.ts';

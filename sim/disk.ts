@@ -1,3 +1,4 @@
+import type { Disk, DiskFile, SyncDone } from '../src/base/disk/disk.ts';
 /**
  * The simulated disk. A machine's disk survives process restarts. Each process accesses it through
  * its own `Disk`, whose blocking calls advance that process's clock.
@@ -6,8 +7,7 @@
  * or a random subset. It can also lose the most recent unsynced directory changes. A process crash
  * loses nothing and makes nothing durable.
  */
-import { QuorliteError } from '../src/base/errors.ts';
-import type { Disk, DiskFile, SyncDone } from '../src/storage/disk.ts';
+import { QuorliteError } from '../src/base/pure/errors.ts';
 import type { Events } from './events.ts';
 import { Inode, SECTOR_BYTES, type TearStyle } from './inode.ts';
 import type { Lifetime } from './lifetime.ts';

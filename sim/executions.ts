@@ -1,8 +1,8 @@
-import { decodeText, encodeText } from '../src/base/bytes.ts';
-import type { QuorliteError } from '../src/base/errors.ts';
-import type { RequestKey } from '../src/command/request-key.ts';
-import type { Index, Term } from '../src/raft/entry.ts';
-import type { Finished } from '../src/replica/machine.ts';
+import { decodeText, encodeText } from '../src/base/pure/bytes.ts';
+import type { QuorliteError } from '../src/base/pure/errors.ts';
+import type { Index, Term } from '../src/replication/raft/entry.ts';
+import type { Finished } from '../src/replication/replica/machine.ts';
+import type { RequestKey } from '../src/sqlite/request/request-key.ts';
 import type { Execution, GlobalLog } from './global-log.ts';
 import type { MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Op, OpResult } from './model.ts';

@@ -1,7 +1,7 @@
-import { encodeText } from '../src/base/bytes.ts';
-import { CLUSTER_GROUP } from '../src/host/node-ports.ts';
-import type { ConfigStep } from '../src/raft/config.ts';
-import { TOPIC } from '../src/replica/topics.ts';
+import { encodeText } from '../src/base/pure/bytes.ts';
+import { CLUSTER_GROUP } from '../src/replication/host/node-ports.ts';
+import type { ConfigStep } from '../src/replication/raft/config.ts';
+import { TOPIC } from '../src/replication/replica/topics.ts';
 import type { Cluster } from './cluster.ts';
 import { damagePage, verify } from './damage.ts';
 import type { SimulatedNode } from './node.ts';

@@ -1,4 +1,4 @@
-import type { Entry, Index, Term } from '../src/raft/entry.ts';
+import type { Entry, Index, Term } from '../src/replication/raft/entry.ts';
 import { hashEntry } from './mirror.ts';
 import type { Op } from './model.ts';
 import { Violation } from './watch.ts';

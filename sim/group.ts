@@ -1,4 +1,4 @@
-import type { GroupId } from '../src/base/ids.ts';
+import type { GroupId } from '../src/base/pure/ids.ts';
 import type { SimulatedCatalog } from './chain/catalog.ts';
 import { chainInvariants } from './chain/invariants.ts';
 import type { Counter } from './counters.ts';

@@ -1,10 +1,10 @@
-import { must } from '../src/base/assert.ts';
-import type { Chain } from '../src/chain/chain.ts';
-import { ChainState } from '../src/chain/state.ts';
-import type { Raft } from '../src/raft/raft.ts';
-import { type Leader, State } from '../src/raft/state.ts';
-import { Execution } from '../src/replica/execution.ts';
-import type { Replica } from '../src/replica/replica.ts';
+import { must } from '../src/base/pure/assert.ts';
+import type { Chain } from '../src/replication/chain/chain.ts';
+import { ChainState } from '../src/replication/chain/state.ts';
+import type { Raft } from '../src/replication/raft/raft.ts';
+import { type Leader, State } from '../src/replication/raft/state.ts';
+import { Execution } from '../src/replication/replica/execution.ts';
+import type { Replica } from '../src/replication/replica/replica.ts';
 
 /**
  * Returns the private state of a Raft core, so that the simulator can set limits and inject bugs.

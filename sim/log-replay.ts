@@ -6,7 +6,7 @@
  * This check is cheap, because every response says where in the log it belongs.
  * `linearizability.ts` is an independent check that does not use the log.
  */
-import type { Index } from '../src/raft/entry.ts';
+import type { Index } from '../src/replication/raft/entry.ts';
 import type { GlobalLog } from './global-log.ts';
 import type { History, Record } from './history.ts';
 import { Model, type OpResult, sameResult } from './model.ts';

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
-import { messageOf } from '../src/base/errors.ts';
+import { messageOf } from '../src/base/pure/errors.ts';
 import { proveMutations } from './mutation-proof.ts';
 import { MUTATIONS } from './mutations.ts';
 import { parseOptions, type SimOptions, USAGE } from './options.ts';

@@ -1,5 +1,5 @@
-import type { SnapshotMark, Write } from '../src/raft/effects.ts';
-import type { Entry, HardState, Index, Position, Term } from '../src/raft/entry.ts';
+import type { SnapshotMark, Write } from '../src/replication/raft/effects.ts';
+import type { Entry, HardState, Index, Position, Term } from '../src/replication/raft/entry.ts';
 import { hashData } from './hash-data.ts';
 import { fold } from './random.ts';
 

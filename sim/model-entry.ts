@@ -1,4 +1,4 @@
-import { decodeText, encodeText } from '../src/base/bytes.ts';
+import { decodeText, encodeText } from '../src/base/pure/bytes.ts';
 import type { Changes } from './cells.ts';
 import { hashData } from './hash-data.ts';
 import { paddingOf } from './model.ts';

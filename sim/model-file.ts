@@ -3,8 +3,8 @@
  * file has a header line, then one line per page of cells. Each line has its own checksum, so the
  * other pages remain readable if one page is corrupted.
  */
-import { decodeText, encodeText } from '../src/base/bytes.ts';
-import type { Index } from '../src/raft/entry.ts';
+import { decodeText, encodeText } from '../src/base/pure/bytes.ts';
+import type { Index } from '../src/replication/raft/entry.ts';
 import { FIRST_DIGEST } from './model-entry.ts';
 import { fold, hashText } from './random.ts';
 

@@ -4,11 +4,11 @@
  * state that it must be applied to. A reader sees one committed version. After a crash, the node
  * loads the last checkpoint and replays the journal.
  */
-import { decodeText, encodeText } from '../src/base/bytes.ts';
-import { QuorliteError } from '../src/base/errors.ts';
-import type { Settle } from '../src/base/settle.ts';
-import type { Entry, Index } from '../src/raft/entry.ts';
-import type { Finished, SnapshotOutcome } from '../src/replica/machine.ts';
+import { decodeText, encodeText } from '../src/base/pure/bytes.ts';
+import { QuorliteError } from '../src/base/pure/errors.ts';
+import type { Settle } from '../src/base/pure/settle.ts';
+import type { Entry, Index } from '../src/replication/raft/entry.ts';
+import type { Finished, SnapshotOutcome } from '../src/replication/replica/machine.ts';
 import { type Changes, VersionedCells } from './cells.ts';
 import {
   type ReadResult,

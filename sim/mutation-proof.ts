@@ -1,4 +1,4 @@
-import { assert } from '../src/base/assert.ts';
+import { assert } from '../src/base/pure/assert.ts';
 import { type Mutation, MUTATIONS } from './mutations.ts';
 import { drawPlan } from './plan.ts';
 import { run } from './run.ts';

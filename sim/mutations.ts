@@ -1,15 +1,15 @@
-import type { NodeId } from '../src/base/ids.ts';
+import type { Disk } from '../src/base/disk/disk.ts';
+import type { NodeId } from '../src/base/pure/ids.ts';
 /**
  * Deliberate bugs, used to test that the simulator detects real ones. Each is enabled by name and
  * works by intercepting the inputs and outputs of the production code.
  */
-import type { NodeHost } from '../src/host/node-host.ts';
-import type { NodeJournal } from '../src/host/node-ports.ts';
-import type { PageVersions } from '../src/pages/versions.ts';
-import type { Raft } from '../src/raft/raft.ts';
-import type { Machine } from '../src/replica/machine.ts';
-import type { Replica } from '../src/replica/replica.ts';
-import type { Disk } from '../src/storage/disk.ts';
+import type { NodeHost } from '../src/replication/host/node-host.ts';
+import type { NodeJournal } from '../src/replication/host/node-ports.ts';
+import type { Raft } from '../src/replication/raft/raft.ts';
+import type { Machine } from '../src/replication/replica/machine.ts';
+import type { Replica } from '../src/replication/replica/replica.ts';
+import type { PageVersions } from '../src/sqlite/pages/versions.ts';
 import type { ClientPort } from './client-port.ts';
 import type { MachineDisk } from './disk.ts';
 import type { MachineRule } from './model-machine.ts';

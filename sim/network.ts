@@ -3,16 +3,21 @@
  * `NetworkConditions` decides which faults occur. Any packet may be delayed or blocked. Consensus
  * messages may also be lost, duplicated or reordered.
  */
-import type { Address, NodeId } from '../src/base/ids.ts';
-import { channelOf } from '../src/peer/codec.ts';
-import type { Hello, Packet, Transport, TransportEvents } from '../src/peer/transport.ts';
+import type { Address, NodeId } from '../src/base/pure/ids.ts';
+import { channelOf } from '../src/replication/peer/codec.ts';
+import type {
+  Hello,
+  Packet,
+  Transport,
+  TransportEvents,
+} from '../src/replication/peer/transport.ts';
 import type { Events } from './events.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NetworkConditions } from './network-conditions.ts';
 import { type Randomness, type Draw, STREAM, toBelow, toExponential } from './random.ts';
 import { isConsensusPacket, throughCodec } from './wire.ts';
 
-/** A connection is closed after this long without traffic (as in `peer/limits.ts`). */
+/** A connection is closed after this long without traffic (as in `replication/peer/limits.ts`). */
 const SILENCE_MS = 5000;
 
 /** The initial delay between connection attempts. */
@@ -128,7 +133,7 @@ export class Network {
   }
 }
 
-/** The transport of one simulated process. The real implementation is in `src/peer/tcp.ts`. */
+/** The transport of one simulated process. The real implementation is in `src/replication/peer/tcp.ts`. */
 export class SimulatedTransport implements Transport {
   readonly lifetime: Lifetime;
   readonly #network: Network;

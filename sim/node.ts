@@ -1,8 +1,8 @@
-import { QuorliteError } from '../src/base/errors.ts';
-import type { Address, NodeId } from '../src/base/ids.ts';
-import type { Role } from '../src/base/role.ts';
-import type { Calls } from '../src/peer/calls.ts';
-import type { Replica } from '../src/replica/replica.ts';
+import { QuorliteError } from '../src/base/pure/errors.ts';
+import type { Address, NodeId } from '../src/base/pure/ids.ts';
+import type { Role } from '../src/base/pure/role.ts';
+import type { Calls } from '../src/replication/peer/calls.ts';
+import type { Replica } from '../src/replication/replica/replica.ts';
 import type { ClientPort } from './client-port.ts';
 import { MachineClock } from './clock.ts';
 import type { Counter } from './counters.ts';

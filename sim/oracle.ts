@@ -1,4 +1,4 @@
-import type { Index } from '../src/raft/entry.ts';
+import type { Index } from '../src/replication/raft/entry.ts';
 import type { GlobalLog } from './global-log.ts';
 import { DamagedError, type SimulatedMachine } from './machine-kind.ts';
 import { Model, type Op, sameResult } from './model.ts';

@@ -1,6 +1,6 @@
-import type { NodeId } from '../src/base/ids.ts';
-import { isWitness } from '../src/host/node-ports.ts';
-import type { Replica } from '../src/replica/replica.ts';
+import type { NodeId } from '../src/base/pure/ids.ts';
+import { isWitness } from '../src/replication/host/node-ports.ts';
+import type { Replica } from '../src/replication/replica/replica.ts';
 import type { ClientPort } from './client-port.ts';
 import type { SimulatedGroup } from './group.ts';
 import type { Lifetime } from './lifetime.ts';

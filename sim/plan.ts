@@ -2,8 +2,8 @@
  * A plan lists all faults of a run. It is generated from the seed in advance, so it can be printed,
  * saved, shrunk and replayed.
  */
-import type { ChainPolicy, Protocol } from '../src/base/chain-policy.ts';
-import type { SyncMode } from '../src/storage/sync-policy.ts';
+import type { ChainPolicy, Protocol } from '../src/base/pure/chain-policy.ts';
+import type { SyncMode } from '../src/replication/journal/sync-policy.ts';
 import { drawFaults } from './plan-faults.ts';
 import { Randomness, type Draw, STREAM } from './random.ts';
 

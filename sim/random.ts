@@ -5,7 +5,7 @@
  * Removing one fault or client from a scenario therefore does not change the random numbers of the
  * others. This lets the simulator shrink a failing scenario and still reproduce the failure.
  */
-import type { Random } from '../src/base/prng.ts';
+import type { Random } from '../src/base/pure/prng.ts';
 
 /**
  * The ids of the random streams. Never change an id, or saved seeds would no longer reproduce the

@@ -3,7 +3,7 @@
  * be violated. In the liveness phase, all faults have ended. The cluster must then recover and
  * serve all clients, and all nodes must reach the same state.
  */
-import { AssertionError } from '../src/base/assert.ts';
+import { AssertionError } from '../src/base/pure/assert.ts';
 import { Cluster } from './cluster.ts';
 import type { Coverage } from './counters.ts';
 import { FaultInjector } from './fault-injector.ts';

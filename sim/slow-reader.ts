@@ -1,13 +1,13 @@
-import type { Work } from '../src/command/command.ts';
-import { MemoryFiles } from '../src/engine/memory-files.ts';
-import { loadModule } from '../src/engine/module.ts';
-import { Sqlite } from '../src/engine/sqlite.ts';
-import { Runner } from '../src/execute/runner.ts';
-import { DEFAULT_LIMITS } from '../src/execute/work.ts';
-import type { BaseFile } from '../src/pages/base-file.ts';
-import { PageReader } from '../src/pages/page-reader.ts';
-import { READER_SETTINGS } from '../src/pages/settings.ts';
-import type { PageVersions } from '../src/pages/versions.ts';
+import { Runner } from '../src/sqlite/execute/runner.ts';
+import { DEFAULT_LIMITS } from '../src/sqlite/execute/work.ts';
+import type { BaseFile } from '../src/sqlite/pages/base-file.ts';
+import { PageReader } from '../src/sqlite/pages/page-reader.ts';
+import { READER_SETTINGS } from '../src/sqlite/pages/settings.ts';
+import type { PageVersions } from '../src/sqlite/pages/versions.ts';
+import type { Work } from '../src/sqlite/request/command.ts';
+import { MemoryFiles } from '../src/sqlite/wasm/memory-files.ts';
+import { loadModule } from '../src/sqlite/wasm/module.ts';
+import { Sqlite } from '../src/sqlite/wasm/sqlite.ts';
 
 /** All slow readers share one SQLite instance, because creating one takes milliseconds. */
 const shared: { sqlite: Sqlite | null; reader: PageReader | null } = { sqlite: null, reader: null };

@@ -1,6 +1,6 @@
 /** Translates the client operations of `model.ts` to SQL, and decodes their results. */
-import { decodeText } from '../src/base/bytes.ts';
-import type { Statement, Work } from '../src/command/command.ts';
+import { decodeText } from '../src/base/pure/bytes.ts';
+import type { Statement, Work } from '../src/sqlite/request/command.ts';
 import type { Steps } from './machine-kind.ts';
 import { ACCOUNTS, BALANCE_AT_START, type Op, type OpResult, paddingOf } from './model.ts';
 

@@ -5,21 +5,21 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
-import { assert, must } from '../src/base/assert.ts';
-import type { QuorliteError } from '../src/base/errors.ts';
-import { silentLogger } from '../src/base/logger.ts';
-import type { Settle } from '../src/base/settle.ts';
-import { DEFAULT_SETTINGS } from '../src/command/database-settings.ts';
-import { loadModule } from '../src/engine/module.ts';
-import { decodeEntry, digestOf } from '../src/machine/entry.ts';
-import { failureOf } from '../src/machine/failure.ts';
-import { LongRunner } from '../src/machine/long-runner.ts';
-import type { LongRead, LongWork, LongWrite, Written } from '../src/machine/long-work.ts';
-import { DatabaseMachine } from '../src/machine/machine.ts';
-import { SharedSqlite } from '../src/machine/shared-sqlite.ts';
-import { MainFile } from '../src/pages/main-file.ts';
-import type { PageVersions } from '../src/pages/versions.ts';
-import type { Index } from '../src/raft/entry.ts';
+import { assert, must } from '../src/base/pure/assert.ts';
+import type { QuorliteError } from '../src/base/pure/errors.ts';
+import { silentLogger } from '../src/base/pure/logger.ts';
+import type { Settle } from '../src/base/pure/settle.ts';
+import { decodeEntry, digestOf } from '../src/database/state/entry.ts';
+import { failureOf } from '../src/database/state/failure.ts';
+import { LongRunner } from '../src/database/state/long-runner.ts';
+import type { LongRead, LongWork, LongWrite, Written } from '../src/database/state/long-work.ts';
+import { DatabaseMachine } from '../src/database/state/machine.ts';
+import { SharedSqlite } from '../src/database/state/shared-sqlite.ts';
+import type { Index } from '../src/replication/raft/entry.ts';
+import { MainFile } from '../src/sqlite/pages/main-file.ts';
+import type { PageVersions } from '../src/sqlite/pages/versions.ts';
+import { DEFAULT_SETTINGS } from '../src/sqlite/request/database-settings.ts';
+import { loadModule } from '../src/sqlite/wasm/module.ts';
 import {
   type ReadResult,
   DamagedError,

@@ -1,5 +1,5 @@
-import { QuorliteError } from '../src/base/errors.ts';
-import type { Disk } from '../src/storage/disk.ts';
+import type { Disk } from '../src/base/disk/disk.ts';
+import { QuorliteError } from '../src/base/pure/errors.ts';
 
 /** A completion callback. It receives the error, or null on success. */
 type Done = (error: Error | null) => void;

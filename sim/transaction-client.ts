@@ -1,7 +1,7 @@
 /** Runs operations as multi-request transactions, as an application would. */
-import { QuorliteError } from '../src/base/errors.ts';
-import type { Settle } from '../src/base/settle.ts';
-import type { OutgoingWrite, WriteService, WrittenReply } from '../src/db/write.ts';
+import { QuorliteError } from '../src/base/pure/errors.ts';
+import type { Settle } from '../src/base/pure/settle.ts';
+import type { OutgoingWrite, WriteService, WrittenReply } from '../src/database/requests/write.ts';
 import type { Steps } from './machine-kind.ts';
 import type { Op } from './model.ts';
 import { type Step, workOfStep } from './work-encoding.ts';

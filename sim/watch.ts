@@ -2,12 +2,12 @@
  * The simulation events and state that invariant checks can observe. The checks do not influence
  * the simulation, except that the first failed check ends it.
  */
-import type { NodeId } from '../src/base/ids.ts';
-import type { Forward } from '../src/chain/message.ts';
-import type { Config } from '../src/raft/config.ts';
-import type { Role, SnapshotMark, Write } from '../src/raft/effects.ts';
-import type { Entry, HardState, Index, Term } from '../src/raft/entry.ts';
-import type { Message } from '../src/raft/message.ts';
+import type { NodeId } from '../src/base/pure/ids.ts';
+import type { Forward } from '../src/replication/chain/message.ts';
+import type { Config } from '../src/replication/raft/config.ts';
+import type { Role, SnapshotMark, Write } from '../src/replication/raft/effects.ts';
+import type { Entry, HardState, Index, Term } from '../src/replication/raft/entry.ts';
+import type { Message } from '../src/replication/raft/message.ts';
 import type { GlobalLog } from './global-log.ts';
 import type { Level } from './history.ts';
 import type { LogMirror } from './mirror.ts';

@@ -1,6 +1,6 @@
-import { must } from '../src/base/assert.ts';
-import type { NodeJournal } from '../src/host/node-ports.ts';
-import type { Machine } from '../src/replica/machine.ts';
+import { must } from '../src/base/pure/assert.ts';
+import type { NodeJournal } from '../src/replication/host/node-ports.ts';
+import type { Machine } from '../src/replication/replica/machine.ts';
 import type { Executions, EntryPosition } from './executions.ts';
 import type { Participant } from './participant.ts';
 

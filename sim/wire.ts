@@ -1,10 +1,10 @@
-import { assert, must } from '../src/base/assert.ts';
-import { ByteWriter } from '../src/base/bytes.ts';
-import type { NodeId } from '../src/base/ids.ts';
-import { decodePacket, encodePacket } from '../src/peer/codec.ts';
-import { type Frame, FrameReader } from '../src/peer/frame.ts';
-import type { Packet } from '../src/peer/transport.ts';
-import { TOPIC } from '../src/replica/topics.ts';
+import { assert, must } from '../src/base/pure/assert.ts';
+import { ByteWriter } from '../src/base/pure/bytes.ts';
+import type { NodeId } from '../src/base/pure/ids.ts';
+import { decodePacket, encodePacket } from '../src/replication/peer/codec.ts';
+import { type Frame, FrameReader } from '../src/replication/peer/frame.ts';
+import type { Packet } from '../src/replication/peer/transport.ts';
+import { TOPIC } from '../src/replication/replica/topics.ts';
 
 const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 

@@ -2,7 +2,7 @@
  * Passes client operations through the production request path. Each is encoded as a `Work` request
  * whose statement holds JSON instead of SQL text.
  */
-import type { Work } from '../src/command/command.ts';
+import type { Work } from '../src/sqlite/request/command.ts';
 import type { Op } from './model.ts';
 import { hashText } from './random.ts';
 

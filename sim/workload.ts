@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../src/base/errors.ts';
+import type { ErrorCode } from '../src/base/pure/errors.ts';
 import type { Request } from './client-port.ts';
 import type { Cluster } from './cluster.ts';
 import type { SimulatedGroup } from './group.ts';

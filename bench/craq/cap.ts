@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/base/clock.ts';
+import type { Clock } from '../../src/base/pure/clock.ts';
 
 /**
  * The largest burst allowed above the rate limit, in messages. A node earns credit for such a burst

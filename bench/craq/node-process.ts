@@ -1,11 +1,11 @@
 // Runs `quorlite serve` with a rate limit and counters on HTTP requests and peer messages.
 
-import { run } from '../../src/cli/run.ts';
-import { SystemClock } from '../../src/host/system.ts';
-import { TcpTransport } from '../../src/peer/tcp.ts';
-import type { Packet } from '../../src/peer/transport.ts';
-import { TOPIC } from '../../src/replica/topics.ts';
-import { Router } from '../../src/serve/http/router.ts';
+import { run } from '../../src/apps/cli/run.ts';
+import { SystemClock } from '../../src/base/system/system.ts';
+import { TcpTransport } from '../../src/replication/peer/tcp.ts';
+import type { Packet } from '../../src/replication/peer/transport.ts';
+import { TOPIC } from '../../src/replication/replica/topics.ts';
+import { Router } from '../../src/server/http/router.ts';
 import { Cap } from './cap.ts';
 
 /**

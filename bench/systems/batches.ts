@@ -2,9 +2,9 @@ import { DatabaseSync } from 'node:sqlite';
 
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 
-import { must } from '../../src/base/assert.ts';
-import { loadService } from '../../src/grpc/proto.ts';
-import { SQL_SERVICE } from '../../src/serve/grpc/sql.ts';
+import { loadService } from '../../src/base/net/proto.ts';
+import { must } from '../../src/base/pure/assert.ts';
+import { SQL_SERVICE } from '../../src/server/grpc/sql.ts';
 import { type Cluster, findRoles, urlOf } from './cluster.ts';
 
 /** An initially empty database that commits each statement separately. */

@@ -1,5 +1,5 @@
-import { makeLocalCluster } from '../../src/cli/local-cluster.ts';
-import { describeExit, type NodeExit, type NodeProcess } from '../../src/cli/processes.ts';
+import { makeLocalCluster } from '../../src/apps/cli/local-cluster.ts';
+import { describeExit, type NodeExit, type NodeProcess } from '../../src/apps/cli/processes.ts';
 import type { Cluster, ServerNode } from './cluster.ts';
 
 /** The settings of a quorlite cluster. */

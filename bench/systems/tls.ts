@@ -1,6 +1,6 @@
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 
-import { Authority, CertificateFolder } from '../../src/tls/certificates.suite.ts';
+import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
 import type { BenchCertificate } from './quorlite.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { Permission } from '../../src/access/permission.ts';
-import type { ChainView, Protocol } from '../../src/base/chain-policy.ts';
+import type { ChainView, Protocol } from '../../src/base/pure/chain-policy.ts';
+import type { Permission } from '../../src/cluster/users/permission.ts';
 import { fetchJson } from './http.ts';
 
 /**

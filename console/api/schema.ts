@@ -1,4 +1,4 @@
-import { BUILT_IN } from '../../src/base/built-in.ts';
+import { BUILT_IN } from '../../src/base/pure/built-in.ts';
 import { ApiError } from './http.ts';
 import { select, textOf } from './sql.ts';
 

@@ -1,6 +1,6 @@
 /** Helpers that classify and adjust SQL statements before the console sends them. */
 
-import { tokensIn } from '../../src/sql/names.ts';
+import { tokensIn } from '../../src/sqlite/text/names.ts';
 
 /** Maximum number of rows that the console shows for one result. */
 export const ROWS_MAX = 1000;

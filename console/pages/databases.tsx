@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { Permission } from '../../src/access/permission.ts';
+import type { Permission } from '../../src/cluster/users/permission.ts';
 import type { PageProps } from '../state.ts';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { Card, Empty, Table } from '../ui/parts.tsx';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { ChainView } from '../../src/base/chain-policy.ts';
+import type { ChainView } from '../../src/base/pure/chain-policy.ts';
 import type { Database, Member, Status } from '../api/cluster.ts';
 import { fetchJson } from '../api/http.ts';
 import type { PageProps } from '../state.ts';

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import { BUILT_IN } from '../../src/base/built-in.ts';
+import { BUILT_IN } from '../../src/base/pure/built-in.ts';
 import { fetchSchema, type SchemaObject } from '../api/schema.ts';
 import { select, textOf } from '../api/sql.ts';
 import { quoted } from '../api/statements.ts';

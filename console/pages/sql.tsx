@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 
-import { splitScript } from '../../src/sql/splitter.ts';
+import { splitScript } from '../../src/sqlite/text/splitter.ts';
 import { fetchNames } from '../api/schema.ts';
 import { type Outcome, type Result, runScript } from '../api/sql.ts';
 import { bounded, isDestructive, ROWS_MAX } from '../api/statements.ts';

@@ -6,7 +6,7 @@ import {
   type Permission,
   PERMISSIONS,
   TABLE_PERMISSIONS,
-} from '../../src/access/permission.ts';
+} from '../../src/cluster/users/permission.ts';
 import type { Session } from '../api/cluster.ts';
 import { ApiError, fetchJson } from '../api/http.ts';
 import { Dialog, field } from '../ui/dialog.tsx';

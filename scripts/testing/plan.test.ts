@@ -9,7 +9,7 @@ const FILES = [
   'sim/disk.test.ts',
   'src/raft/raft.test.ts',
   'src/raft/raft.ts',
-  'src/storage/disk.suite.ts',
+  'src/replication/journal/disk.suite.ts',
   'test/cluster/kill.test.ts',
   'test/fault/power.test.ts',
   'test/releases/upgrade.long.test.ts',

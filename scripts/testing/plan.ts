@@ -30,7 +30,7 @@ const LONG_FILE = '.long.test.ts';
 const LONG = '--long';
 
 /** Matches the test files that use simulated time. They are CPU-heavy, but pass at any speed. */
-const SIMULATED = /^(sim\/|src\/storage\/journal-)/;
+const SIMULATED = /^(sim\/|src\/replication\/journal\/journal-)/;
 
 /**
  * Builds a test plan from command-line arguments. Arguments that start with `-` are flags. All

@@ -1,4 +1,4 @@
-import { PROGRAMS } from '../../src/package/files.ts';
+import { PROGRAMS } from '../../src/base/system/package-files.ts';
 import { exportedSources, readManifest } from './manifest.ts';
 import { type Finding, type Repository, isTest, resolveFrom } from './repository.ts';
 

@@ -1,12 +1,12 @@
-import { NO_BYTES } from '../../src/base/bytes.ts';
-import { type ChainPolicy, DEFAULT_POLICY } from '../../src/base/chain-policy.ts';
-import type { Clock } from '../../src/base/clock.ts';
-import type { Layout } from '../../src/chain/layout.ts';
-import type { Chains } from '../../src/host/chains/chains.ts';
-import type { ChainCatalog } from '../../src/host/chains/record.ts';
-import { FIRST_GROUP } from '../../src/host/node-ports.ts';
-import type { Index, Position, Term } from '../../src/raft/entry.ts';
-import type { Replica } from '../../src/replica/replica.ts';
+import { NO_BYTES } from '../../src/base/pure/bytes.ts';
+import { type ChainPolicy, DEFAULT_POLICY } from '../../src/base/pure/chain-policy.ts';
+import type { Clock } from '../../src/base/pure/clock.ts';
+import type { Layout } from '../../src/replication/chain/layout.ts';
+import type { Chains } from '../../src/replication/host/chains/chains.ts';
+import type { ChainCatalog } from '../../src/replication/host/chains/record.ts';
+import { FIRST_GROUP } from '../../src/replication/host/node-ports.ts';
+import type { Index, Position, Term } from '../../src/replication/raft/entry.ts';
+import type { Replica } from '../../src/replication/replica/replica.ts';
 import type { GlobalLog } from '../global-log.ts';
 
 /** The simulated latency of a catalog read. */

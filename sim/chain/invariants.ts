@@ -1,5 +1,5 @@
-import { type ChainNode, idsOf, isShort } from '../../src/chain/layout.ts';
-import type { Index } from '../../src/raft/entry.ts';
+import { type ChainNode, idsOf, isShort } from '../../src/replication/chain/layout.ts';
+import type { Index } from '../../src/replication/raft/entry.ts';
 import type { Participant } from '../participant.ts';
 import { type Invariant, Violation, type World } from '../watch.ts';
 import type { SimulatedCatalog } from './catalog.ts';

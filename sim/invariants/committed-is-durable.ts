@@ -1,6 +1,6 @@
-import type { NodeId } from '../../src/base/ids.ts';
-import type { Config } from '../../src/raft/config.ts';
-import type { Index } from '../../src/raft/entry.ts';
+import type { NodeId } from '../../src/base/pure/ids.ts';
+import type { Config } from '../../src/replication/raft/config.ts';
+import type { Index } from '../../src/replication/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode, type World } from '../watch.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { Config } from '../../src/raft/config.ts';
-import type { Index } from '../../src/raft/entry.ts';
+import type { Config } from '../../src/replication/raft/config.ts';
+import type { Index } from '../../src/replication/raft/entry.ts';
 import { type CoreSummary, type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**

@@ -1,6 +1,6 @@
-import type { ChainNode } from '../../src/chain/layout.ts';
-import type { Config } from '../../src/raft/config.ts';
-import type { Index } from '../../src/raft/entry.ts';
+import type { ChainNode } from '../../src/replication/chain/layout.ts';
+import type { Config } from '../../src/replication/raft/config.ts';
+import type { Index } from '../../src/replication/raft/entry.ts';
 import type { SimulatedGroup } from '../group.ts';
 import type { KeptHistory } from '../machine-kind.ts';
 import type { Participant } from '../participant.ts';

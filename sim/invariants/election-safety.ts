@@ -1,5 +1,5 @@
-import type { NodeId } from '../../src/base/ids.ts';
-import type { Term } from '../../src/raft/entry.ts';
+import type { NodeId } from '../../src/base/pure/ids.ts';
+import type { Term } from '../../src/replication/raft/entry.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
 /** I1, Election Safety (Raft figure 3): at most one leader in a term, for the whole run. */

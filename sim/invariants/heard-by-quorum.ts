@@ -1,5 +1,5 @@
-import type { NodeId } from '../../src/base/ids.ts';
-import type { Config } from '../../src/raft/config.ts';
+import type { NodeId } from '../../src/base/pure/ids.ts';
+import type { Config } from '../../src/replication/raft/config.ts';
 import { type CoreSummary, type Invariant, Violation } from '../watch.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../src/base/ids.ts';
+import type { NodeId } from '../../src/base/pure/ids.ts';
 import type { Participant } from '../participant.ts';
 import { type Invariant, Violation } from '../watch.ts';
 

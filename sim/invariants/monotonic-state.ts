@@ -1,4 +1,4 @@
-import type { HardState } from '../../src/raft/entry.ts';
+import type { HardState } from '../../src/replication/raft/entry.ts';
 import { type Invariant, Violation, type WatchedNode } from '../watch.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { Write } from '../../src/raft/effects.ts';
-import type { Message } from '../../src/raft/message.ts';
+import type { Write } from '../../src/replication/raft/effects.ts';
+import type { Message } from '../../src/replication/raft/message.ts';
 import type { RecoveredState } from '../watch.ts';
 import { type Invariant, type Restart, Violation, type WatchedNode } from '../watch.ts';
 

@@ -1,4 +1,4 @@
-import type { Index, Term } from '../../src/raft/entry.ts';
+import type { Index, Term } from '../../src/replication/raft/entry.ts';
 import { type Invariant, Violation } from '../watch.ts';
 
 /**

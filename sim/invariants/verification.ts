@@ -1,6 +1,6 @@
-import type { NodeId } from '../../src/base/ids.ts';
-import type { Verified } from '../../src/db/verify.ts';
-import type { Index } from '../../src/raft/entry.ts';
+import type { NodeId } from '../../src/base/pure/ids.ts';
+import type { Verified } from '../../src/database/requests/verify.ts';
+import type { Index } from '../../src/replication/raft/entry.ts';
 import { Violation } from '../watch.ts';
 
 /**

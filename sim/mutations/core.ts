@@ -1,5 +1,5 @@
-import type { Message } from '../../src/raft/message.ts';
-import type { Raft } from '../../src/raft/raft.ts';
+import type { Message } from '../../src/replication/raft/message.ts';
+import type { Raft } from '../../src/replication/raft/raft.ts';
 import type { Mutation } from '../mutations.ts';
 import { patchEffects } from './messages.ts';
 import { deposedLeaders, leaderCrashes, QUICK } from './triggers.ts';

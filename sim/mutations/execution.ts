@@ -1,4 +1,4 @@
-import type { Replica } from '../../src/replica/replica.ts';
+import type { Replica } from '../../src/replication/replica/replica.ts';
 import { executionOf } from '../internals.ts';
 import type { Mutation } from '../mutations.ts';
 import { leaderCrashes, QUICK } from './triggers.ts';

@@ -1,6 +1,6 @@
-import type { Effects } from '../../src/raft/effects.ts';
-import type { Message } from '../../src/raft/message.ts';
-import type { Raft } from '../../src/raft/raft.ts';
+import type { Effects } from '../../src/replication/raft/effects.ts';
+import type { Message } from '../../src/replication/raft/message.ts';
+import type { Raft } from '../../src/replication/raft/raft.ts';
 import type { Mutation } from '../mutations.ts';
 
 /** Bugs in the messages that the Raft core sends. */

@@ -1,5 +1,5 @@
-import type { ProposalOutcome } from '../../src/replica/outcome.ts';
-import type { Replica } from '../../src/replica/replica.ts';
+import type { ProposalOutcome } from '../../src/replication/replica/outcome.ts';
+import type { Replica } from '../../src/replication/replica/replica.ts';
 import type { Mutation } from '../mutations.ts';
 
 /** Bugs that give clients a wrong response. */

@@ -1,5 +1,5 @@
-import type { ConfigProposal, Raft } from '../../src/raft/raft.ts';
-import type { State } from '../../src/raft/state.ts';
+import type { ConfigProposal, Raft } from '../../src/replication/raft/raft.ts';
+import type { State } from '../../src/replication/raft/state.ts';
 import { leaderOf, withProperty, stateOf } from '../internals.ts';
 import type { Mutation } from '../mutations.ts';
 import type { Fault } from '../plan.ts';

@@ -1,4 +1,4 @@
-import type { Machine } from '../../src/replica/machine.ts';
+import type { Machine } from '../../src/replication/replica/machine.ts';
 import type { Mutation } from '../mutations.ts';
 import { deposedLeaders, QUICK, wipedFollower } from './triggers.ts';
 

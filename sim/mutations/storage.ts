@@ -1,6 +1,6 @@
-import type { NodeJournal } from '../../src/host/node-ports.ts';
-import type { Write } from '../../src/raft/effects.ts';
-import type { Disk, DiskFile } from '../../src/storage/disk.ts';
+import type { Disk, DiskFile } from '../../src/base/disk/disk.ts';
+import type { NodeJournal } from '../../src/replication/host/node-ports.ts';
+import type { Write } from '../../src/replication/raft/effects.ts';
 import type { Mutation } from '../mutations.ts';
 import type { RecoveredState } from '../watch.ts';
 import { lostWrites, failedSyncs, QUICK } from './triggers.ts';

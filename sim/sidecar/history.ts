@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { messageOf, QuorliteError } from '../../src/base/errors.ts';
-import { below, Sfc32 } from '../../src/base/prng.ts';
-import { WAITING } from '../../src/sidecar/file/layout.ts';
-import { scan, SCAN_START } from '../../src/sidecar/rows/scan.ts';
+import { WAITING } from '../../src/apps/sidecar/file/layout.ts';
+import { scan, SCAN_START } from '../../src/apps/sidecar/rows/scan.ts';
+import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
+import { below, Sfc32 } from '../../src/base/pure/prng.ts';
 import { type Site, STEPS, World } from './world.ts';
 
 const EVENTS = 500;

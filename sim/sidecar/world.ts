@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 
-import { nodeShards } from '../../src/sidecar/cluster/node-shards.ts';
-import type { Shards } from '../../src/sidecar/cluster/shards.ts';
-import { openFile } from '../../src/sidecar/file/install.ts';
-import { Replicator, type ReplicatorOptions } from '../../src/sidecar/replicator.ts';
-import { type SidecarStatus, statusOf } from '../../src/sidecar/status.ts';
+import { nodeShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
+import type { Shards } from '../../src/apps/sidecar/cluster/shards.ts';
+import { openFile } from '../../src/apps/sidecar/file/install.ts';
+import { Replicator, type ReplicatorOptions } from '../../src/apps/sidecar/replicator.ts';
+import { type SidecarStatus, statusOf } from '../../src/apps/sidecar/status.ts';
 import { TestCluster } from '../../test/cluster/nodes.ts';
 import { contentOf, rowsOf } from '../../test/sidecar/content.ts';
 

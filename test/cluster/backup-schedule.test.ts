@@ -3,8 +3,8 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { BackupSchedule } from '../../src/archive/schedule.ts';
-import { silentLogger } from '../../src/base/logger.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import { BackupSchedule } from '../../src/cluster/backups/schedule.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { test } from 'node:test';
 
-import type { Database } from '../../src/db/database.ts';
+import type { Database } from '../../src/database/requests/database.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, requireEqual, rows } from './sql.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 
-import { CatalogTable } from '../../src/catalog/records.ts';
-import { DatabaseNode } from '../../src/db/open.ts';
-import type { WriteCopy } from '../../src/host/found-on-copy.ts';
-import { NodeHost } from '../../src/host/node-host.ts';
+import { DatabaseNode } from '../../src/cluster/catalog/database-node.ts';
+import { CatalogTable } from '../../src/cluster/catalog/records.ts';
 import { open } from '../../src/index.ts';
-import type { Packet } from '../../src/peer/transport.ts';
+import type { WriteCopy } from '../../src/replication/host/groups/found-on-copy.ts';
+import { NodeHost } from '../../src/replication/host/node-host.ts';
+import type { Packet } from '../../src/replication/peer/transport.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows, workOf } from './sql.ts';
 

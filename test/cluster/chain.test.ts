@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 
-import type { ChainView } from '../../src/base/chain-policy.ts';
-import { silentLogger } from '../../src/base/logger.ts';
-import { workOf } from '../../src/catalog/ask.ts';
-import type { Database } from '../../src/db/database.ts';
-import { NO_BOUNDS, type ReadRequest } from '../../src/db/request.ts';
-import { LiveResult } from '../../src/serve/changes/live.ts';
-import { Sinks } from '../../src/sinks/sinks.ts';
+import type { ChainView } from '../../src/base/pure/chain-policy.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import { workOf } from '../../src/cluster/catalog/ask.ts';
+import { Sinks } from '../../src/cluster/sinks/sinks.ts';
+import type { Database } from '../../src/database/requests/database.ts';
+import { NO_BOUNDS, type ReadRequest } from '../../src/database/requests/request.ts';
+import { LiveResult } from '../../src/server/changes/live.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
 

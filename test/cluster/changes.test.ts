@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { silentLogger } from '../../src/base/logger.ts';
-import type { Database } from '../../src/db/database.ts';
-import { Sinks } from '../../src/sinks/sinks.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import { Sinks } from '../../src/cluster/sinks/sinks.ts';
+import type { Database } from '../../src/database/requests/database.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 

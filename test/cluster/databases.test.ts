@@ -6,11 +6,11 @@ import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
-import { QuorliteError } from '../../src/base/errors.ts';
-import { DEFAULT_SETTINGS } from '../../src/command/database-settings.ts';
-import { DatabaseGate } from '../../src/db/database-gate.ts';
-import type { Database } from '../../src/db/database.ts';
-import type { GroupDatabase } from '../../src/db/group-database.ts';
+import { QuorliteError } from '../../src/base/pure/errors.ts';
+import { DatabaseGate } from '../../src/database/requests/database-gate.ts';
+import type { Database } from '../../src/database/requests/database.ts';
+import type { GroupDatabase } from '../../src/database/requests/group-database.ts';
+import { DEFAULT_SETTINGS } from '../../src/sqlite/request/database-settings.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
 

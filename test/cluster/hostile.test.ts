@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { WORK_BYTES_MAX } from '../../src/command/limits.ts';
-import type { Database } from '../../src/db/database.ts';
-import { NO_BOUNDS } from '../../src/db/request.ts';
+import type { Database } from '../../src/database/requests/database.ts';
+import { NO_BOUNDS } from '../../src/database/requests/request.ts';
+import { WORK_BYTES_MAX } from '../../src/sqlite/request/limits.ts';
 import { TestCluster } from './nodes.ts';
 import { execute, requireEqual, type Result, rows } from './sql.ts';
 

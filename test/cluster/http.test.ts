@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { databasesOf } from '../../src/serve/http/fake-database.suite.ts';
-import { PLAIN_OPTIONS } from '../../src/serve/http/server.suite.ts';
-import { HttpServer } from '../../src/serve/server.ts';
+import { databasesOf } from '../../src/server/http/fake-database.suite.ts';
+import { PLAIN_OPTIONS } from '../../src/server/http/server.suite.ts';
+import { HttpServer } from '../../src/server/server.ts';
 import { TestCluster } from './nodes.ts';
 
 /** Sends an HTTP request to a node and returns the status and body. */

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Users } from '../../src/access/users.ts';
-import { QuorliteError } from '../../src/base/errors.ts';
-import { silentLogger } from '../../src/base/logger.ts';
-import { ManualClock } from '../../src/base/manual-clock.ts';
-import { Sfc32 } from '../../src/base/prng.ts';
-import { NodeDatabases } from '../../src/catalog/databases.ts';
-import { Departures } from '../../src/catalog/departures.ts';
-import { FollowedDatabases } from '../../src/catalog/followed.ts';
-import { INITIAL_DATABASE } from '../../src/catalog/records.ts';
-import type { Work } from '../../src/command/command.ts';
-import type { DatabaseNode } from '../../src/db/open.ts';
-import type { ReplicatedDatabase } from '../../src/db/replicated-database.ts';
-import { openEmpty } from '../../src/engine/database.suite.ts';
-import { Runner } from '../../src/execute/runner.ts';
-import { DEFAULT_LIMITS } from '../../src/execute/work.ts';
+import { QuorliteError } from '../../src/base/pure/errors.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import { ManualClock } from '../../src/base/pure/manual-clock.ts';
+import { Sfc32 } from '../../src/base/pure/prng.ts';
+import type { DatabaseNode } from '../../src/cluster/catalog/database-node.ts';
+import { NodeDatabases } from '../../src/cluster/catalog/databases.ts';
+import { Departures } from '../../src/cluster/catalog/departures.ts';
+import { FollowedDatabases } from '../../src/cluster/catalog/followed.ts';
+import { INITIAL_DATABASE } from '../../src/cluster/catalog/records.ts';
+import type { Users } from '../../src/cluster/users/users.ts';
+import type { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
+import { Runner } from '../../src/sqlite/execute/runner.ts';
+import { DEFAULT_LIMITS } from '../../src/sqlite/execute/work.ts';
+import type { Work } from '../../src/sqlite/request/command.ts';
+import { openEmpty } from '../../src/sqlite/wasm/database.suite.ts';
 
 test('create() and configure() succeed once committed, even if the catalog lags', async (t) => {
   const runner = new Runner(openEmpty(), { now: () => 0, recorder: null, version: () => 0 });

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 
-import { Departures } from '../../src/catalog/departures.ts';
-import { CatalogTable } from '../../src/catalog/records.ts';
-import { ReplicatedDatabase } from '../../src/db/replicated-database.ts';
-import { SnapshotTraffic } from '../../src/host/snapshot-traffic.ts';
+import { Departures } from '../../src/cluster/catalog/departures.ts';
+import { CatalogTable } from '../../src/cluster/catalog/records.ts';
+import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
+import { SnapshotTraffic } from '../../src/replication/host/snapshots/snapshot-traffic.ts';
 import { TestCluster, until } from './nodes.ts';
 import { timeoutAfter } from './refused-join.ts';
 import { execute, rows } from './sql.ts';

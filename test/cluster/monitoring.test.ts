@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { NodeReport } from '../../src/db/report.ts';
+import type { NodeReport } from '../../src/database/requests/report.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
 

@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { silentLogger } from '../../src/base/logger.ts';
-import { openNode } from '../../src/catalog/open.ts';
-import { findFreePorts } from '../../src/cli/ports.ts';
-import type { NodeOptions, RunningNode } from '../../src/db/node.ts';
-import type { OpenNodeOptions } from '../../src/host/open-node.ts';
-import { PLAIN_PARTICIPATION } from '../../src/host/participation.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import type { NodeOptions, RunningNode } from '../../src/cluster/catalog/node-options.ts';
+import { openNode } from '../../src/node/open-node.ts';
+import { PLAIN_PARTICIPATION } from '../../src/replication/host/membership/participation.ts';
+import type { OpenNodeOptions } from '../../src/replication/host/open-node.ts';
 
 const HOST = '127.0.0.1';
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-import { programFile } from '../../src/package/files.ts';
+import { programFile } from '../../src/base/system/package-files.ts';
 
 /** The entry point of the quorlite CLI. */
 export const MAIN: string = fileURLToPath(programFile('cli/main'));

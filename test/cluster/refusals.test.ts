@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import type { QuorliteError } from '../../src/base/errors.ts';
+import type { QuorliteError } from '../../src/base/pure/errors.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, requireEqual, rows } from './sql.ts';
 

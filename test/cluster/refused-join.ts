@@ -1,8 +1,8 @@
 import type { TestContext } from 'node:test';
 
-import { NodeHost } from '../../src/host/node-host.ts';
-import { SystemClock } from '../../src/host/system.ts';
-import type { Packet } from '../../src/peer/transport.ts';
+import { SystemClock } from '../../src/base/system/system.ts';
+import { NodeHost } from '../../src/replication/host/node-host.ts';
+import type { Packet } from '../../src/replication/peer/transport.ts';
 import type { TestOptions } from './nodes.ts';
 
 /** The longest that `timeoutAfter` waits for the expected error, so that a test cannot hang. */

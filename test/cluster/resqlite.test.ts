@@ -9,8 +9,8 @@ import { after, before, test } from 'node:test';
 
 import { status } from '@grpc/grpc-js';
 
-import { findFreePorts } from '../../src/cli/ports.ts';
-import { ResqliteClient } from '../../src/resqlite/client.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { ResqliteClient } from '../../src/apps/resqlite/client.ts';
 import { ReflectionClient } from '../grpc/reflection-client.ts';
 import { until } from './nodes.ts';
 import { Program, runProgram } from './program.ts';

@@ -9,13 +9,13 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { below, type Random, Sfc32 } from '../../src/base/prng.ts';
-import type { Work } from '../../src/command/command.ts';
-import type { Database } from '../../src/db/database.ts';
-import { NO_BOUNDS, type Reply } from '../../src/db/request.ts';
-import { SHORT_TEXT_LENGTH } from '../../src/execute/statements.ts';
-import { formatToNumber, PLAIN_FORMAT } from '../../src/result/format.ts';
-import { readTyped, type TypedResult } from '../../src/result/typed-reader.ts';
+import { below, type Random, Sfc32 } from '../../src/base/pure/prng.ts';
+import type { Database } from '../../src/database/requests/database.ts';
+import { NO_BOUNDS, type Reply } from '../../src/database/requests/request.ts';
+import { SHORT_TEXT_LENGTH } from '../../src/sqlite/execute/statements.ts';
+import type { Work } from '../../src/sqlite/request/command.ts';
+import { formatToNumber, PLAIN_FORMAT } from '../../src/sqlite/result/format.ts';
+import { readTyped, type TypedResult } from '../../src/sqlite/result/typed-reader.ts';
 import { randomTexts } from '../logic/random-sql.ts';
 import { type Answer, isError, Reference, UNSPECIFIED } from '../logic/reference.ts';
 import { TestCluster, until } from './nodes.ts';

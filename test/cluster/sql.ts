@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 
-import type { ReadLevel } from '../../src/base/read-level.ts';
-import type { Value } from '../../src/base/value.ts';
-import type { Statement, Work } from '../../src/command/command.ts';
-import type { Database } from '../../src/db/database.ts';
-import { NO_BOUNDS } from '../../src/db/request.ts';
-import { formatToNumber, PLAIN_FORMAT } from '../../src/result/format.ts';
+import type { ReadLevel } from '../../src/base/pure/read-level.ts';
+import type { Value } from '../../src/base/pure/value.ts';
+import type { Database } from '../../src/database/requests/database.ts';
+import { NO_BOUNDS } from '../../src/database/requests/request.ts';
+import type { Statement, Work } from '../../src/sqlite/request/command.ts';
+import { formatToNumber, PLAIN_FORMAT } from '../../src/sqlite/result/format.ts';
 
 const FORMAT = formatToNumber(PLAIN_FORMAT);
 

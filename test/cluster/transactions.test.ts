@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { WaitingCaller } from '../../src/base/caller.ts';
-import type { Database } from '../../src/db/database.ts';
-import { NO_BOUNDS, type WriteRequest } from '../../src/db/request.ts';
+import { WaitingCaller } from '../../src/base/pure/caller.ts';
+import type { Database } from '../../src/database/requests/database.ts';
+import { NO_BOUNDS, type WriteRequest } from '../../src/database/requests/request.ts';
 import { TestCluster } from './nodes.ts';
 import { execute, requireEqual, rows, workOf } from './sql.ts';
 

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 
-import { must } from '../../src/base/assert.ts';
-import { findFreePorts } from '../../src/cli/ports.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { must } from '../../src/base/pure/assert.ts';
 import { open, type Quorlite } from '../../src/index.ts';
-import { loadTransport, TRANSPORT_NAMES } from '../../src/peer/transports.ts';
+import { loadTransport, TRANSPORT_NAMES } from '../../src/replication/peer/transports.ts';
 import { ELECTION_TIMEOUT_MS } from './nodes.ts';
 
 const DATABASES = ['main', 'chained'];

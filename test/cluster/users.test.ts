@@ -10,9 +10,9 @@ import { promisify } from 'node:util';
 
 import { WebSocket } from 'ws';
 
-import { heal } from '../../src/cli/demo/killer.ts';
-import { type LocalCluster, makeLocalCluster } from '../../src/cli/local-cluster.ts';
-import { connect } from '../../src/client/index.ts';
+import { type LocalCluster, makeLocalCluster } from '../../src/apps/cli/local-cluster.ts';
+import { heal } from '../../src/apps/demo/killer.ts';
+import { connect } from '../../src/sdk/remote/index.ts';
 import { ELECTION_ARGS, until } from './nodes.ts';
 import { MAIN, Program, runProgram } from './program.ts';
 import { missingTmux, Terminal } from './terminal.ts';

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readdir } from 'node:fs/promises';
 import { test } from 'node:test';
 
-import { silentLogger } from '../../src/base/logger.ts';
-import { openSurvivor } from '../../src/catalog/survivor.ts';
-import { NO_BOUNDS } from '../../src/db/request.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import { openSurvivor } from '../../src/cluster/catalog/survivor.ts';
+import { NO_BOUNDS } from '../../src/database/requests/request.ts';
 import { TestCluster, until } from './nodes.ts';
 import { timeoutAfter } from './refused-join.ts';
 import { execute, requireEqual, rows, workOf } from './sql.ts';

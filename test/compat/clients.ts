@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-import type { LibsqlClient } from '../../src/libsql/index.ts';
+import type { LibsqlClient } from '../../src/sdk/libsql/index.ts';
 
 /** A common interface over the third-party clients under test. */
 export interface Client {

@@ -6,8 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 
-import { silentLogger } from '../../src/base/logger.ts';
-import { findFreePorts } from '../../src/cli/ports.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import {
   CraqClient,
   type CraqProcess,
@@ -16,8 +15,9 @@ import {
   sqliteStore,
   startCoordinator,
   startNode,
-} from '../../src/craq/index.ts';
-import { ATTEMPT_MS } from '../../src/craq/node/protocol.ts';
+} from '../../src/apps/key-value/index.ts';
+import { ATTEMPT_MS } from '../../src/apps/key-value/node/protocol.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
 import { until } from '../cluster/nodes.ts';
 import { ELECTION_MS } from '../fault/cluster.ts';
 import { shown, testOperations } from './operations.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
-import { connect, type Quorlite } from '../../src/client/index.ts';
-import { chainOf, type KeyValue, openKeyValue } from '../../src/craq/index.ts';
-import { ChainTable } from '../../src/craq/table/chain-table.ts';
+import { chainOf, type KeyValue, openKeyValue } from '../../src/apps/key-value/index.ts';
+import { ChainTable } from '../../src/apps/key-value/table/chain-table.ts';
+import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { ELECTION_MS } from '../fault/cluster.ts';
 import { LibraryCluster } from '../library/nodes.ts';

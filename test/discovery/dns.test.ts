@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { parseDiscovery } from '../../src/discovery/parse.ts';
+import { parseDiscovery } from '../../src/cluster/discovery/parse.ts';
 import { isolatedTest, run } from '../fault/isolated.ts';
 import { DnsServer, serviceRecord } from './dns-server.ts';
 

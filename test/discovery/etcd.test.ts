@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
-import { findFreePorts } from '../../src/cli/ports.ts';
-import type { Discovery } from '../../src/discovery/discovery.ts';
-import { ask } from '../../src/discovery/http.ts';
-import { parseDiscovery } from '../../src/discovery/parse.ts';
-import { nodeOf, SELF, testStore } from '../../src/discovery/store.suite.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import type { Discovery } from '../../src/cluster/discovery/discovery.ts';
+import { ask } from '../../src/cluster/discovery/http.ts';
+import { parseDiscovery } from '../../src/cluster/discovery/parse.ts';
+import { nodeOf, SELF, testStore } from '../../src/cluster/discovery/store.suite.ts';
 import { Etcd } from './etcd.ts';
 
 const { signal } = new AbortController();

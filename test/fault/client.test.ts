@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { connect, type Quorlite } from '../../src/client/index.ts';
+import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 

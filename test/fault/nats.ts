@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { findFreePorts } from '../../src/cli/ports.ts';
-import { type Connection, loadNats } from '../../src/sinks/nats-target.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { type Connection, loadNats } from '../../src/cluster/sinks/nats-target.ts';
 import { until } from '../cluster/nodes.ts';
 
 interface Message<Body> {

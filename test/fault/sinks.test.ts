@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
-import { connect } from '../../src/client/index.ts';
-import { openNats } from '../../src/sinks/nats-target.ts';
+import { openNats } from '../../src/cluster/sinks/nats-target.ts';
+import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 import { NatsServer } from './nats.ts';

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 import { status } from '@grpc/grpc-js';
 
-import { ReplicatedDatabase } from '../../src/db/replicated-database.ts';
+import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
 import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { dialog, METHOD, one } from './calls.ts';

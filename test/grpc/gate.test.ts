@@ -4,9 +4,9 @@ import { after, test } from 'node:test';
 
 import { credentials, status } from '@grpc/grpc-js';
 
-import { findFreePorts, isPortFree } from '../../src/cli/ports.ts';
+import { findFreePorts, isPortFree } from '../../src/apps/cli/ports.ts';
+import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
 import { open } from '../../src/index.ts';
-import { Authority, CertificateFolder } from '../../src/tls/certificates.suite.ts';
 import { METHOD, one } from './calls.ts';
 import { ReflectionClient } from './reflection-client.ts';
 

@@ -22,7 +22,7 @@ import {
   type ServiceDefinition,
 } from '@grpc/proto-loader';
 
-import { ByteWriter } from '../../src/base/bytes.ts';
+import { ByteWriter } from '../../src/base/pure/bytes.ts';
 
 /** A decoded message; fields that are not on the wire are missing. */
 export type Message = Readonly<Record<string, unknown>>;

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { connect } from '../../src/client/index.ts';
 import { type Quorlite, sql, StatementError } from '../../src/index.ts';
+import { connect } from '../../src/sdk/remote/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const VALUES = [

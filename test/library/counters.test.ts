@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/cli/ports.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import { until } from '../cluster/nodes.ts';
 import { PACKAGES, skip } from '../compat/clients.ts';
 
@@ -30,7 +30,7 @@ async function runCounter(name: string): Promise<void> {
   const file = join(directory, name);
   const text = program
     .replace("'quorlite'", `'${SOURCE}index.ts'`)
-    .replace("'quorlite/libsql'", `'${SOURCE}libsql/index.ts'`);
+    .replace("'quorlite/libsql'", `'${SOURCE}sdk/libsql/index.ts'`);
   await writeFile(file, text);
   // The examples listen on ports from `base + 1` to `base + 13`.
   const [base = 0] = await findFreePorts(14);

@@ -5,9 +5,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { connect } from '../../src/client/index.ts';
 import type { Quorlite } from '../../src/index.ts';
-import { toLibsql } from '../../src/libsql/index.ts';
+import { toLibsql } from '../../src/sdk/libsql/index.ts';
+import { connect } from '../../src/sdk/remote/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<void>>> = {

@@ -4,12 +4,16 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { silentLogger } from '../../src/base/logger.ts';
-import { readConfigFile } from '../../src/cli/options/file.ts';
-import { type OptionSources, resolveOptions, variableName } from '../../src/cli/options/table.ts';
-import { serveOptions } from '../../src/cli/serve/options.ts';
-import { FLAGS, settingsOf } from '../../src/cli/serve/serve.ts';
-import { checkSettings } from '../../src/library/check.ts';
+import { readConfigFile } from '../../src/apps/cli/options/file.ts';
+import {
+  type OptionSources,
+  resolveOptions,
+  variableName,
+} from '../../src/apps/cli/options/table.ts';
+import { serveOptions } from '../../src/apps/cli/serve/options.ts';
+import { FLAGS, settingsOf } from '../../src/apps/cli/serve/serve.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import { checkSettings } from '../../src/node/check.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const envPrefix = 'QUORLITE_';

@@ -7,12 +7,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 
-import * as client from '../../src/client/index.ts';
 import * as quorlite from '../../src/index.ts';
-import { toLibsql } from '../../src/libsql/index.ts';
+import { toLibsql } from '../../src/sdk/libsql/index.ts';
+import * as client from '../../src/sdk/remote/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
-const FOLDERS = ['src/api', 'src/libsql', 'src/library', 'src/client'];
+const FOLDERS = ['src/sdk/api', 'src/sdk/libsql', 'src/node', 'src/sdk/remote'];
 
 /** A token valid on every node. Clients need it once an example has created users. */
 const TOKEN = 'secret';
@@ -23,7 +23,7 @@ const TABLE = `
   INSERT INTO city (name) VALUES ('Oslo')`;
 
 interface Example {
-  /** The example's location, such as `src/api/queries.ts:50`. */
+  /** The example's location, such as `src/sdk/api/queries.ts:50`. */
   readonly place: string;
   readonly code: string;
 }
@@ -66,7 +66,7 @@ test('examples are found in the sources', () => {
 });
 
 /** Whether an example needs an embedded node, and so cannot run on a remote client. */
-const isLocal = ({ place }: Example): boolean => place.startsWith('src/library');
+const isLocal = ({ place }: Example): boolean => place.startsWith('src/node');
 
 for (const [{ place, code }, isRemote] of examples.flatMap((example) => [
   [example, false] as const,

@@ -8,7 +8,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
-import { SystemClock } from '../../src/host/system.ts';
+import { SystemClock } from '../../src/base/system/system.ts';
 import { open } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from './nodes.ts';

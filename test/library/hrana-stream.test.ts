@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Condition } from '../../src/command/command.ts';
-import type { ReadRequest } from '../../src/db/request.ts';
-import { Client } from '../../src/execute/client.suite.ts';
-import { DEFAULT_LIMITS } from '../../src/execute/work.ts';
-import { Stream, type StreamOptions } from '../../src/serve/hrana/stream.ts';
+import type { ReadRequest } from '../../src/database/requests/request.ts';
+import { Stream, type StreamOptions } from '../../src/server/hrana/stream.ts';
+import { Client } from '../../src/sqlite/execute/client.suite.ts';
+import { DEFAULT_LIMITS } from '../../src/sqlite/execute/work.ts';
+import type { Condition } from '../../src/sqlite/request/command.ts';
 
 type Step = readonly [sql: string, condition?: Condition];
 

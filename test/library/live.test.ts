@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { connect } from '../../src/client/index.ts';
 import type { LiveChange, Quorlite } from '../../src/index.ts';
+import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from './nodes.ts';
 

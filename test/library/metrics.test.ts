@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 
-import { findFreePorts } from '../../src/cli/ports.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import { open } from '../../src/index.ts';
 
 const ROOT = new URL('../../', import.meta.url);

@@ -14,9 +14,9 @@ import {
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-base';
 
-import { findFreePorts } from '../../src/cli/ports.ts';
-import { connect } from '../../src/client/index.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import { open } from '../../src/index.ts';
+import { connect } from '../../src/sdk/remote/index.ts';
 
 const exporter = new InMemorySpanExporter();
 const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { connect, type Quorlite } from '../../src/client/index.ts';
+import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
 /** User names with characters that are special in URLs. */

@@ -3,7 +3,7 @@
  * recur under different schemas, and about a third of the statements fail.
  */
 
-import { below, type Random } from '../../src/base/prng.ts';
+import { below, type Random } from '../../src/base/pure/prng.ts';
 
 /**
  * Each rule lists its alternatives; repeating one makes it more likely. `<name>` stands for an

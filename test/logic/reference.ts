@@ -6,7 +6,7 @@
 
 import { DatabaseSync } from 'node:sqlite';
 
-import { namesOfCode } from '../../src/result/result-codes.ts';
+import { namesOfCode } from '../../src/sqlite/result/result-codes.ts';
 
 /** The result of one SQL text. A field that SQLite leaves unspecified is absent. */
 export type Answer =

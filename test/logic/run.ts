@@ -10,7 +10,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import type { Database } from '../../src/db/database.ts';
+import type { Database } from '../../src/database/requests/database.ts';
 import { TestCluster } from '../cluster/nodes.ts';
 import { execute, read, type Result } from '../cluster/sql.ts';
 import { type LogicQuery, parseRecords } from './records.ts';

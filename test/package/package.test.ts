@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { build } from 'rolldown';
 
 import { ROOT } from '../../scripts/root.ts';
-import { VERSION } from '../../src/base/version.ts';
+import { VERSION } from '../../src/base/pure/version.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { Installed, run } from './installed.ts';
 
@@ -37,9 +37,12 @@ const OPENS = `import { open } from 'quorlite';
 
 const REMEDY = /^configuration .*bundle.*--external:quorlite/;
 
-/** The layers whose types an application must not load. */
-const INTERNAL =
-  /quorlite\/dist\/(?:engine|pages|execute|machine|replica|db|catalog|serve|trace|sidecar)\/.*/g;
+/** The folders whose types an application must not load. */
+const INTERNAL = new RegExp(
+  'quorlite/dist/(?:sqlite/(?:wasm|pages|execute)|database/(?:state|requests)|replication/replica|' +
+    'cluster/catalog|server|base/system/tracer|apps/sidecar)[/.].*',
+  'g',
+);
 
 test('An installation from Git has the same files as the tarball', async () => {
   const [packed, fromGit] = [await installed.pack(), join(modules, 'quorlite')];

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { runHistory } from '../../sim/sidecar/history.ts';
-import { Merge } from '../../src/sidecar/rows/merge.ts';
-import { Table } from '../../src/sidecar/rows/table.ts';
+import { Merge } from '../../src/apps/sidecar/rows/merge.ts';
+import { Table } from '../../src/apps/sidecar/rows/table.ts';
 
 async function runSeeds(): Promise<ReadonlySet<string>> {
   const met = new Set<string>();

@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { World } from '../../sim/sidecar/world.ts';
-import { QuorliteError } from '../../src/base/errors.ts';
-import { Store } from '../../src/sidecar/cluster/store.ts';
+import { Store } from '../../src/apps/sidecar/cluster/store.ts';
+import { QuorliteError } from '../../src/base/pure/errors.ts';
 import { series, TABLE, UNIQUE } from './sql.ts';
 
 test('K1: (M1) a row goes to the same shard from every node', async () => {

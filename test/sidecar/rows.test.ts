@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { World } from '../../sim/sidecar/world.ts';
-import { createShards } from '../../src/sidecar/cluster/node-shards.ts';
-import { cleanUp } from '../../src/sidecar/file/install.ts';
+import { createShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
+import { cleanUp } from '../../src/apps/sidecar/file/install.ts';
 import { series, TABLE, UNIQUE } from './sql.ts';
 
 const ODD = [

@@ -3,8 +3,8 @@ import { backup, DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { type Site, World } from '../../sim/sidecar/world.ts';
-import type { Keep } from '../../src/sidecar/file/layout.ts';
-import { requestResume } from '../../src/sidecar/resume.ts';
+import type { Keep } from '../../src/apps/sidecar/file/layout.ts';
+import { requestResume } from '../../src/apps/sidecar/resume.ts';
 import { TABLE } from './sql.ts';
 
 const START = `${TABLE} INSERT INTO t VALUES (1, 'a'), (2, 'b'); CREATE INDEX i ON t (v);`;

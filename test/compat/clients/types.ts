@@ -4,7 +4,7 @@ import type { Client, LibsqlError as OriginalError } from '@libsql/client';
 import { LibsqlDialect } from '@libsql/kysely-libsql';
 import { drizzle } from 'drizzle-orm/libsql';
 
-import { type LibsqlClient, LibsqlError } from '../../../src/libsql/index.ts';
+import { type LibsqlClient, LibsqlError } from '../../../src/sdk/libsql/index.ts';
 
 export const asClient = (client: LibsqlClient): Client => client;
 export const asError = (error: LibsqlError): OriginalError => error;

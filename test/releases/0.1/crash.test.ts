@@ -6,12 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 
-import { QuorliteError } from '../../../src/base/errors.ts';
-import { Sfc32 } from '../../../src/base/prng.ts';
-import { SystemClock } from '../../../src/host/system.ts';
-import { type DiskFault, MemoryDisk } from '../../../src/storage/memory-disk.ts';
-import { convert, type ConvertOptions } from '../../../src/upgrade/convert.ts';
-import { replay } from '../../../src/upgrade/replay/replay.ts';
+import { type DiskFault, MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { Sfc32 } from '../../../src/base/pure/prng.ts';
+import { SystemClock } from '../../../src/base/system/system.ts';
+import { convert, type ConvertOptions } from '../../../src/node/upgrade/convert.ts';
+import { replay } from '../../../src/node/upgrade/replay/replay.ts';
 import { unpack } from '../pack.ts';
 import { keptPath, releaseOf } from '../releases.ts';
 

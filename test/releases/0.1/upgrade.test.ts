@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, test } from 'node:test';
 
-import { silentLogger } from '../../../src/base/logger.ts';
-import { openSurvivor } from '../../../src/catalog/survivor.ts';
-import { findFreePorts } from '../../../src/cli/ports.ts';
-import { beginUpgrade } from '../../../src/upgrade/index.ts';
+import { findFreePorts } from '../../../src/apps/cli/ports.ts';
+import { silentLogger } from '../../../src/base/pure/logger.ts';
+import { openSurvivor } from '../../../src/cluster/catalog/survivor.ts';
+import { beginUpgrade } from '../../../src/node/upgrade/index.ts';
 import { TestCluster, until } from '../../cluster/nodes.ts';
 import { Program, runProgram } from '../../cluster/program.ts';
 import { execute, requireEqual, rows } from '../../cluster/sql.ts';

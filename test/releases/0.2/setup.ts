@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 
-import type * as client from '../../../src/client/index.ts';
-import type * as craq from '../../../src/craq/index.ts';
+import type * as craq from '../../../src/apps/key-value/index.ts';
+import type * as client from '../../../src/sdk/remote/index.ts';
 import type { Program } from '../../cluster/program.ts';
 import { unpack } from '../pack.ts';
 import { address, Site } from '../site.ts';

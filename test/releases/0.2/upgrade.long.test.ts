@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 
 import { checkout, MissingCommitError } from '../../../scripts/release/checkout.ts';
 import { ROOT } from '../../../scripts/root.ts';
-import type * as client from '../../../src/client/index.ts';
+import type * as client from '../../../src/sdk/remote/index.ts';
 import { until } from '../../cluster/nodes.ts';
 import { MAIN, runProgram } from '../../cluster/program.ts';
 import { FaultCluster, stableSpecs } from '../../fault/cluster.ts';

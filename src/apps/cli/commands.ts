@@ -1,0 +1,197 @@
+import type { Command } from 'commander';
+
+import { addCraqCommands } from '../compat/craq/commands.ts';
+import { addResqliteCommand } from '../compat/resqlite/command.ts';
+import { addRqliteCommand } from '../compat/rqlite/command.ts';
+import { addRqlitedCommand } from '../compat/rqlited/command.ts';
+import { addBenchCommand } from './bench/command.ts';
+import { addCommand } from './command.ts';
+import { addDatabaseCommands } from './database/commands.ts';
+import { addDoctorCommands } from './doctor/commands.ts';
+import {
+  backupOptions,
+  demoOptions,
+  devOptions,
+  loadOptions,
+  recoverOptions,
+  shellOptions,
+  tailOptions,
+  verifyOptions,
+} from './options.ts';
+import { serveOptions } from './serve/options.ts';
+import { addSidecarCommands } from './sidecar/commands.ts';
+import { addUserCommands } from './user/commands.ts';
+
+const URL_ARGUMENT = {
+  name: '[url]',
+  about: 'comma-separated node URLs (default: http://127.0.0.1:4001)',
+} as const;
+
+/** Adds all commands. Each implementation is imported only when it runs, to keep startup fast. */
+export function addCommands(program: Command, onExit: (code: number) => void): void {
+  addServers(program, onExit);
+  addSidecarCommands(program, onExit);
+  addClients(program, onExit);
+  addObservers(program, onExit);
+  addBenchCommand(program, URL_ARGUMENT, onExit);
+  addDoctorCommands(program, URL_ARGUMENT, onExit);
+  addDatabaseCommands(program, onExit);
+  addUserCommands(program, onExit);
+}
+
+function addServers(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'serve',
+      summary: 'Run one node.',
+      notes:
+        'To create a three-node cluster, give each node its own --id and addresses. Start each\n' +
+        'with --bootstrap-expect 3, and list the peer addresses of all three in --join.\n' +
+        'On SIGTERM, the node transfers leadership and shuts down cleanly.\n',
+      argument: null,
+      options: serveOptions,
+      envPrefix: 'QUORLITE_',
+      run: async (options) => (await import('./serve/serve.ts')).serve(options),
+    },
+    onExit,
+  );
+  addRqlitedCommand(program, onExit);
+  addResqliteCommand(program, onExit);
+  addCraqCommands(program, onExit);
+  addCommand(
+    program,
+    {
+      name: 'dev',
+      summary: 'Run a cluster on this machine, in one terminal.',
+      notes: 'Ctrl-C stops all nodes. Data is kept until you delete the data directory.\n',
+      argument: null,
+      options: devOptions,
+      envPrefix: 'QUORLITE_DEV_',
+      run: async (options) => (await import('./dev/dev.ts')).dev(options),
+    },
+    onExit,
+  );
+  addCommand(
+    program,
+    {
+      name: 'demo',
+      summary: 'Kill nodes while clients write, and check that no write is lost.',
+      notes:
+        'The demo starts its own cluster and kills only nodes of that cluster. It exits with\n' +
+        'status 1 if an acknowledged write is missing or duplicated, or if the nodes end up\n' +
+        'with different data.\n',
+      argument: null,
+      options: demoOptions,
+      envPrefix: 'QUORLITE_DEMO_',
+      run: async (options) => (await import('../demo/demo.ts')).demo(options),
+    },
+    onExit,
+  );
+  addCommand(
+    program,
+    {
+      name: 'recover',
+      summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
+      notes:
+        'Stop all surviving nodes and run this command on each. The command shows the last Raft\n' +
+        'log entry of each database, and changes nothing until you confirm. Confirm only on the\n' +
+        'node with the newest entries. Then empty the data directories of the other nodes, and\n' +
+        'have those nodes join the recovered node.\n',
+      argument: null,
+      options: recoverOptions,
+      envPrefix: 'QUORLITE_RECOVER_',
+      run: async (options) => (await import('./recover/recover.ts')).recover(options),
+    },
+    onExit,
+  );
+}
+
+function addClients(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'shell',
+      summary: 'Run SQL interactively or from a file.',
+      notes:
+        'The shell also reads scripts from stdin. At the first error in a script, it prints the\n' +
+        'line number and exits with status 1. Type .help in the shell to list its commands.\n',
+      argument: URL_ARGUMENT,
+      options: shellOptions,
+      envPrefix: 'QUORLITE_SHELL_',
+      run: async (options, url) => (await import('../shell/shell.ts')).shell(options, url),
+    },
+    onExit,
+  );
+  addRqliteCommand(program, onExit);
+  addCommand(
+    program,
+    {
+      name: 'backup',
+      summary: 'Save a consistent copy of a database to a file.',
+      notes:
+        'The file appears only when it is complete, and replaces any file of the same name.\n' +
+        'Clients can keep using the database during the backup.\n',
+      argument: {
+        name: '[file]',
+        about: 'output file, or - for stdout (default if stdout is piped)',
+      },
+      options: backupOptions,
+      envPrefix: 'QUORLITE_BACKUP_',
+      run: async (options, file) => (await import('./backup/backup.ts')).backup(options, file),
+    },
+    onExit,
+  );
+  addCommand(
+    program,
+    {
+      name: 'load',
+      summary: 'Load a SQLite file, or a file of SQL, into a database.',
+      notes:
+        'A SQLite file is first uploaded in full and checked. It then replaces the database.\n' +
+        'SQL, such as a dump, runs as one transaction: any error rolls all of it back.\n',
+      argument: {
+        name: '[file]',
+        about: 'input file, or - for stdin (default if stdin is piped)',
+      },
+      options: loadOptions,
+      envPrefix: 'QUORLITE_LOAD_',
+      run: async (options, file) => (await import('./load/load.ts')).load(options, file),
+    },
+    onExit,
+  );
+}
+
+function addObservers(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'tail',
+      summary: 'Print row changes as they are committed.',
+      notes:
+        'Prints one line of JSON per transaction. Enable change capture first:\n' +
+        'quorlite database set NAME --changes on\n',
+      argument: URL_ARGUMENT,
+      options: tailOptions,
+      envPrefix: 'QUORLITE_TAIL_',
+      run: async (options, url) => (await import('./tail/tail.ts')).tail(options, url),
+    },
+    onExit,
+  );
+  addCommand(
+    program,
+    {
+      name: 'verify',
+      summary: 'Check that all nodes have the same data at the same log index.',
+      notes:
+        'Compares hashes of the changes that each node has applied, which is fast.\n' +
+        'With --full, each node also reads and hashes its whole database.\n' +
+        'Exits with status 1 if a node has different data or does not answer.\n',
+      argument: URL_ARGUMENT,
+      options: verifyOptions,
+      envPrefix: 'QUORLITE_VERIFY_',
+      run: async (options, url) => (await import('./verify/verify.ts')).verify(options, url),
+    },
+    onExit,
+  );
+}

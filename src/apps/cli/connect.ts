@@ -1,0 +1,92 @@
+import { readFileSync } from 'node:fs';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { portTo } from '../../sdk/remote/connect.ts';
+import type { TlsOptions } from '../../sdk/remote/credentials.ts';
+import type { HttpPort } from '../../sdk/remote/http-port.ts';
+import type { AccessOptions } from './options/access.ts';
+import { askPassword } from './password.ts';
+
+/** The node to connect to when no URL is given. */
+const DEFAULT_ADDRESS = '127.0.0.1:4001';
+
+/** Timeout for the initial check that a node is reachable. */
+const REACH_MS = 2000;
+
+/** The nodes to connect to, and the credentials to use. */
+export interface Destination extends AccessOptions {
+  /** Comma-separated node URLs; null means `DEFAULT_ADDRESS`. */
+  readonly url: string | null;
+  /** Whether to discover the other nodes of the cluster. Default true. */
+  readonly discover?: boolean;
+}
+
+/**
+ * Connects to a database on the nodes that the user specified.
+ *
+ * The client normally retries until a call times out. To report a wrong address or certificate
+ * immediately, this function first checks that at least one node is reachable.
+ *
+ * @throws {QuorliteError} `address` if no node is reachable; `configuration` for an unreadable file
+ */
+export async function connectTo(destination: Destination, database = 'main'): Promise<HttpPort> {
+  const { url, token, user, discover = true } = destination;
+  const nodes = (url ?? DEFAULT_ADDRESS)
+    .split(',')
+    .map((node) => node.trim())
+    .filter((node) => node !== '');
+  const tls = tlsOf(destination);
+  const password = user === null ? undefined : (user.password ?? (await askPassword(user.user)));
+  const credentials = { token: token ?? undefined, user: user?.user, password };
+  const port = portTo({ nodes, database, discover, ...credentials, tls });
+  try {
+    await Promise.any(port.nodes.map((node) => reach(port, node)));
+    return port;
+  } catch (cause) {
+    const reasons = (cause as AggregateError).errors.map(messageOf);
+    const named = port.nodes.join(' or ');
+    await port.close();
+    throw new QuorliteError('address', `Cannot connect to ${named}: ${reasons[0]}`, { cause });
+  }
+}
+
+/** Returns the TLS settings, or undefined if no TLS option was given. */
+function tlsOf({ ca, cert, key, insecure }: AccessOptions): TlsOptions | undefined {
+  if (key !== null && cert === null) {
+    throw new QuorliteError('configuration', 'Cannot use --key without --cert');
+  }
+  if (ca === null && cert === null && !insecure) return undefined;
+  const [authority, certificate, secret] = [ca, cert, key ?? cert].map(readText);
+  return { ca: authority, cert: certificate, key: secret, insecure };
+}
+
+function readText(file: string | null): string | undefined {
+  try {
+    return file === null ? undefined : readFileSync(file, 'utf8');
+  } catch (cause) {
+    const text = `Cannot read ${file}: ${messageOf(cause)}`;
+    throw new QuorliteError('configuration', text, { cause });
+  }
+}
+
+/** Checks that a node is reachable. Throws if the connection or the TLS handshake fails. */
+async function reach(port: HttpPort, node: string): Promise<void> {
+  const outcome = await port.ask(node, '/readyz?noleader', REACH_MS);
+  // A node that accepts the connection counts as reachable, even if it responds slowly.
+  if (outcome.kind === 'answered' || (outcome.kind === 'lost' && outcome.timedOut)) return;
+  const { reason } = outcome;
+  const code = (reason as NodeJS.ErrnoException).code ?? '';
+  if (code === 'ECONNREFUSED') {
+    const advice = 'start a cluster with `quorlite dev`, or give the URL of a running node';
+    throw new Error(`connection refused; ${advice}`);
+  }
+  if (/CERT|^UNABLE_TO_/.test(code)) {
+    // Drop the advice that Node.js appends after the semicolon.
+    const [problem] = reason.message.split(';');
+    throw new Error(`${problem}; specify the CA certificate with --ca`);
+  }
+  if (code === 'ECONNRESET' && node.startsWith('http:')) {
+    throw new Error('the node closed the connection; if it uses TLS, use an https:// URL');
+  }
+  throw reason;
+}

@@ -1,0 +1,91 @@
+import type { Command } from 'commander';
+
+import type { Databases } from '../../../sdk/api/databases.ts';
+import { addCommand, addGroup, type CommandSpec } from '../command.ts';
+import { type ClusterOptions, clusterOptions, dropOptions, setOptions } from '../options.ts';
+import { type ProtocolOptions, protocolOptions, protocolSettings } from './protocol-options.ts';
+
+const COMMON = {
+  notes: 'Every cluster has a database named "main", which cannot be renamed or dropped.\n',
+  argument: { name: '<name>', about: 'the database' },
+  options: clusterOptions,
+  envPrefix: 'QUORLITE_DATABASE_',
+} as const;
+
+const COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
+  {
+    ...COMMON,
+    name: 'list',
+    summary: 'Print the names of all databases.',
+    argument: null,
+    run: async (options) => (await import('./databases.ts')).list(options),
+  },
+  {
+    ...COMMON,
+    name: 'rename',
+    summary: 'Rename a database.',
+    second: { name: '<to>', about: 'the new name' },
+    run: change((databases, name, to) => databases.rename(name, to)),
+  },
+  {
+    ...COMMON,
+    name: 'fork',
+    summary: 'Create a new database as a copy of an existing one.',
+    second: { name: '<to>', about: 'the name of the copy' },
+    run: change((databases, name, to) => databases.fork(name, to)),
+  },
+];
+
+/** Adds `database` and its subcommands. */
+export function addDatabaseCommands(program: Command, onExit: (code: number) => void): void {
+  const summary = 'List, create, change and drop the databases of a cluster.';
+  const database = addGroup(program, 'database', summary);
+  addCommand<ClusterOptions & ProtocolOptions>(
+    database,
+    {
+      ...COMMON,
+      name: 'create',
+      summary: 'Create an empty database.',
+      options: { ...clusterOptions, ...protocolOptions },
+      run: (options, ...names) =>
+        change((databases, name) => databases.create(name, protocolSettings(options)))(
+          options,
+          ...names,
+        ),
+    },
+    onExit,
+  );
+  for (const command of COMMANDS) addCommand(database, command, onExit);
+  addCommand(
+    database,
+    {
+      ...COMMON,
+      name: 'set',
+      summary: 'Change settings of a database, or print them.',
+      options: setOptions,
+      run: async (options, name) => (await import('./databases.ts')).set(options, name ?? ''),
+    },
+    onExit,
+  );
+  addCommand(
+    database,
+    {
+      ...COMMON,
+      name: 'drop',
+      summary: 'Remove a database with all of its data.',
+      options: dropOptions,
+      run: async (options, name) => (await import('./databases.ts')).drop(options, name ?? ''),
+    },
+    onExit,
+  );
+}
+
+/** Builds the `run` function of a command. Commander has already checked required arguments. */
+function change(
+  use: (databases: Databases, name: string, to: string) => Promise<void>,
+): CommandSpec<ClusterOptions>['run'] {
+  return async (options, name, to) => {
+    const { withDatabases } = await import('./databases.ts');
+    return withDatabases(options, (databases) => use(databases, name ?? '', to ?? ''));
+  };
+}

@@ -1,0 +1,67 @@
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { Databases } from '../../../sdk/api/databases.ts';
+import { confirm } from '../confirm.ts';
+import { connectTo } from '../connect.ts';
+import type { ClusterOptions, DropOptions, SetOptions } from '../options.ts';
+import { durationText, sizeText } from '../options/value.ts';
+import { protocolSettings } from './protocol-options.ts';
+
+/** Connects to the cluster, calls `use` with its databases API, and resolves with exit code 0. */
+export async function withDatabases(
+  destination: ClusterOptions,
+  use: (databases: Databases) => Promise<void>,
+): Promise<number> {
+  await using port = await connectTo(destination);
+  await use(port.databases);
+  return 0;
+}
+
+/** `quorlite database list` */
+export function list(options: ClusterOptions): Promise<number> {
+  return withDatabases(options, async (databases) => {
+    for (const { name } of await databases.list()) process.stdout.write(`${name}\n`);
+  });
+}
+
+/** `quorlite database set`: changes the given settings, then prints all settings. */
+export function set(given: SetOptions, name: string): Promise<number> {
+  const change = {
+    maxBytes: given.maxSize,
+    statementTimeoutMs: given.statementTimeout,
+    optimizeIntervalMs: given.optimize,
+    vacuumIntervalMs: given.vacuum,
+    changes: given.changes === null ? null : given.changes === 'on',
+    changesMaxBytes: given.changesSize,
+    changesMaxAgeMs: given.changesAge,
+    ...protocolSettings(given),
+  };
+  const changes = Object.entries(change).filter(([, value]) => value !== null);
+  return withDatabases(given, async (databases) => {
+    if (changes.length > 0) await databases.configure(name, Object.fromEntries(changes));
+    const found = (await databases.list()).find((database) => database.name === name);
+    if (found === undefined)
+      throw new QuorliteError('unknown-database', `there is no database "${name}"`);
+    const { settings, chain } = found;
+    const lines = [
+      ['max-size', sizeText(settings.maxBytes)],
+      ['statement-timeout', durationText(settings.statementTimeoutMs)],
+      ['optimize', durationText(settings.optimizeIntervalMs)],
+      ['vacuum', durationText(settings.vacuumIntervalMs)],
+      ['changes', settings.changes ? 'on' : 'off'],
+      ['changes-size', sizeText(settings.changesMaxBytes)],
+      ['changes-age', durationText(settings.changesMaxAgeMs)],
+      ['protocol', settings.protocol],
+      ...Object.entries(chain ?? {}).map(([key, value]) => [`chain-${key}`, String(value)]),
+    ];
+    for (const [option, value] of lines) process.stdout.write(`${option} = ${value}\n`);
+  });
+}
+
+/** `quorlite database drop`: asks for confirmation unless `--yes` is given. */
+export async function drop({ yes, ...options }: DropOptions, name: string): Promise<number> {
+  if (!yes && !(await confirm(`Drop ${name} with all of its data?`))) {
+    const text = `Cannot drop ${name}: not confirmed; use --yes to skip the confirmation`;
+    throw new QuorliteError('invalid-request', text);
+  }
+  return withDatabases(options, (databases) => databases.drop(name));
+}

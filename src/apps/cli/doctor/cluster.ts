@@ -1,0 +1,61 @@
+import type { NodeInfo } from '../../../sdk/remote/administration.ts';
+import { connectTo, type Destination } from '../connect.ts';
+import type { AccessOptions } from '../options/access.ts';
+import { askPassword } from '../password.ts';
+import { attempt, type Finding, judge } from './finding.ts';
+import { type Observation, observe } from './observe.ts';
+import { judgeMembers, judgeNode, judgeSettings } from './rules.ts';
+
+/** `quorlite doctor cluster`: gets the member list from one node, then checks each member. */
+export async function checkCluster(
+  options: AccessOptions,
+  url: string | null,
+): Promise<readonly Finding[]> {
+  // Asks for the password once, not for each node.
+  const given = options.user;
+  const user = given && { ...given, password: given.password ?? (await askPassword(given.user)) };
+  const destination = { ...options, user, url, discover: false };
+  const advice =
+    'Use the URL of a running node, and a --user or --token with the "status" permission.';
+  return attempt({ level: 'error', check: 'address', advice }, async () => {
+    await using port = await connectTo(destination);
+    const members = (await port.administration.nodes()).toSorted((a, b) =>
+      a.id.localeCompare(b.id),
+    );
+    const seen: Observation[] = [];
+    const each = members
+      .filter(({ reachable }) => reachable)
+      .map(async (member) => {
+        const findings = await checkMember(member, destination, (one) => seen.push(one));
+        return findings.map((finding) => ({ ...finding, node: member.id }));
+      });
+    const findings = (await Promise.all(each)).flat();
+    return [...judgeMembers(members), ...judgeSettings(seen), ...findings];
+  });
+}
+
+function checkMember(
+  { id, url }: NodeInfo,
+  destination: Destination,
+  onObserved: (observation: Observation) => void,
+): Promise<readonly Finding[]> {
+  const advice =
+    "The node was not checked. Run this command in the nodes' network, or fix --http-advertise.";
+  return attempt({ level: 'warning', check: 'address', advice }, async () => {
+    if (url === '')
+      return [
+        judge('address', 'The node has HTTP disabled', [
+          true,
+          'unknown',
+          'Enable HTTP so that this node can be checked.',
+        ]),
+      ];
+    await using port = await connectTo({ ...destination, url });
+    const observation = await observe(port);
+    const answering = observation.status.store.node_id;
+    if (answering !== id)
+      throw new Error(`The node advertises ${url}, but node ${answering} answers there`);
+    onObserved(observation);
+    return judgeNode(observation);
+  });
+}

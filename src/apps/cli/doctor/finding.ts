@@ -1,0 +1,60 @@
+import { messageOf } from '../../../base/pure/errors.ts';
+
+/** The result of one check. */
+export interface Finding {
+  /** The severity. `unknown` means that the check could not be run. */
+  readonly level: 'ok' | 'unknown' | 'warning' | 'error';
+  readonly check: string;
+  /** The id of the affected node. Absent for findings about the cluster or the local machine. */
+  readonly node?: string;
+  readonly message: string;
+  /** How the operator can fix the problem. Null if the level is `ok`. */
+  readonly advice: string | null;
+}
+
+/** How findings are reported. */
+export interface ReportOptions {
+  readonly json: boolean;
+  readonly strict: boolean;
+}
+
+type Rule = readonly [applies: boolean, level: Exclude<Finding['level'], 'ok'>, advice: string];
+
+/**
+ * Creates a finding. Its level and advice come from the first rule whose condition is true. If no
+ * condition is true, the level is `ok`.
+ */
+export function judge(check: string, message: string, ...rules: readonly Rule[]): Finding {
+  const [, level = 'ok', advice = null] = rules.find(([applies]) => applies) ?? [];
+  return { level, check, message, advice };
+}
+
+/**
+ * Calls `run` and returns its findings. If `run` throws, returns a single finding made from
+ * `failure` and the error message.
+ */
+export async function attempt(
+  failure: Omit<Finding, 'message'>,
+  run: () => readonly Finding[] | Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
+  try {
+    return await run();
+  } catch (error) {
+    return [{ ...failure, message: messageOf(error) }];
+  }
+}
+
+/** Prints the findings and returns the exit code. */
+export function report(findings: readonly Finding[], { json, strict }: ReportOptions): number {
+  const errors = findings.filter(({ level }) => level === 'error').length;
+  const warnings = findings.filter(({ level }) => level === 'warning').length;
+  const lines = [...findings.map(textOf), '', `Errors: ${errors}. Warnings: ${warnings}.`];
+  console.log(json ? JSON.stringify({ errors, warnings, findings }) : lines.join('\n'));
+  return errors > 0 || (strict && warnings > 0) ? 1 : 0;
+}
+
+function textOf({ level, check, node, message, advice }: Finding): string {
+  const head = `${level.padEnd(9)}${check.padEnd(15)}`;
+  const line = `${head}${node === undefined ? '' : `${node}: `}${message}`;
+  return advice === null ? line : `${line}\n${' '.repeat(head.length)}${advice}`;
+}

@@ -1,0 +1,122 @@
+import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { accessSync, constants, existsSync } from 'node:fs';
+import path from 'node:path';
+
+import { NodeDisk } from '../../../base/disk/node-disk.ts';
+import {
+  type CertificateFiles,
+  CredentialStore,
+  dateProblem,
+} from '../../../base/net/tls-credentials.ts';
+import { silentLogger } from '../../../base/pure/logger.ts';
+import { VERSION } from '../../../base/pure/version.ts';
+import { Archive } from '../../../cluster/backups/archive.ts';
+import { readCdcConfig } from '../../../cluster/sinks/cdc-config.ts';
+import { readAuthFile } from '../../../cluster/users/auth-file.ts';
+import { checkSettings } from '../../../node/check.ts';
+import { discoveryOf } from '../../../node/start-node.ts';
+import { readIdentification } from '../../../replication/journal/directory.ts';
+import { measureSyncs } from '../bench/syncs.ts';
+import type { ServeOptions } from '../serve/options.ts';
+import { FLAGS, settingsOf } from '../serve/serve.ts';
+import { checkAddresses } from './addresses.ts';
+import { judgeSpace, judgeSync } from './disk.ts';
+import { attempt, type Finding, judge } from './finding.ts';
+
+const RENEW_MS = 14 * 24 * 3_600_000;
+const TIMEDATECTL_MS = 5000;
+
+/** `quorlite doctor node`: checks this machine and the options without starting a node. */
+export async function checkNode(options: ServeOptions): Promise<readonly Finding[]> {
+  const steps = [
+    ['configuration', checkOptions, 'Correct the reported option or file, and check again.'],
+    ['data', checkData, 'Check the permissions of --data, and which quorlite version wrote to it.'],
+    ['disk', checkDisk, 'Set --data to a directory that has free space and is writable.'],
+  ] as const;
+  const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
+  for (const [check, run, advice] of steps) {
+    findings.push(...(await attempt({ level: 'error', check, advice }, () => run(options))));
+  }
+  return [...findings, checkClock(), ...(await checkAddresses(options))];
+}
+
+/** Validates the options and the files they name, using the same code as a starting node. */
+function checkOptions(options: ServeOptions): readonly Finding[] {
+  const { auth, cdcConfig, functions, syncDelay } = options;
+  const settings = settingsOf(options, silentLogger);
+  checkSettings(settings, FLAGS);
+  if (auth !== null) readAuthFile(auth);
+  if (cdcConfig !== null) readCdcConfig(cdcConfig, process.env);
+  if (functions !== null) accessSync(functions, constants.R_OK);
+  void new Archive(settings, process.env);
+  discoveryOf(settings);
+  const certificates = [settings.tls, settings.http?.tls ?? null].filter((tls) => tls !== null);
+  return [
+    judge('configuration', 'The options and the files they name are valid', [
+      syncDelay > 0,
+      'warning',
+      'Remove --sync-delay: it slows every write down.',
+    ]),
+    ...certificates.map(checkCertificate),
+  ];
+}
+
+function checkCertificate(files: CertificateFiles): Finding {
+  const certificate = new X509Certificate(new CredentialStore(files, silentLogger).current.cert);
+  const problem = dateProblem(certificate);
+  const end = certificate.validToDate;
+  return judge(
+    'certificate',
+    `${files.cert} ${problem ?? `expires on ${end.toISOString()}`}`,
+    [problem !== null, 'error', 'Replace the certificate, or correct the clock.'],
+    [end.getTime() - Date.now() < RENEW_MS, 'warning', 'Renew the certificate.'],
+  );
+}
+
+function checkData({ data, id }: ServeOptions): readonly Finding[] {
+  const file = path.join(data, 'quorlite.json');
+  const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
+  if (stored === null || stored.hasLeft)
+    return [judge('data', `${data} belongs to no cluster member: this node will start as new`)];
+  const { nodeId } = stored;
+  return [
+    judge('data', `${data} belongs to node ${nodeId}`, [
+      id !== null && id !== nodeId,
+      'error',
+      `Use --id ${nodeId}, or set --data to another directory.`,
+    ]),
+  ];
+}
+
+function checkDisk({ data }: ServeOptions): readonly Finding[] {
+  let directory = data;
+  while (!existsSync(directory) && directory !== path.dirname(directory))
+    directory = path.dirname(directory);
+  return [
+    judgeSpace(new NodeDisk().freeBytes(directory)),
+    judgeSync(measureSyncs(directory).percentileMs(0.5)),
+  ];
+}
+
+function checkClock(): Finding {
+  const { status, stdout } = spawnSync('timedatectl', ['show', '--property=NTPSynchronized'], {
+    encoding: 'utf8',
+    timeout: TIMEDATECTL_MS,
+  });
+  if (status !== 0) {
+    const advice = 'Start the node, then check the clocks of all nodes: `quorlite doctor cluster`.';
+    return {
+      level: 'unknown',
+      check: 'clock',
+      message: 'Cannot read the clock status from timedatectl',
+      advice,
+    };
+  }
+  const isSynchronized = stdout.includes('=yes');
+  return judge('clock', `The clock is ${isSynchronized ? '' : 'not '}synchronized`, [
+    !isSynchronized,
+    'warning',
+    'Run `timedatectl set-ntp true`, or install chrony.',
+  ]);
+}

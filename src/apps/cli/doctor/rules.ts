@@ -1,0 +1,141 @@
+import type { NodeInfo } from '../../../sdk/remote/administration.ts';
+import { judgeSpace, judgeSync } from './disk.ts';
+import { type Finding, judge } from './finding.ts';
+import { type Observation, samplesOf } from './observe.ts';
+
+/**
+ * A warning is shown if a node's clock differs from this machine's by more than this. Replication
+ * does not need synchronized clocks, but `datetime('now')` and certificate expiry checks do.
+ */
+const OFFSET_MS_MAX = 1000;
+
+/** Checks the quorum, reachability and versions in one node's list of cluster members. */
+export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
+  const voters = members.filter(({ voter }) => voter);
+  const reached = voters.filter(({ reachable }) => reachable).length;
+  const known = members.filter(({ version }) => version !== '');
+  return [
+    judge(
+      'quorum',
+      `${reached} of ${voters.length} voters are reachable`,
+      [
+        voters.length === 0,
+        'error',
+        'The node has not joined a cluster. Check --join and the node log.',
+      ],
+      [2 * reached <= voters.length, 'error', `Start all voting nodes. ${runbook('NoLeader')}`],
+      [
+        2 * (reached - 1) <= voters.length,
+        'warning',
+        'One more node failure will stop the cluster. Keep three or five voters running.',
+      ],
+    ),
+    ...members
+      .filter(({ reachable }) => !reachable)
+      .map(({ id, peerAddress, error }): Finding => ({
+        level: 'error',
+        check: 'address',
+        node: id,
+        message: `The cluster cannot reach ${peerAddress}: ${error}`,
+        advice: `Start the node, or remove it. ${runbook('MemberMissing')}`,
+      })),
+    ...judgeEqual(
+      'version',
+      'quorlite',
+      known.map(({ id, version }) => [id, version]),
+    ),
+  ];
+}
+
+/** Checks one node's metrics and clock offset. */
+export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): readonly Finding[] {
+  const one = (name: string): number => samplesOf(metrics, name)[0]?.value ?? 0;
+  if (one('members') === 0) {
+    return [
+      judge('quorum', 'The node has not joined a cluster', [
+        true,
+        'error',
+        'Check --join and the node log.',
+      ]),
+    ];
+  }
+  const syncs = one('journal_sync_duration_seconds_count');
+  const [connected, others] = [one('members_connected'), one('members') - 1];
+  const offset = `${Math.round(offsetMs)} ± ${Math.ceil(roundTripMs / 2)} ms`;
+  const problems = [
+    judge('space', 'The node rejects writes because its disk is almost full', [
+      one('disk_low') > 0,
+      'error',
+      `Free some space. ${runbook('DiskFull')}`,
+    ]),
+    judge('address', `The node is connected to ${connected} of ${others} other members`, [
+      connected < others,
+      'warning',
+      `Check the disconnected members and the firewall. ${runbook('MemberMissing')}`,
+    ]),
+    ...samplesOf(metrics, 'raft_has_leader').map(({ database, value }) =>
+      judge('leader', `The node knows no leader of database ${database}`, [
+        value === 0,
+        'error',
+        `Start a majority of the voters. ${runbook('NoLeader')}`,
+      ]),
+    ),
+    ...samplesOf(metrics, 'chain_members_missing').map(({ database, value }) =>
+      judge('chain', `The replication chain of database ${database} is missing ${value} node(s)`, [
+        value > 0,
+        'warning',
+        `Start the missing nodes, or reconfigure the chain. ${runbook('ChainMemberMissing')}`,
+      ]),
+    ),
+  ];
+  return [
+    judgeSpace(one('disk_free_bytes')),
+    syncs === 0
+      ? judge('disk', 'Disk latency is unknown: the node has not synced to disk yet', [
+          true,
+          'unknown',
+          'Check again after a write.',
+        ])
+      : judgeSync((1000 * one('journal_sync_duration_seconds_sum')) / syncs),
+    judge('clock', `The node's clock differs from this machine's by ${offset}`, [
+      Math.abs(offsetMs) - roundTripMs / 2 > OFFSET_MS_MAX,
+      'warning',
+      'Synchronize the clocks of both machines with NTP.',
+    ]),
+    ...problems.filter(({ level }) => level !== 'ok'),
+  ];
+}
+
+/** Checks the settings that should be the same on all nodes. */
+export function judgeSettings(nodes: readonly Observation[]): readonly Finding[] {
+  const all = nodes.map(({ status }) => status);
+  const timeouts = all.map(({ store }) => [store.node_id, store.election_timeout] as const);
+  const logins = all.map(({ store, http }) => [store.node_id, http.auth] as const);
+  return [
+    ...judgeEqual('configuration', '--election-timeout', timeouts),
+    ...judgeEqual('configuration', 'Authentication', logins),
+  ];
+}
+
+function judgeEqual(
+  check: string,
+  subject: string,
+  values: readonly (readonly [node: string, value: string])[],
+): readonly Finding[] {
+  if (values.length === 0) return [];
+  const groups = [...Map.groupBy(values, ([, value]) => value)].map(
+    ([value, nodes]) =>
+      `${value} on ${nodes
+        .map(([node]) => node)
+        .sort()
+        .join(', ')}`,
+  );
+  const advice = `Use the same ${check} on all nodes. Restart one node at a time.`;
+  return [
+    judge(check, `${subject} is ${groups.join('; ')}`, [groups.length > 1, 'warning', advice]),
+  ];
+}
+
+function runbook(alert: string): string {
+  return `See docs/runbook/Quorlite${alert}.md.`;
+}

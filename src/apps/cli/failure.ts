@@ -1,0 +1,10 @@
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+
+const FREE_SPACE = 'Free some space and start again; no acknowledged writes were lost';
+
+/** Formats a fatal error as one line, and adds advice if the disk is full. */
+export function describeFailure(error: unknown): string {
+  const message = messageOf(error).replaceAll(/\s*\n\s*/g, ' ');
+  const full = error instanceof QuorliteError && error.code === 'disk-full';
+  return full ? `${message}. ${FREE_SPACE}` : message;
+}

@@ -1,0 +1,290 @@
+import type { Protocol } from '../../base/pure/chain-policy.ts';
+import { READ_LEVELS, type ReadLevel } from '../../base/pure/read-level.ts';
+/** Option definitions, from which flags, environment variables, TOML keys and help are derived. */
+import { BACKUP_FORMATS, type BackupFormat } from '../../sdk/api/backup.ts';
+import { type ProtocolOptions, protocolOptions } from './database/protocol-options.ts';
+import { accessOptions, type AccessOptions } from './options/access.ts';
+import { option, optional, type OptionTable } from './options/table.ts';
+import { count, duration, filePath, flag, oneOf, size, text, textList } from './options/value.ts';
+
+/** Maximum number of initial nodes. More voters would only slow the cluster down. */
+export const NODES_MAX = 9;
+/** Valid values of `--log-level`. */
+export const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'off'];
+/** Valid values of `--log-format`. */
+export const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
+
+/** The minimum severity of messages to log. */
+export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'off';
+
+/** The log format; `auto` is `pretty` on a terminal and `json` otherwise. */
+export type LogFormat = 'auto' | 'pretty' | 'json';
+
+/** How the shell prints rows. */
+export type RowMode = (typeof ROW_MODES)[number];
+
+/** Valid output modes of the shell. */
+export const ROW_MODES = [
+  'table',
+  'box',
+  'column',
+  'markdown',
+  'csv',
+  'json',
+  'line',
+  'list',
+  'tabs',
+  'quote',
+  'insert',
+] as const;
+
+/** Options of `quorlite dev`. */
+export interface DevOptions {
+  readonly nodes: number;
+  readonly data: string;
+  readonly protocol: Protocol | null;
+  readonly httpBase: number;
+  readonly logLevel: LogLevel;
+}
+
+/** Options of `quorlite shell`. */
+export interface ShellOptions extends AccessOptions {
+  readonly db: string;
+  readonly command: string | null;
+  readonly file: string | null;
+  readonly level: ReadLevel;
+  readonly mode: RowMode;
+  /** Request timeout in milliseconds. */
+  readonly timeout: number;
+}
+
+/** Options of `quorlite verify`. The timeout is in milliseconds. */
+export interface VerifyOptions extends AccessOptions {
+  readonly db: string;
+  readonly full: boolean;
+  readonly timeout: number;
+}
+
+/** Options of `quorlite backup`. */
+export interface BackupOptions extends AccessOptions {
+  readonly url: string | null;
+  readonly db: string;
+  readonly format: BackupFormat;
+  readonly vacuum: boolean;
+  readonly compress: boolean;
+  readonly tables: readonly string[];
+}
+
+/** Options of `quorlite tail`. */
+export interface TailOptions extends AccessOptions {
+  readonly db: string;
+  readonly since: string | null;
+  readonly tables: readonly string[];
+}
+
+/** Options of `quorlite load`. */
+export interface LoadOptions extends AccessOptions {
+  readonly url: string | null;
+  readonly db: string;
+  readonly create: boolean;
+}
+
+/** Options of `quorlite database`. */
+export interface ClusterOptions extends AccessOptions {
+  readonly url: string | null;
+}
+
+/** Options of `quorlite database set`. Null leaves a setting unchanged. */
+export interface SetOptions extends ClusterOptions, ProtocolOptions {
+  readonly maxSize: number | null;
+  readonly statementTimeout: number | null;
+  readonly optimize: number | null;
+  readonly vacuum: number | null;
+  readonly changes: 'on' | 'off' | null;
+  readonly changesSize: number | null;
+  readonly changesAge: number | null;
+}
+
+/** Options of `quorlite database drop`. */
+export interface DropOptions extends ClusterOptions {
+  readonly yes: boolean;
+}
+
+/** Options of `quorlite recover`. `data` is the absolute path of the data directory. */
+export interface RecoverOptions {
+  readonly data: string;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+  readonly json: boolean;
+}
+
+/** Options of `quorlite demo`. */
+export interface DemoOptions {
+  readonly protocol: Protocol;
+  readonly seconds: number;
+  readonly nodes: number;
+  readonly data: string | null;
+  readonly seed: number | null;
+}
+
+/** Option definitions for `dev`. */
+export const devOptions: OptionTable<DevOptions> = {
+  nodes: option(count({ min: 1, max: NODES_MAX }), { about: 'number of nodes', default: '3' }),
+  data: option(filePath('directory'), {
+    about: 'data directory, kept between runs',
+    default: './quorlite-dev',
+  }),
+  protocol: optional(oneOf(['raft', 'chain']), {
+    about: 'replication protocol of database "main" (default: same as the last run, else raft)',
+  }),
+  httpBase: option(count({ min: 1, max: 65_000 }), {
+    about: 'HTTP port of the first node; each node uses two consecutive ports',
+    default: '4001',
+  }),
+  logLevel: option(oneOf(LOG_LEVELS), { about: 'log level of the nodes', default: 'warn' }),
+};
+
+const url = optional(text('url'), {
+  about: 'comma-separated node URLs (default: http://127.0.0.1:4001)',
+});
+const db = option(text('name'), { about: 'database name', default: 'main' });
+
+/** Option definitions for `shell`. */
+export const shellOptions: OptionTable<ShellOptions> = {
+  db,
+  command: optional(text('sql'), { about: 'run this SQL and exit' }),
+  file: optional(filePath('file'), { about: 'run the statements in this file and exit' }),
+  level: option(oneOf(READ_LEVELS), { about: 'read consistency level', default: 'weak' }),
+  mode: option(
+    { ...oneOf(ROW_MODES), placeholder: 'mode' },
+    { about: `output format: ${ROW_MODES.join(', ')}`, default: 'table' },
+  ),
+  timeout: option(duration({ min: '100ms', max: '1h' }), {
+    about: 'request timeout',
+    default: '30s',
+  }),
+  ...accessOptions,
+};
+
+/** Option definitions for `verify`. */
+export const verifyOptions: OptionTable<VerifyOptions> = {
+  db,
+  full: option(flag(), {
+    about: 'make every node read and hash its whole database on disk',
+    default: 'false',
+  }),
+  timeout: option(duration({ min: '100ms', max: '1h' }), {
+    about: 'how long to wait for the nodes to report a hash of their data',
+    default: '30s',
+  }),
+  ...accessOptions,
+};
+
+/** Option definitions for `backup`. */
+export const backupOptions: OptionTable<BackupOptions> = {
+  url,
+  db,
+  format: option(oneOf(BACKUP_FORMATS), {
+    about: 'binary: SQLite file in WAL mode; delete: SQLite file in DELETE mode; sql: SQL dump',
+    default: 'binary',
+  }),
+  vacuum: option(flag(), { about: 'leave unused space out of the file', default: 'false' }),
+  compress: option(flag(), { about: 'compress the backup with gzip', default: 'false' }),
+  tables: option(textList('table'), {
+    about: 'with --format sql: dump only these tables, with their indexes and triggers',
+    default: '',
+  }),
+  ...accessOptions,
+};
+
+/** Option definitions for `load`. */
+export const loadOptions: OptionTable<LoadOptions> = {
+  url,
+  db,
+  create: option(flag(), { about: 'create the database if it does not exist', default: 'false' }),
+  ...accessOptions,
+};
+
+/** Option definitions for commands that only need the cluster's URL and credentials. */
+export const clusterOptions: OptionTable<ClusterOptions> = { url, ...accessOptions };
+
+/** Option definitions for `tail`. */
+export const tailOptions: OptionTable<TailOptions> = {
+  db,
+  since: optional(text('id'), {
+    about: 'print the changes after the transaction with this id (default: only new changes)',
+  }),
+  tables: option(textList('table'), { about: 'print only changes to these tables', default: '' }),
+  ...accessOptions,
+};
+
+/** Option definitions for `database set`. */
+export const setOptions: OptionTable<SetOptions> = {
+  url,
+  maxSize: optional(size({ min: '0', max: '64TiB' }), {
+    about: 'maximum database size; 0 means 64GiB',
+  }),
+  statementTimeout: optional(duration({ min: '0', max: '24h' }), {
+    about: "time limit per statement; 0 uses each node's own limit",
+  }),
+  optimize: optional(duration({ min: '0', max: '24000h' }), {
+    about: 'interval between updates of query planner statistics, run when idle; 0 disables',
+  }),
+  vacuum: optional(duration({ min: '0', max: '24000h' }), {
+    about: 'interval between automatic VACUUMs, run when idle; 0 disables',
+  }),
+  changes: optional(oneOf(['on', 'off']), {
+    about: 'record row changes, so that clients such as `quorlite tail` can read them',
+  }),
+  changesSize: optional(size({ min: '64KiB', max: '64TiB' }), {
+    about: 'approximate size limit of the recorded changes',
+  }),
+  changesAge: optional(duration({ min: '1s', max: '24000h' }), {
+    about: 'how long recorded changes are kept',
+  }),
+  ...protocolOptions,
+  ...accessOptions,
+};
+
+/** Option definitions for `database drop`. */
+export const dropOptions: OptionTable<DropOptions> = {
+  url,
+  yes: option(flag(), { about: 'do not ask for confirmation', default: 'false' }),
+  ...accessOptions,
+};
+
+/** Option definitions for `recover`. */
+export const recoverOptions: OptionTable<RecoverOptions> = {
+  data: option(filePath('directory'), {
+    about: 'data directory of the node',
+    default: './quorlite-data',
+  }),
+  dryRun: option(flag(), { about: "only show the state of the node's logs", default: 'false' }),
+  yes: option(flag(), {
+    about: 'rebuild the cluster from this node without asking for confirmation',
+    default: 'false',
+  }),
+  json: option(flag(), {
+    about: 'print JSON and do not prompt; the cluster is rebuilt only if you also give --yes',
+    default: 'false',
+  }),
+};
+
+/** Option definitions for `demo`. */
+export const demoOptions: OptionTable<DemoOptions> = {
+  protocol: option(oneOf(['raft', 'chain']), {
+    about: 'replication protocol',
+    default: 'raft',
+  }),
+  seconds: option(count({ min: 1, max: 86_400 }), {
+    about: 'how long to keep killing nodes',
+    default: '30',
+  }),
+  nodes: option(count({ min: 3, max: NODES_MAX }), { about: 'number of nodes', default: '3' }),
+  data: optional(filePath('directory'), {
+    about: 'data directory (default: a temporary directory, removed on exit)',
+  }),
+  seed: optional(count({ min: 0, max: 2 ** 32 - 1 }), {
+    about: 'random seed that determines which nodes are killed, and when',
+  }),
+};

@@ -1,0 +1,193 @@
+import { flushCompileCache } from 'node:module';
+import { pathToFileURL } from 'node:url';
+
+import { isLoopback } from '../../../base/pure/address.ts';
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import { checkSettings, type OptionNames } from '../../../node/check.ts';
+import { NODE_DEFAULTS } from '../../../node/defaults.ts';
+import type { NodeSettings } from '../../../node/node-settings.ts';
+import { type StartedNode, startNode } from '../../../node/start-node.ts';
+import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
+import { DEFAULT_WRITE_QUEUE } from '../../../server/server.ts';
+import { describeFailure } from '../failure.ts';
+import { createLogger } from '../logger.ts';
+import { SUPERVISED_VARIABLE } from '../processes.ts';
+import { limitNewSpace } from './new-space.ts';
+import type { ServeOptions } from './options.ts';
+import { httpTlsOf, peerTlsOf } from './tls.ts';
+
+/** The exit code when the node stops without being asked to (EX_SOFTWARE in sysexits.h). */
+const STOPPED_ITSELF = 70;
+
+/** The flag names to use in error messages. */
+export const FLAGS: OptionNames = {
+  httpAdvertise: '--http-advertise',
+  peerAdvertise: '--peer-advertise',
+  clusterSecret: '--cluster-secret',
+  heartbeat: '--heartbeat',
+  electionTimeout: '--election-timeout',
+  auth: '--auth',
+  allowAnonymous: '--allow-anonymous',
+  httpVerifyClient: '--http-verify-client',
+  peerVerifyClient: '--peer-verify-client',
+  grpc: { httpAdvertise: '--grpc-advertise' },
+};
+
+/** `quorlite serve`: resolves with the exit code once the node has stopped. */
+export async function serve(options: ServeOptions): Promise<number> {
+  const logger = createLogger({ level: options.logLevel, format: options.logFormat });
+  // Release 0.1 had no users. Its nodes must keep starting with their command line.
+  const staysOpen =
+    !options.allowAnonymous &&
+    options.auth === null &&
+    !options.httpVerifyClient &&
+    !isLoopback(options.http) &&
+    options.grpc === null &&
+    isFromFirstRelease(options.data);
+  if (staysOpen) {
+    logger.warn?.(
+      `Anyone who reaches ${options.http} can read and change all data, as in release 0.1. ` +
+        'Set --auth, or set --allow-anonymous to accept that',
+    );
+  }
+  const settings = settingsOf(staysOpen ? { ...options, allowAnonymous: true } : options, logger);
+  checkSettings(settings, FLAGS);
+  return await runNode(settings, () => {});
+}
+
+/** Starts a node, calls `onStarted`, and resolves with the exit code when the node has stopped. */
+export async function runNode(
+  settings: NodeSettings,
+  onStarted: (node: StartedNode) => void,
+): Promise<number> {
+  exitWithParent();
+  limitNewSpace();
+  const stop = stopOnSignals();
+  const node = await startNode(settings);
+  console.log(
+    `quorlite ${node.id} ${node.httpUrl === null ? 'runs' : `serves ${node.httpUrl}`} ` +
+      `(peers on ${node.peerAddress}, data in ${settings.directory})`,
+  );
+  process.send?.({ kind: 'listening' });
+  onStarted(node);
+  // Save Node.js's compile cache now. It is normally saved on exit, which SIGKILL would prevent.
+  flushCompileCache();
+  const reason = await Promise.race([stop.then(() => 'asked' as const), node.stopped]);
+  if (reason === 'asked') {
+    await node.stop();
+    return 0;
+  }
+  const why = reason === null ? 'the node stopped' : describeFailure(reason);
+  console.error(`quorlite: Cannot continue: ${why}`);
+  return STOPPED_ITSELF;
+}
+
+/** Converts the command-line options to node settings. */
+export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings {
+  checkJoinOptions(options);
+  return {
+    directory: options.data,
+    id: options.id,
+    peerAddress: options.peer,
+    peerAdvertise: options.peerAdvertise,
+    join: options.join,
+    bootstrapExpect: options.bootstrapExpect,
+    transport: options.peerTransport,
+    clusterSecret: options.clusterSecret,
+    role: options.role,
+    zone: options.zone,
+    joinAs: null,
+    joinTimeoutMs: options.joinTimeout,
+    leavesOnStop: options.leaveOnStop,
+    reapAfterMs: { voters: options.reapAfter, replicas: options.reapReplicasAfter },
+    auth: options.auth,
+    tls: peerTlsOf(options),
+    functions: options.functions === null ? null : pathToFileURL(options.functions).href,
+    autoBackup: options.autoBackup,
+    autoRestore: options.autoRestore,
+    cdcConfig: options.cdcConfig,
+    discovery:
+      options.discovery === null
+        ? null
+        : {
+            mode: options.discovery,
+            key: options.discoveryKey,
+            config: options.discoveryConfig,
+          },
+    electionTimeoutMs: options.electionTimeout,
+    heartbeatIntervalMs: options.heartbeat,
+    readWorkers: options.readWorkers ?? NODE_DEFAULTS.readWorkers,
+    writeTimeoutMs: options.writeTimeout,
+    transactionLimits: { idleMs: options.transactionIdle, totalMs: options.transactionTimeout },
+    sleepAfterMs: NODE_DEFAULTS.sleepAfterMs,
+    compactBytes: options.compactBytes,
+    persist: NODE_DEFAULTS.persist,
+    trailingBytes: options.trailingBytes,
+    syncDelayMs: options.syncDelay,
+    logger,
+    ...serversOf(options),
+  };
+}
+
+function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {
+  const http = {
+    listen: options.http,
+    advertise: options.httpAdvertise,
+    allowHosts: options.httpAllowHost,
+    allowOrigin: options.httpAllowOrigin,
+    bodyBytesMax: options.maxBody,
+    allowAnonymous: options.allowAnonymous,
+    writeQueue: DEFAULT_WRITE_QUEUE,
+    tls: httpTlsOf(options),
+  };
+  const { grpc: listen, grpcAdvertise: advertise } = options;
+  if (listen !== null) return { http, grpc: { ...http, listen, advertise } };
+  if (advertise === null) return { http };
+  throw new QuorliteError('configuration', 'Cannot use --grpc-advertise without --grpc');
+}
+
+/** Rejects invalid combinations of `--join`, `--discovery` and `--bootstrap-expect`. */
+function checkJoinOptions({ bootstrapExpect, join, discovery }: ServeOptions): void {
+  const refuse = (message: string): never => {
+    throw new QuorliteError('configuration', message);
+  };
+  if (discovery === null) {
+    if (bootstrapExpect > 1 && join.length === 0)
+      refuse('Cannot use --bootstrap-expect: it needs --join with the peer addresses of the nodes');
+  } else if (join.length > 0) {
+    refuse('Cannot use --join and --discovery together: choose one way to find the other nodes');
+  } else if (bootstrapExpect > 0 && discovery.endsWith('-kv')) {
+    refuse(
+      `Cannot use --bootstrap-expect with ${discovery} discovery: ` +
+        'the first node creates the cluster without waiting for other nodes',
+    );
+  }
+}
+
+function killItself(): void {
+  process.kill(process.pid, 'SIGKILL');
+}
+
+/** Resolves at the first SIGTERM or SIGINT; the second one ends the process at once. */
+async function stopOnSignals(): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  let asked = false;
+  const onSignal = (): void => {
+    if (asked) killItself();
+    asked = true;
+    resolve();
+  };
+  process.on('SIGTERM', onSignal);
+  process.on('SIGINT', onSignal);
+  await promise;
+}
+
+/**
+ * If `quorlite dev` or `quorlite demo` started this process, makes it exit when that parent process
+ * exits or is killed.
+ */
+function exitWithParent(): void {
+  if ((process.env[SUPERVISED_VARIABLE] ?? '') === '') return;
+  process.once('disconnect', killItself);
+}

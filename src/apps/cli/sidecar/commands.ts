@@ -1,0 +1,58 @@
+import type { Command } from 'commander';
+
+import { addCommand, addGoCommand } from '../command.ts';
+import { resumeOptions, sidecarOptions } from './options.ts';
+
+/** Adds `sidecar`, `sidecar-resume` and `marmot`. */
+export function addSidecarCommands(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'sidecar',
+      summary: 'Replicate the SQLite file of an unmodified application.',
+      notes:
+        'Run a sidecar beside the application on each machine. Every machine may write.\n' +
+        'If two machines change the same row, the later change wins.\n' +
+        'This command also accepts all options of `quorlite serve`. See docs/sidecar.md.\n',
+      argument: null,
+      options: sidecarOptions,
+      envPrefix: 'QUORLITE_',
+      run: async (options) => (await import('./sidecar.ts')).sidecar(options),
+    },
+    onExit,
+  );
+  addCommand(
+    program,
+    {
+      name: 'sidecar-resume',
+      summary: 'Resume a table that a sidecar has stopped replicating.',
+      notes:
+        "--keep cluster backs up the local table, then replaces it with the cluster's table.\n" +
+        "--keep local applies the table's local definition to all nodes.\n" +
+        'If the table was dropped locally, --keep local drops it on all nodes.\n',
+      argument: { name: '<name>', about: 'the table, index, view or trigger to replicate again' },
+      options: resumeOptions,
+      envPrefix: 'QUORLITE_',
+      run: async (options, name) => (await import('./sidecar.ts')).resumeTable(options, name ?? ''),
+    },
+    onExit,
+  );
+  addGoCommand(
+    program,
+    {
+      name: 'marmot',
+      summary: 'Run a sidecar using the flags of Marmot, a SQLite replicator.',
+      usage: '[flags]',
+      about:
+        '-db-path -node-id -bind -bootstrap -raft-path -shards ' +
+        '-bind-pane -replicate -verbose -cleanup',
+      notes:
+        'Admin API requests (-bind-pane) must send $AUTH_KEY as their Authorization header.\n' +
+        'This command also reads the options of `quorlite sidecar` from environment variables.\n' +
+        'For example, QUORLITE_CLUSTER_SECRET sets --cluster-secret.\n' +
+        'See docs/sidecar.md.\n',
+      run: async (all) => (await import('../../compat/marmot/marmot.ts')).marmot(all),
+    },
+    onExit,
+  );
+}

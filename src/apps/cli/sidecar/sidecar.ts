@@ -1,0 +1,70 @@
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import { checkSettings } from '../../../node/check.ts';
+import { cleanUp } from '../../sidecar/file/install.ts';
+import { resume } from '../../sidecar/resume.ts';
+import { Sidecar } from '../../sidecar/sidecar.ts';
+import { createLogger } from '../logger.ts';
+import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
+import type { ResumeOptions, SidecarOptions } from './options.ts';
+
+/** `quorlite sidecar`: resolves with the exit code once it has stopped. */
+export async function sidecar(options: SidecarOptions): Promise<number> {
+  if (options.cleanup) return await cleanUpFile(options);
+  const logger = createLogger({ level: options.logLevel, format: options.logFormat });
+  const settings = settingsOf(options, logger);
+  checkSettings(settings, FLAGS);
+  return await runNode({ ...settings, sidecar: sidecarOf(options, logger) }, () => {});
+}
+
+/**
+ * Creates the sidecar, which replicates another application's SQLite file. The file is checked and
+ * locked first.
+ *
+ * @throws {QuorliteError} if the file cannot be used, or this node is a witness (stores no data)
+ */
+export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
+  const { include, exclude, shards, sink, transactionRows } = options;
+  if (options.role === 'witness') {
+    const text =
+      'Cannot run a sidecar with --role witness: a witness node votes but stores no data. ' +
+      'Use `quorlite serve` to run a witness';
+    throw new QuorliteError('configuration', text);
+  }
+  return new Sidecar(
+    { path: pathOf(options), include, exclude, shards, sink, transactionRows },
+    logger,
+  );
+}
+
+/** Implements `--cleanup`: removes the sidecar's triggers and tables from the file. */
+export async function cleanUpFile(options: SidecarOptions): Promise<number> {
+  await cleanUp(pathOf(options));
+  console.log(`Removed the sidecar's triggers and tables from ${options.db}`);
+  return 0;
+}
+
+/** `quorlite sidecar-resume`: resumes replication of a table. Resolves with the exit code. */
+export async function resumeTable(options: ResumeOptions, name: string): Promise<number> {
+  if (options.keep === null)
+    throw new QuorliteError(
+      'configuration',
+      `Cannot resume ${name}: specify --keep cluster or --keep local`,
+    );
+  const isDone = await resume(pathOf(options), name, options.keep);
+  console.log(
+    isDone
+      ? `Resumed ${name}`
+      : `Replication of ${name} will resume when the sidecar runs and reaches its cluster`,
+  );
+  return 0;
+}
+
+/** Returns the path given with `--db`. @throws {QuorliteError} `configuration` if it is missing */
+export function pathOf({ db }: { readonly db: string | null }): string {
+  if (db !== null) return db;
+  throw new QuorliteError(
+    'configuration',
+    "Cannot start: set --db to the application's SQLite file",
+  );
+}

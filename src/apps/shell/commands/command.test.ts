@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { test } from 'node:test';
+
+import { DONE } from '../../../sdk/remote/fake-server.suite.ts';
+import { answering, FakeShell, statementsOf } from '../fake-shell.suite.ts';
+import { argumentsOf } from './command.ts';
+
+test('argumentsOf() splits at blanks that are not in quotes', () => {
+  assert.deepEqual(argumentsOf(String.raw`.a  b 'c d' "e \" f" g;`), [
+    '.a',
+    'b',
+    'c d',
+    'e " f',
+    'g',
+  ]);
+});
+
+test('a command can be shortened to a unique prefix', async () => {
+  await using fake = await FakeShell.start(() => DONE);
+  assert.equal(await fake.run('.cons'), 'weak\n');
+  await fake.run('.CONSISTENCY strong');
+  assert.equal(fake.shell.session.level, 'strong');
+  await assert.rejects(fake.run('.t'), {
+    message: /^Cannot run \.t: it is ambiguous and matches \.tables, \.timeout/,
+  });
+  await assert.rejects(fake.run('.shcema'), { message: /did you mean \.schema\?$/ });
+  await assert.rejects(fake.run('.'), { message: /\.help lists all commands$/ });
+  await assert.rejects(fake.run('.open x.db'), { message: /^Cannot run \.open: run \.databases/ });
+  assert.deepEqual(fake.server.seen, []);
+});
+
+test('.help shows every command once, or only those that mention a given word', async () => {
+  await using fake = await FakeShell.start(() => DONE);
+  const names: readonly string[] = (await fake.run('.help')).match(/^\.\w+/gm) ?? [];
+  const rqlite =
+    '.backup .blobarray .boot .changes .consistency .dump .exit .expvar .extensions .help ' +
+    '.indexes .leader .mode .nodes .output .quit .read .ready .reap .remove .restore .schema ' +
+    '.show .snapshot .status .stepdown .sysdump .tables .timer';
+  assert.deepEqual(
+    rqlite.split(' ').filter((name) => !names.includes(name)),
+    [],
+  );
+  assert.equal(new Set(names).size, names.length);
+  assert.match(
+    await fake.run('.help leadership'),
+    /^\.stepdown \[NODE\] {2}Transfer leadership[^\n]+\n$/,
+  );
+});
+
+test('dot commands change the shell settings, and .show lists them', async () => {
+  await using fake = await FakeShell.start(() => DONE);
+  const lines = ['.mode insert t', '.headers off', '.nullvalue -', '.width 3 -4', '.timeout 5m'];
+  for (const line of [...lines, '.timer on', '.blobarray on', '.eqp off']) await fake.run(line);
+  const shown = await fake.run('.show');
+  const settings = ['mode: insert', 'headers: off', 'nullvalue: "-"', 'width: 3 -4', 'timeout: 5m'];
+  for (const setting of [...settings, 'timer: on', 'blobarray: on']) {
+    assert.ok(shown.includes(`${setting}\n`), setting);
+  }
+  await assert.rejects(fake.run('.mode xml'), { message: /expected one of table, box, / });
+  await assert.rejects(fake.run('.width x'), { message: /whole numbers/ });
+  await assert.rejects(fake.run('.timeout 5'), { message: /such as 300ms or 1s/ });
+});
+
+test('.output and .once send results to files', async (t) => {
+  const folder = mkdtempSync(path.join(os.tmpdir(), 'quorlite-output-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [once, all] = [path.join(folder, 'once'), path.join(folder, 'all')];
+  await using fake = await FakeShell.start(() => DONE);
+  await fake.run(`.once ${once}`);
+  assert.equal(await fake.run('.print a'), '');
+  assert.equal(await fake.run('.print b'), 'b\n');
+  await fake.run(`.output '${all}'`);
+  await fake.run('.print c');
+  await fake.run('.print d');
+  await fake.run('.output');
+  assert.equal(await fake.run('.print e'), 'e\n');
+  assert.deepEqual([readFileSync(once, 'utf8'), readFileSync(all, 'utf8')], ['a\n', 'c\nd\n']);
+  await assert.rejects(fake.run(`.output ${folder}`), { code: 'disk', message: /^Cannot write / });
+  assert.equal(await fake.run('.print f'), 'f\n');
+});
+
+test('.import inserts records, and says which line is wrong', async (t) => {
+  const folder = mkdtempSync(path.join(os.tmpdir(), 'quorlite-import-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = path.join(folder, 'a.csv');
+  writeFileSync(file, 'id,my name\r\n1,"it\'s, ""x"""\r\n\r\n2,"two\nlines"\r\n');
+  await using fake = await FakeShell.start(answering(() => []));
+  assert.equal(await fake.run(`.import ${file} city`), '2 rows imported\n');
+  const [, ...statements] = fake.server.seen.flatMap(statementsOf);
+  assert.deepEqual(statements, [
+    'CREATE TABLE city (id TEXT, "my name" TEXT)',
+    `INSERT INTO city VALUES ('1', 'it''s, "x"')`,
+    "INSERT INTO city VALUES ('2', 'two\nlines')",
+  ]);
+  assert.equal(await fake.run(`.import --skip 9 ${file} city`), '0 rows imported\n');
+  writeFileSync(file, 'a\n1\n2,3\n');
+  const message = 'Cannot import: line 3 has 2 fields, but the table has 1 columns';
+  await assert.rejects(fake.run(`.import ${file} city`), { message });
+  writeFileSync(file, 'a\n"1\n');
+  await assert.rejects(fake.run(`.import ${file} city`), { message: /line 2 has a quote that is/ });
+  await assert.rejects(fake.run(`.import ${file}`), { message: /FILE TABLE$/ });
+});

@@ -1,0 +1,132 @@
+import { createReadStream } from 'node:fs';
+import { Readable, Writable } from 'node:stream';
+import { parseArgs } from 'node:util';
+
+import type { BackupOptions } from '../../../sdk/api/backup.ts';
+import { piecesOf } from '../../../sdk/api/databases.ts';
+import { save } from '../../cli/backup/save.ts';
+import { loadFile } from '../../cli/load/file.ts';
+import { Progress } from '../../cli/progress.ts';
+import { importCsv } from '../import.ts';
+import { runScript } from '../script-run.ts';
+import { type DotCommand, refusal, runDotCommand, type Shell, joinArguments } from './command.ts';
+
+/** Commands that read and write files. */
+export const FILE_COMMANDS: readonly DotCommand[] = [
+  {
+    name: '.read',
+    usage: 'FILE',
+    about: 'Run the statements and commands of FILE',
+    run: async (shell, args) => {
+      await runFile(shell, joinArguments(args, '.read', 'a file'));
+    },
+  },
+  {
+    name: '.import',
+    usage: '[--skip N] FILE TABLE',
+    about: 'Import a CSV file into TABLE, creating the table if needed',
+    run: importFile,
+  },
+  {
+    name: '.backup',
+    usage: 'FILE',
+    about: 'Save the database as a SQLite file',
+    run: async (shell, args) => {
+      await saveTo(shell, {}, joinArguments(args, '.backup', 'a file'));
+      shell.session.write('backup file written successfully\n');
+    },
+  },
+  {
+    name: '.dump',
+    usage: '[TABLE…]',
+    about: 'Print the database or tables as SQL. To write to a file, run .once FILE first',
+    run: async (shell, tables) => {
+      const { session } = shell;
+      const target = new Writable({
+        write: (bytes: Uint8Array, _encoding, done) => {
+          try {
+            session.write(bytes);
+            done();
+          } catch (error) {
+            done(error as Error);
+          }
+        },
+      });
+      await saveTo(shell, { format: 'sql', tables }, target);
+    },
+  },
+  {
+    name: '.restore',
+    usage: 'FILE',
+    about: 'Replace the database with a SQLite file, or execute an SQL dump',
+    run: async ({ session, client }, args) => {
+      await loadFile(client.port, joinArguments(args, '.restore', 'a file'));
+      session.write('Database restored successfully.\n');
+    },
+  },
+  {
+    name: '.boot',
+    usage: 'FILE',
+    about: 'Load a SQLite file into a cluster of one node',
+    run: async ({ session, client }, args) => {
+      await client.port.boot(piecesOf(joinArguments(args, '.boot', 'a file')));
+      session.write('Node booted successfully.\n');
+    },
+  },
+];
+
+/** Writes a backup of the current database to `target`. Ctrl-C leaves no partial file behind. */
+export function saveTo(
+  { session: { signal }, client }: Shell,
+  options: BackupOptions,
+  target: string | Writable,
+): Promise<void> {
+  return save(client.port, { ...options, ...(signal && { signal }) }, target);
+}
+
+async function importFile({ session }: Shell, args: readonly string[]): Promise<void> {
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    // `--csv` is accepted for compatibility with SQLite's shell. CSV is the only format.
+    options: { skip: { type: 'string', default: '0' }, csv: { type: 'boolean' } },
+    allowPositionals: true,
+  });
+  const [file, table, ...rest] = positionals;
+  if (file === undefined || table === undefined || rest.length > 0 || !/^\d+$/.test(values.skip)) {
+    throw refusal('Cannot run .import: the syntax is .import [--skip N] FILE TABLE');
+  }
+  const progress = await Progress.of(file);
+  const source = Readable.from(progress.count(piecesOf(file)), { objectMode: false });
+  try {
+    const target = { table, skip: Number(values.skip) };
+    const count = await importCsv(session, source.setEncoding('utf8'), target);
+    session.write(`${count} row${count === 1 ? '' : 's'} imported\n`);
+  } finally {
+    progress.clear();
+  }
+}
+
+/** Runs a script file and shows progress. */
+export async function runFile(shell: Shell, file: string): Promise<Progress> {
+  const { session } = shell;
+  const progress = await Progress.of(file);
+  const source = createReadStream(file, { encoding: 'utf8' });
+  session.output.progress = progress;
+  try {
+    await runScript(session, {
+      name: file,
+      source,
+      onCommand: (line) => runDotCommand(shell, line),
+      onProgress: ({ statements }) => progress.update(source.bytesRead, countOf(statements)),
+    });
+    return progress;
+  } finally {
+    progress.clear();
+    session.output.progress = null;
+  }
+}
+
+/** Formats a statement count, such as `7 statements`. */
+export function countOf(statements: number): string {
+  return statements === 1 ? '1 statement' : `${statements} statements`;
+}

@@ -1,0 +1,44 @@
+import type { ReadLevel } from '../../base/pure/read-level.ts';
+import type { RowSet } from './cell.ts';
+
+/** The result of one statement. */
+export type StatementOutcome =
+  | { readonly kind: 'rows'; readonly rows: RowSet }
+  | {
+      readonly kind: 'done';
+      readonly rowsAffected: number;
+      readonly lastInsertRowid: number | bigint;
+    }
+  | { readonly kind: 'error'; readonly message: string };
+
+/** Settings that apply to every request of a session. */
+export interface RequestSettings {
+  /** The consistency level of read-only requests. */
+  readonly level: ReadLevel;
+  readonly timeoutMs: number;
+  /**
+   * Aborts the request. A read is cancelled. A write may still be applied after the shell has
+   * stopped waiting for it, unless `stopsWrites` is set.
+   */
+  readonly signal: AbortSignal | null;
+  /** Whether `signal` also cancels and rolls back writes. Costs one extra request per write. */
+  readonly stopsWrites: boolean;
+}
+
+/** How statements are run. */
+export interface RunSettings extends RequestSettings {
+  /** Whether to run the statements atomically, stopping at the first error. */
+  readonly transaction: boolean;
+}
+
+/** The interface through which the shell sends statements to a database. */
+export interface Connection {
+  /**
+   * Runs statements as one request, and returns one outcome per statement. In a transaction, the
+   * list ends with the first statement that failed.
+   *
+   * @throws {QuorliteError} if the request fails. The code `unknown-outcome` means that it may have
+   *   been applied anyway; any other code means that it had no effect.
+   */
+  run(statements: readonly string[], settings: RunSettings): Promise<readonly StatementOutcome[]>;
+}

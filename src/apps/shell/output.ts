@@ -1,0 +1,73 @@
+import { closeSync, openSync, writeFileSync } from 'node:fs';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Progress } from '../cli/progress.ts';
+
+/** The output of a shell session: standard output, or a file set by `.output` or `.once`. */
+export class Output {
+  /** The current output file, or null for standard output. */
+  file: string | null = null;
+  /** The progress bar to erase before writing to standard output. */
+  progress: Pick<Progress, 'clear'> | null = null;
+  #descriptor: number | null = null;
+  /**
+   * When the output file will be closed:
+   * - `closed`: only when `close()` is called.
+   * - `next`: after the next statement or command. This is the state while `.once` itself runs.
+   * - `last`: after the current statement or command, which is the one that follows `.once`.
+   */
+  #until: 'closed' | 'next' | 'last' = 'closed';
+  readonly #write: (text: string | Uint8Array) => void;
+
+  /** `write` receives the output while no file is open. */
+  constructor(write: (text: string | Uint8Array) => void) {
+    this.#write = write;
+  }
+
+  /** Writes to the current output. @throws {QuorliteError} `disk` if the file cannot be written */
+  write(text: string | Uint8Array): void {
+    if (this.#descriptor === null) {
+      this.progress?.clear();
+      this.#write(text);
+    } else this.#try(() => writeFileSync(this.#descriptor ?? 0, text));
+  }
+
+  /**
+   * Redirects output to `file`, overwriting it, or to standard output if `file` is null. With
+   * `isOnce`, the redirection ends after the next statement or command.
+   */
+  open(file: string | null, isOnce: boolean): void {
+    this.close();
+    if (file === null) return;
+    this.file = file;
+    this.#descriptor = this.#try(() => openSync(file, 'w'));
+    if (isOnce) this.#until = 'next';
+  }
+
+  /**
+   * Ends a `.once` redirection when its one result has been written. Must be called after every
+   * statement or command, including `.once` itself.
+   */
+  next(): void {
+    if (this.#until === 'last') this.close();
+    else if (this.#until === 'next') this.#until = 'last';
+  }
+
+  /** Closes the output file, if any, and switches back to standard output. */
+  close(): void {
+    if (this.#descriptor !== null) closeSync(this.#descriptor);
+    this.#descriptor = null;
+    this.file = null;
+    this.#until = 'closed';
+  }
+
+  #try<T>(use: () => T): T {
+    const { file } = this;
+    try {
+      return use();
+    } catch (cause) {
+      this.close();
+      throw new QuorliteError('disk', `Cannot write ${file}: ${messageOf(cause)}`, { cause });
+    }
+  }
+}

@@ -1,0 +1,140 @@
+import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { RowSet } from './cell.ts';
+import type { Connection, RequestSettings, StatementOutcome } from './connection.ts';
+import type { PlacedStatement, PlannedRequest } from './plan.ts';
+import { ScriptError } from './plan.ts';
+
+/** Settings for `Runner`. */
+export interface RunnerSettings {
+  readonly connection: Connection;
+  readonly settings: () => RequestSettings;
+  /** Called with the outcome of each successful statement, in order. */
+  readonly onOutcome: (outcome: StatementOutcome) => void;
+  /** Called when a statement fails. It can throw the error to stop the script. */
+  readonly onFailure: (error: ScriptError) => void;
+}
+
+/** Sends a script's requests to the cluster, and reports each statement's result or error. */
+export class Runner {
+  readonly #settings: RunnerSettings;
+  /** The number of successful statements. */
+  statements = 0;
+
+  constructor(settings: RunnerSettings) {
+    this.#settings = settings;
+  }
+
+  /**
+   * Runs one request. If a statement fails, the error has its line number. Earlier statements stay
+   * applied, unless they are in the same explicit transaction.
+   *
+   * @throws {ScriptError} if the `onFailure` callback rethrows the error to stop the script
+   */
+  async run(request: PlannedRequest): Promise<void> {
+    switch (request.kind) {
+      case 'alone':
+        return this.#runAlone(request.statement);
+      case 'transaction':
+        return this.#runTransaction(request.begin, request.statements);
+      case 'batch':
+        return this.#runBatch(request.statements);
+    }
+  }
+
+  /** Runs one query and returns its rows. @throws {QuorliteError} `sql` if the query fails */
+  async rowsOf(sql: string): Promise<RowSet> {
+    const { connection, settings } = this.#settings;
+    const [outcome] = await connection.run([sql], { ...settings(), transaction: false });
+    if (outcome?.kind === 'rows') return outcome.rows;
+    if (outcome?.kind === 'error') throw new QuorliteError('sql', outcome.message);
+    return { columns: [], rows: [] };
+  }
+
+  async #runBatch(statements: readonly PlacedStatement[]): Promise<void> {
+    const [first] = statements;
+    if (first === undefined) return;
+    if (statements.length === 1) return this.#runAlone(first);
+    const outcomes = await this.#request(statements, true);
+    const failed = firstFailure(outcomes, statements.length);
+    if (failed === null) return this.#show(outcomes);
+    // If the commit itself failed, `failed.at` points past the last statement. Treat the last
+    // statement as the failed one. Otherwise the code below would rerun the whole batch forever.
+    const at = Math.min(failed.at, statements.length - 1);
+    // The whole batch was rolled back. Rerun the statements before the one that failed. One of them
+    // may fail this time, for example because another client has changed the data.
+    await this.#runBatch(statements.slice(0, at));
+    // Retry the statement alone: it may have failed only because it was inside a transaction.
+    await this.#runAlone(statements[at] ?? first);
+    await this.#runBatch(statements.slice(at + 1));
+  }
+
+  async #runTransaction(
+    begin: PlacedStatement,
+    statements: readonly PlacedStatement[],
+  ): Promise<void> {
+    const outcomes = await this.#request(statements, true);
+    const failed = firstFailure(outcomes, statements.length);
+    if (failed === null) return this.#show(outcomes);
+    this.#settings.onFailure(
+      new ScriptError(
+        statements[failed.at]?.line ?? begin.line,
+        `${failed.message}; the transaction from line ${begin.line} was rolled back`,
+      ),
+    );
+  }
+
+  /** Runs one statement outside a transaction. Reports its error, if any, and does not retry. */
+  async #runAlone(statement: PlacedStatement): Promise<void> {
+    const outcomes = await this.#request([statement], false);
+    const failed = firstFailure(outcomes, 1);
+    if (failed === null) return this.#show(outcomes);
+    this.#settings.onFailure(new ScriptError(statement.line, failed.message));
+  }
+
+  async #request(
+    statements: readonly PlacedStatement[],
+    transaction: boolean,
+  ): Promise<readonly StatementOutcome[]> {
+    const { connection, settings } = this.#settings;
+    try {
+      return await connection.run(
+        statements.map(({ sql }) => sql),
+        { ...settings(), transaction },
+      );
+    } catch (error) {
+      throw placed(error, statements);
+    }
+  }
+
+  #show(outcomes: readonly StatementOutcome[]): void {
+    this.statements += outcomes.length;
+    for (const outcome of outcomes) this.#settings.onOutcome(outcome);
+  }
+}
+
+interface Failure {
+  readonly at: number;
+  readonly message: string;
+}
+
+function firstFailure(outcomes: readonly StatementOutcome[], expected: number): Failure | null {
+  for (const [at, outcome] of outcomes.entries()) {
+    if (outcome.kind === 'error') return { at, message: outcome.message };
+  }
+  if (outcomes.length >= expected) return null;
+  return { at: outcomes.length, message: 'the cluster gave no result for this statement' };
+}
+
+/** Converts the failure of a whole request to an error at the line of its first statement. */
+function placed(error: unknown, statements: readonly PlacedStatement[]): ScriptError {
+  const first = statements[0]?.line ?? 0;
+  const last = statements.at(-1)?.line ?? first;
+  const unknown = isOutcomeUnknown(error);
+  if (!unknown) return new ScriptError(first, messageOf(error));
+  const which =
+    statements.length === 1
+      ? 'this statement may or may not have been applied'
+      : `all or none of the ${statements.length} statements up to line ${last} were applied`;
+  return new ScriptError(first, `the outcome is unknown: ${which} (${messageOf(error)})`);
+}

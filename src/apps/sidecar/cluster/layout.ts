@@ -1,0 +1,46 @@
+// The tables of a shard: see docs/formats.md. They do not depend on the application's schema.
+
+import type { Value } from '../../../base/pure/value.ts';
+import { malformedRow, type Row } from '../rows/row.ts';
+
+/** The table that holds the newest version of every application row in a shard. */
+export const ROWS = 'sidecar_rows';
+
+/** The table that holds the schema revisions. It is empty in every shard except the first. */
+export const SCHEMA = 'sidecar_schema';
+
+/**
+ * A table with a single row. A sidecar writes its sender id there at the start of each transaction,
+ * so that it can later recognize its own transactions in the shard's change stream.
+ */
+export const SENDER = 'sidecar_sender';
+
+/** Idempotent statements that create the tables of a shard. */
+export const CREATE_TABLES: readonly string[] = [
+  `CREATE TABLE IF NOT EXISTS ${ROWS} (object INTEGER, key, time INTEGER, hash INTEGER,
+     revision INTEGER, data BLOB, PRIMARY KEY (object, key)) WITHOUT ROWID`,
+  `CREATE TABLE IF NOT EXISTS ${SCHEMA} (number INTEGER PRIMARY KEY, revision TEXT)`,
+  `CREATE TABLE IF NOT EXISTS ${SENDER} (id INTEGER PRIMARY KEY, sender INTEGER, count INTEGER)`,
+];
+
+/** The number of columns of `ROWS`. */
+export const ROW_WIDTH = 6;
+
+/** Decodes a row of the table `ROWS`. @throws {QuorliteError} `corrupt` */
+export function storedRow([object, key, time, hash, revision, data]: readonly Value[]): Row {
+  if (data !== null && !(data instanceof Uint8Array)) throw malformedRow();
+  return {
+    object: Number(object),
+    revision: Number(revision),
+    key: key instanceof Uint8Array ? key : integerOf(key),
+    time: integerOf(time),
+    hash: Number(hash),
+    data,
+  };
+}
+
+function integerOf(value: Value | undefined): bigint {
+  if (typeof value === 'bigint') return value;
+  if (typeof value === 'number' && Number.isInteger(value)) return BigInt(value);
+  throw malformedRow();
+}

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { ByteWriter, fromHex, toHex } from '../../base/pure/bytes.ts';
+import { shardOf } from './cluster/store.ts';
+import { RowCodec } from './rows/codec.ts';
+import { readRows, writeRow } from './rows/row.ts';
+import { hashOf, nextTime } from './rows/version.ts';
+import { decodeRevision, encodeRevision } from './schema/revision.ts';
+
+const codec = new RowCodec(
+  [1, 2, 3, 4, 7].map((id) => {
+    const keyPlace = id <= 2 ? 3 - id : 0;
+    return { id, name: `c${id}`, keyPlace, collation: 'NOCASE', affinity: 'none', absent: '00' };
+  }),
+);
+const CELLS = [5n, '4B', null, 1.5, Uint8Array.of(255)];
+const DATA = '01010a0204014b0403000000000000f83f070501ff';
+
+test('rows, keys and hashes match their expected encodings', () => {
+  assert.equal(toHex(codec.encode(CELLS)), DATA);
+  assert.equal(toHex(codec.keyOf(CELLS) as Uint8Array), '04016b010a');
+  assert.equal(hashOf(fromHex(DATA)), 116843299451835);
+  assert.deepEqual(
+    [1n, 2n, 3n, 4n].map((key) => shardOf({ object: 1, key }, 16)),
+    [3, 2, 14, 9],
+  );
+  const row = { object: 1, revision: 2, key: 3n, time: 4n, hash: 5, data: null };
+  const bytes = writeRow(new ByteWriter(), row).view();
+  assert.equal(toHex(bytes), '010201060400000000000000050000000000000000');
+  assert.deepEqual(readRows(bytes), [row]);
+  assert.throws(() => readRows(bytes.subarray(0, -1)), { code: 'corrupt' });
+});
+
+test('decode() skips unknown columns and rejects a truncated row', () => {
+  assert.deepEqual(codec.decode(fromHex(`090102${DATA}`)), CELLS);
+  assert.throws(() => codec.decode(fromHex(DATA.slice(0, -2))), { code: 'corrupt' });
+});
+
+test('nextTime() follows the wall clock, never goes back, and keeps the low 10 bits zero', () => {
+  assert.equal(nextTime(0n, 2), 2n << 20n);
+  assert.equal(nextTime((2n << 20n) + 3n, 1), (2n << 20n) + 1024n);
+});
+
+test('decodeRevision() rejects a newer format, and SQL that is not a schema definition', () => {
+  const text =
+    '{"format":1,"kind":"view","name":"v","table":"v","sql":"CREATE VIEW v AS SELECT 1",' +
+    '"number":2,"object":1,"columns":[]}';
+  assert.equal(encodeRevision(decodeRevision(text)), text);
+  assert.throws(() => decodeRevision(text.replace('1', '2')), { code: 'wrong-version' });
+  assert.throws(() => decodeRevision(text.replace('CREATE VIEW', 'ATTACH')), { code: 'corrupt' });
+});

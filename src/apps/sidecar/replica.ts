@@ -1,0 +1,299 @@
+import { randomInt } from 'node:crypto';
+
+import { assert } from '../../base/pure/assert.ts';
+import { foldName } from '../../base/pure/text.ts';
+import type { AppFile } from './file/app-file.ts';
+import { hideTriggers } from './file/hide-triggers.ts';
+import { install, isInstalled } from './file/install.ts';
+import { OUTBOX, VERSIONS, WAITING } from './file/layout.ts';
+import { isSameSql } from './file/sql-text.ts';
+import { ChangeLog } from './rows/change-log.ts';
+import { Merge } from './rows/merge.ts';
+import { Outbox } from './rows/outbox.ts';
+import { SCAN_START, type ScanPosition } from './rows/scan.ts';
+import { Table } from './rows/table.ts';
+import { followSchema } from './schema/capture.ts';
+import { keyColumns } from './schema/columns.ts';
+import { unbind } from './schema/match.ts';
+import type { TablePatterns } from './schema/objects.ts';
+import { Reconciliation } from './schema/reconcile.ts';
+import type { Revision } from './schema/revision.ts';
+import {
+  forgetVersions,
+  loadTracked,
+  saveTracked,
+  sharedNames,
+  type Tracked,
+} from './schema/tracked.ts';
+
+/** How long one transaction may spend moving recorded local writes to the send queue. */
+const COLLECT_MS = 100;
+
+/**
+ * Manages the application's database file as a replica. This class never contacts the cluster.
+ *
+ * Triggers record each local write in a change log. The sidecar then takes the write from that log
+ * and gives it a timestamp higher than any it has seen. A write is therefore newer than every row
+ * that the application could have read before it.
+ *
+ * Rows from the cluster are merged into the file only while the change log is empty. This ensures
+ * that the merge sees an up-to-date timestamp for every local row.
+ */
+export class FileReplica {
+  readonly file: AppFile;
+  readonly log: ChangeLog;
+  readonly outbox: Outbox;
+  /** The position of each unfinished table scan, by the table's slot (its id in this file). */
+  readonly scans: Map<number, ScanPosition> = new Map();
+  /**
+   * A random id attached to the rows that this sidecar sends. When the cluster sends those rows
+   * back, the sidecar recognizes the id and skips them. The id is replaced after a schema change,
+   * because the sidecar may then need the rows that it sent earlier, for example to refill a table
+   * that was dropped.
+   */
+  sender: number = newSender();
+  /**
+   * Set when another connection has changed the schema. Such a change can be a sign that the
+   * database file was restored from a backup.
+   */
+  mayBeRestored = false;
+  readonly #patterns: TablePatterns;
+  #tracked: readonly Tracked[] = [];
+  #revisions: readonly Revision[] = [];
+  /** The tables whose changes are sent to the cluster, keyed by their local table id. */
+  #sending: ReadonlyMap<number, Table> = new Map();
+  #tables: ReadonlyMap<number, Table> = new Map();
+  /** The schema's fingerprint at the last update of the triggers that record local writes. */
+  #captured = '';
+  /**
+   * The schema fingerprint from when the file's schema last matched the cluster's. Empty if the two
+   * schemas must be compared again.
+   */
+  #agreed = '';
+  #hasHiddenTriggers = false;
+  /** The last `schema_version` at which the sidecar's internal tables were found in the file. */
+  #installedVersion: number | undefined;
+
+  constructor(file: AppFile, patterns: TablePatterns) {
+    this.file = file;
+    this.log = new ChangeLog(file);
+    this.outbox = new Outbox(file);
+    this.#patterns = patterns;
+  }
+
+  /** The tables for which rows are both sent and received, keyed by cluster-wide table id. */
+  get tables(): ReadonlyMap<number, Table> {
+    return this.#tables;
+  }
+
+  /** All schema objects of the file, as of the last call to `reconcile`. */
+  get tracked(): readonly Tracked[] {
+    return this.#tracked;
+  }
+
+  /** The local ids of the tables whose unique indexes conflict with the cluster's schema. */
+  get disputed(): readonly number[] {
+    const names = this.#tracked
+      .filter(
+        ({ object, stopped }) =>
+          stopped !== null && object.sql?.startsWith('CREATE UNIQUE') === true,
+      )
+      .map(({ object }) => foldName(object.table));
+    if (names.length === 0) return [];
+    return this.#tracked
+      .filter(({ object }) => names.includes(foldName(object.name)))
+      .map(({ slot }) => slot);
+  }
+
+  /** Whether the schema matches the cluster's. If not, call `reconcile` before exchanging rows. */
+  get isAgreed(): boolean {
+    return this.#agreed !== '';
+  }
+
+  /** Returns true if the file's schema matched the cluster's and has not changed since then. */
+  checkSchema(): boolean {
+    if (this.#agreed !== this.#cookie()) this.#agreed = '';
+    return this.isAgreed;
+  }
+
+  /** Creates or updates the triggers that record each table's writes in the change log. */
+  async capture(): Promise<void> {
+    if (this.#captured !== '' && this.#captured === this.#cookie()) return;
+    this.#captured = await this.#changeSchema(() => {
+      install(this.file);
+      this.scan(followSchema(this.file, this.#patterns));
+      return this.#cookie();
+    });
+  }
+
+  /** Starts scanning tables for rows to replicate. `slots` are local table ids (default: all). */
+  scan(slots: Iterable<number> = loadTracked(this.file).map(({ slot }) => slot)): void {
+    for (const slot of slots) this.scans.set(slot, SCAN_START);
+  }
+
+  /**
+   * Switches to a new set of shards (the cluster databases that store the replicated rows). Every
+   * row is sent again with its existing timestamp.
+   */
+  async useShards(ids: readonly string[]): Promise<void> {
+    const { file } = this;
+    await this.#changeSchema(() => {
+      const [first] = file.get('shards');
+      const isNewSchema = first !== ids[0];
+      for (const one of loadTracked(file))
+        saveTracked(file, {
+          ...(isNewSchema ? unbind(one) : one),
+          needsResend: first !== undefined,
+        });
+      // The new shards will assign new table ids. Discard the queued incoming and outgoing rows,
+      // because they carry the old ids.
+      if (isNewSchema)
+        file.exec(`DELETE FROM ${VERSIONS} WHERE (slot, key) IN (SELECT slot, key FROM ${WAITING});
+          DELETE FROM ${WAITING}; DELETE FROM ${OUTBOX}`);
+      file.set('shards', ids);
+      file.set('applied', []);
+    });
+    this.scan();
+  }
+
+  /**
+   * Applies the cluster's schema changes to the file. Returns the file's own schema changes as
+   * `proposals` for the cluster.
+   */
+  async reconcile(
+    revisions: readonly Revision[],
+  ): Promise<{ readonly proposals: readonly Revision[]; readonly hasFailures: boolean }> {
+    const { cookie, ...outcome } = await this.#changeSchema(() => {
+      const reconciliation = new Reconciliation(this.file, revisions, this.#patterns);
+      const proposals = reconciliation.run();
+      const { recaptured, restored, failures } = reconciliation;
+      this.scan(recaptured);
+      this.#openTables(revisions);
+      this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
+      // The outbox (the send queue) holds back a transaction until its last write arrives from the
+      // change log. That write may never arrive, because dropping a table can delete logged writes.
+      // So if the log is empty, mark the transaction as complete.
+      if (!this.log.observe()) this.outbox.end();
+      if (restored.size > 0) this.#collect(Infinity);
+      for (const slot of restored) forgetVersions(this.file, slot);
+      return { proposals, hasFailures: failures.size > 0, cookie: this.#cookie() };
+    });
+    this.sender = newSender();
+    this.#captured = cookie;
+    if (outcome.proposals.length === 0) this.#agreed = cookie;
+    return outcome;
+  }
+
+  /**
+   * Moves the local changes from the change log to the outbox (the queue of rows to send). Then
+   * runs `work` in the same transaction. Returns false without running `work` if the schema has
+   * changed, or if moving the changes takes too long.
+   */
+  async merge(work: (merge: Merge) => void): Promise<boolean> {
+    const { file } = this;
+    let hasBegun = false;
+    const transaction = (): boolean => {
+      if (!this.checkSchema()) return false;
+      hasBegun = true;
+      if (!this.#hasHiddenTriggers) this.#hideTriggers();
+      this.outbox.trim();
+      if (!this.#collect(performance.now() + COLLECT_MS)) return false;
+      const merge = new Merge(file, this.#revisions);
+      work(merge);
+      merge.finish();
+      assert(!this.log.observe(), () => 'A row from another node was recorded as a local write');
+      file.set('clock', String(merge.clock));
+      const { outgoing: rows } = merge;
+      if (rows.length > 0)
+        this.outbox.add({ rows, sender: this.sender, createdMs: Date.now(), isEnd: true });
+      return true;
+    };
+    return await file.write(transaction).catch((error: unknown) => {
+      // The file was rolled back but the in-memory state was not. Force a schema comparison, which
+      // reloads that state from the file.
+      if (hasBegun) this.#agreed = '';
+      throw error;
+    });
+  }
+
+  /**
+   * Moves recorded local writes from the change log to the outbox (the queue of rows to send),
+   * stopping at `deadline`. Returns whether the change log is now empty.
+   */
+  #collect(deadline: number): boolean {
+    do {
+      const taken = this.log.take(this.#sending);
+      if (taken === null) return true;
+      const { entries, isEnd } = taken;
+      const merge = new Merge(this.file, this.#revisions);
+      for (const entry of entries) merge.written(entry);
+      this.file.set('clock', String(merge.clock));
+      const createdMs = entries[0]?.createdMs ?? Date.now();
+      this.outbox.add({ rows: merge.outgoing, sender: this.sender, createdMs, isEnd });
+    } while (performance.now() < deadline);
+    return !this.log.observe();
+  }
+
+  #changeSchema<T>(change: () => T): Promise<T> {
+    return this.file.write(() => {
+      this.#agreed = '';
+      this.#hasHiddenTriggers = false;
+      this.file.reloadSchema();
+      this.mayBeRestored ||= this.#captured !== '' && this.#captured !== this.#cookie();
+      return change();
+    });
+  }
+
+  #openTables(revisions: readonly Revision[]): void {
+    this.#revisions = revisions;
+    this.#tracked = loadTracked(this.file);
+    const tables = this.#tracked.flatMap((one) => {
+      const revision = revisions[one.revision - 1];
+      if (revision === undefined || keyColumns(revision.columns).length === 0) return [];
+      // Include dropped tables, so that changes logged before the drop are still sent.
+      const isKnown =
+        one.object.sql === null
+          ? one.columns.map(({ id }) => id).join() === revision.columns.map(({ id }) => id).join()
+          : isSameSql(one.object.sql, revision.sql);
+      return isKnown ? [new Table(this.file, one, revision)] : [];
+    });
+    this.#sending = new Map(tables.map((table) => [table.tracked.slot, table]));
+    this.#listTables();
+    this.log.rewind();
+  }
+
+  #listTables(): void {
+    const running = [...this.#sending.values()].filter(({ tracked }) => tracked.stopped === null);
+    this.#tables = new Map(running.map((table) => [table.revision.object, table]));
+  }
+
+  #hideTriggers(): void {
+    hideTriggers(this.file, { shared: sharedNames(this.file), captures: false });
+    for (const table of this.#tables.values()) {
+      const refusal = this.file.attempt(() => table.check());
+      if (refusal === null) continue;
+      table.tracked.stopped = `the sidecar cannot write to this table (${refusal})`;
+      saveTracked(this.file, table.tracked);
+    }
+    this.#listTables();
+    this.#hasHiddenTriggers = true;
+  }
+
+  /**
+   * Returns a fingerprint of the schema. The fingerprint changes when the schema does. It also
+   * changes when the operator asks to resume the replication of a table.
+   */
+  #cookie(): string {
+    const { file } = this;
+    const versions = [file.number('PRAGMA schema_version'), file.number('PRAGMA user_version')];
+    // The sidecar's internal tables are missing if the file was restored from a backup taken before
+    // the sidecar first ran.
+    if (versions[0] !== this.#installedVersion && !isInstalled(file)) return 'not installed';
+    this.#installedVersion = versions[0];
+    return JSON.stringify([versions, file.get('resume')]);
+  }
+}
+
+function newSender(): number {
+  return randomInt(1, 2 ** 47);
+}

@@ -1,0 +1,365 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Shards } from './cluster/shards.ts';
+import { type Received, Store } from './cluster/store.ts';
+import type { AppFile } from './file/app-file.ts';
+import { WAITING } from './file/layout.ts';
+import { FileReplica } from './replica.ts';
+import { BATCH } from './rows/outbox.ts';
+import type { Key } from './rows/row.ts';
+import { correct, scan } from './rows/scan.ts';
+import { calendarOf } from './rows/version.ts';
+import type { TablePatterns } from './schema/objects.ts';
+import { latestOf, type Revision } from './schema/revision.ts';
+import { markIncomplete, saveTracked } from './schema/tracked.ts';
+
+/** If a schema migration fails after running for time T, it is retried after T * RETRY_FACTOR. */
+const RETRY_FACTOR = 20;
+
+/** How a file is replicated. */
+export interface ReplicatorOptions extends TablePatterns {
+  /** A transaction that changes more than this number of rows is replicated in several parts. */
+  readonly transactionRows: number;
+  /** Reports a problem that the operator should know about, but that needs no retry. */
+  readonly warn: (message: string) => void;
+}
+
+/**
+ * Exchanges rows between one local SQLite file and the cluster. The work is divided into steps,
+ * such as `send` and `receive`. Call them one at a time, in any order. Each step does a limited
+ * amount of work and returns whether it found any. It is safe to repeat a failed step, and to kill
+ * the process at any point.
+ */
+export class Replicator {
+  readonly replica: FileReplica;
+  /**
+   * `sent` and `received` count rows since startup. `delayMs` is the replication lag of the most
+   * recently received row.
+   */
+  readonly counts = { sent: 0, received: 0, delayMs: 0 };
+  /**
+   * For each shard, the index of the last log entry that was applied to the local file. These
+   * indexes are also saved in the file, but the saved values may lag behind.
+   */
+  applied: readonly number[] = [];
+  readonly #file: AppFile;
+  readonly #shards: Shards;
+  readonly #store: Store;
+  readonly #options: ReplicatorOptions;
+  #revisions: readonly Revision[] = [];
+  /** Schema changes proposed to the cluster. They are resent until the cluster responds. */
+  #proposals: readonly Revision[] = [];
+  #mayLackRevisions = true;
+  #retryAt = Infinity;
+  #rowsMax: number;
+  #copying: { readonly object: number; readonly shard: number; readonly after: Key | null } | null =
+    null;
+  /**
+   * A received row that violates a constraint is set aside, and retried after the local file has
+   * caught up with the cluster. This array holds, for each shard, the log index that the file must
+   * reach before the retry. Null if no retry is pending.
+   */
+  #barrier: number[] | null = null;
+
+  constructor(file: AppFile, shards: Shards, options: ReplicatorOptions) {
+    this.replica = new FileReplica(file, options);
+    this.#file = file;
+    this.#shards = shards;
+    this.#store = new Store(shards);
+    this.#options = options;
+    this.#rowsMax = options.transactionRows;
+  }
+
+  /** Whether the file and the cluster agree on the schema, so that rows can be exchanged. */
+  get isReady(): boolean {
+    return this.applied.length > 0 && !this.#mayLackRevisions && this.replica.isAgreed;
+  }
+
+  /** The ids of the tables that are being copied from the cluster. */
+  get incomplete(): readonly number[] {
+    return this.#file.get('incomplete').filter((object) => this.replica.tables.has(object));
+  }
+
+  /**
+   * Looks up the shards: the databases in the cluster that store this file's rows. Call this
+   * periodically, because the set of shards can change.
+   */
+  async connect(): Promise<void> {
+    await this.replica.capture();
+    const ids = await this.#shards.open();
+    if (ids.join() !== this.#file.get('shards').join()) {
+      this.applied = [];
+      await this.replica.useShards(ids);
+    }
+    if (this.replica.mayBeRestored && this.applied.length > 0)
+      [this.applied, this.#copying, this.#barrier] = [this.#file.get('applied'), null, null];
+    this.replica.mayBeRestored = false;
+    if (performance.now() >= this.#retryAt) this.#mayLackRevisions = true;
+    if (this.applied.length > 0) return;
+    [this.#revisions, this.#proposals, this.#barrier] = [[], [], null];
+    this.#mayLackRevisions = true;
+    this.replica.scan();
+    const stored = this.#file.get('applied');
+    if (stored.length > 0) this.applied = stored;
+    else
+      await this.#beginCopy(await Promise.all(ids.map((_, shard) => this.#store.prepare(shard))));
+  }
+
+  /** Applies the cluster's schema changes to the file, and proposes local ones to the cluster. */
+  async agree(): Promise<boolean> {
+    if (this.isReady && this.replica.checkSchema()) return false;
+    await this.replica.capture();
+    if (this.applied.length === 0 || this.replica.mayBeRestored) await this.connect();
+    if (this.#proposals.length > 0) await this.#store.propose(this.#proposals);
+    this.#proposals = [];
+    await this.#readRevisions();
+    const start = performance.now();
+    const { proposals, hasFailures } = await this.replica.reconcile(this.#revisions);
+    this.#retryAt = hasFailures ? start + RETRY_FACTOR * (performance.now() - start) : Infinity;
+    this.#proposals = proposals;
+    this.#mayLackRevisions = this.replica.mayBeRestored;
+    if (!this.replica.tables.has(this.#copying?.object ?? 0)) this.#copying = null;
+    if (proposals.length === 0) await this.save();
+    return true;
+  }
+
+  /** Moves the application's newly logged changes to the queue of rows to send to the cluster. */
+  async collect(): Promise<boolean> {
+    if (!this.isReady || !this.replica.log.observe()) return false;
+    await this.save();
+    return true;
+  }
+
+  /** Records in the local SQLite file which changes have been sent and received so far. */
+  async save(): Promise<void> {
+    if (this.isReady) await this.replica.merge(() => this.#file.set('applied', this.applied));
+  }
+
+  /** Sends the next batch of queued local transactions to the cluster. */
+  async send(): Promise<boolean> {
+    const { outbox } = this.replica;
+    const count = this.applied.length;
+    const unit =
+      count === 0
+        ? null
+        : outbox.next(Math.min(this.#rowsMax, count > 1 ? count * BATCH.rows : Infinity));
+    if (unit === null) return false;
+    try {
+      if (unit.count > 0)
+        await this.#store.write(outbox.rowsOf(unit), { sender: unit.sender, count });
+    } catch (error) {
+      // The write may have failed because it exceeded the shard's transaction size limit. Send half
+      // as many rows next time.
+      if (hasCode(error, 'sql') || hasCode(error, 'too-large'))
+        this.#rowsMax = Math.ceil(unit.count / 2);
+      throw error;
+    }
+    outbox.acknowledge(unit);
+    this.counts.sent += unit.count;
+    if (!unit.isCut) this.#rowsMax = this.#options.transactionRows;
+    else if (count === 1)
+      this.#options.warn(
+        `Too many changes for one transaction: replicating them in parts of ${unit.count} rows. ` +
+          'Use --transaction-rows to set the maximum number of rows per transaction',
+      );
+    return true;
+  }
+
+  /**
+   * Resolves when a shard has new changes for `receive`, or after a timeout of some seconds. It may
+   * run concurrently with the other methods.
+   */
+  wait(shard: number): Promise<void> {
+    return this.#store.wait(shard, { after: this.applied[shard] ?? 0 });
+  }
+
+  /**
+   * Fetches the next transactions from `shards` and applies them to the local file. Records how far
+   * each shard's log has been applied.
+   */
+  async receive(shards: readonly number[]): Promise<boolean> {
+    if (!this.isReady) return false;
+    const { sender } = this.replica;
+    const applied = [...this.applied];
+    const parts: Received[] = [];
+    for (const shard of shards) {
+      const after = applied[shard] ?? 0;
+      try {
+        const part = await this.#store.receive(shard, { after, sender });
+        // The method `resolve` waits for the log entry with index `#barrier[shard]`. That entry may
+        // never arrive, because a shard sends only entries that change rows. So when the shard has
+        // nothing more to send, end the wait by setting the index to 0.
+        if (part.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
+        applied[shard] = part.through;
+        parts.push(part);
+      } catch (error) {
+        if (!hasCode(error, 'not-kept')) throw error;
+        await this.#beginCopy(this.applied.with(shard, await this.#store.prepare(shard)));
+        return true;
+      }
+    }
+    const rows = parts.flatMap((part) => part.rows);
+    const hasMoved = applied.join() !== this.applied.join();
+    if (rows.length > 0 && !(await this.#apply(rows, applied))) return true;
+    this.applied = applied;
+    this.#mayLackRevisions ||= parts.some((part) => part.hasRevisions);
+    const writtenMs = calendarOf(rows.at(-1)?.time ?? 0n);
+    if (writtenMs > 0) this.counts.delayMs = Date.now() - writtenMs;
+    return hasMoved;
+  }
+
+  /** Copies one batch of rows from the cluster into a local table that may have missed changes. */
+  async copy(): Promise<boolean> {
+    const [first] = this.isReady ? this.incomplete : [];
+    if (first === undefined) return false;
+    const { object, shard, after } = this.#copying ?? { object: first, shard: 0, after: null };
+    const rows = await this.#store.page(shard, { object, after });
+    const last = rows.at(-1);
+    if (last !== undefined) {
+      if (await this.#apply(rows, this.applied)) this.#copying = { object, shard, after: last.key };
+    } else if (shard + 1 < this.applied.length)
+      this.#copying = { object, shard: shard + 1, after: null };
+    else {
+      const file = this.#file;
+      await file.write(() =>
+        file.set(
+          'incomplete',
+          file.get('incomplete').filter((id) => id !== object),
+        ),
+      );
+      this.#copying = null;
+    }
+    return true;
+  }
+
+  /**
+   * Scans the next batch of rows for changes that no trigger logged. Does nothing while tables are
+   * being copied from the cluster, to avoid sending rows that the cluster already has.
+   */
+  async scan(): Promise<boolean> {
+    const { scans, tables, outbox } = this.replica;
+    const table = [...tables.values()].find(({ tracked }) => scans.has(tracked.slot));
+    const position = scans.get(table?.tracked.slot ?? 0);
+    if (table === undefined || position === undefined || !this.isReady) return false;
+    if (this.incomplete.length > 0 || outbox.backlog.rows > BATCH.rows) return false;
+    if (!this.replica.checkSchema()) return true;
+    const { tracked } = table;
+    const { suspects, keyless, next } = scan(this.#file, table, position);
+    if (suspects.length > 0 || next === null) {
+      const isDone = await this.replica.merge((merge) => {
+        if (!correct(this.#file, table, suspects, merge)) tracked.missingRows = 'found';
+        else if (next === null)
+          Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
+        saveTracked(this.#file, tracked);
+      });
+      // 'found' means that rows have disappeared although no DELETE was logged. Setting
+      // `#mayLackRevisions` forces a schema check. That check pauses replication of any table with
+      // missing rows until the operator intervenes.
+      if (tracked.missingRows === 'found') this.#mayLackRevisions = true;
+      if (!isDone || !this.isReady) return true;
+    }
+    if (keyless > 0)
+      this.#options.warn(
+        `Table ${tracked.object.name} has rows whose primary key is NULL. They are not replicated`,
+      );
+    if (next === null) scans.delete(tracked.slot);
+    else scans.set(tracked.slot, next);
+    return true;
+  }
+
+  /**
+   * Tries again to apply the received rows that were set aside because they violated a constraint.
+   * Before that, it applies the outstanding changes of all shards to the local file.
+   */
+  async resolve(): Promise<boolean> {
+    const file = this.#file;
+    // Skip tables that have a unique index on this node but not on the others. A uniqueness
+    // conflict is resolved by deleting a row on all nodes. That would be wrong here, because the
+    // row is valid on the nodes without the index.
+    const isDecidable = `slot NOT IN (${this.replica.disputed.join()})`;
+    if (
+      !this.isReady ||
+      file.number(`SELECT 1 FROM ${WAITING} WHERE ${isDecidable} LIMIT 1`) === 0 ||
+      this.incomplete.length > 0
+    )
+      return false;
+    if (this.#barrier === null) {
+      const barrier = await Promise.all(this.applied.map((_, shard) => this.#store.catchUp(shard)));
+      await file.write(() => file.exec(`UPDATE ${WAITING} SET is_due = ${isDecidable}`));
+      this.#barrier = barrier;
+    }
+    const behind = this.#barrier.flatMap((index, shard) =>
+      index > (this.applied[shard] ?? 0) ? [shard] : [],
+    );
+    if (behind.length > 0) await this.receive(behind);
+    else if (
+      (await this.replica.merge((merge) => merge.resolve(this.replica.tables))) &&
+      file.number(`SELECT 1 FROM ${WAITING} WHERE is_due LIMIT 1`) === 0
+    )
+      this.#barrier = null;
+    return true;
+  }
+
+  /**
+   * Writes received rows to the local file. Returns false, without writing them, if the file's
+   * schema must first be synchronized with the cluster's schema.
+   */
+  async #apply(rows: Received['rows'], applied: readonly number[]): Promise<boolean> {
+    const isKnown = (): boolean => rows.every(({ revision }) => revision <= this.#revisions.length);
+    if (!isKnown()) {
+      await this.#readRevisions();
+      if (!isKnown())
+        throw new QuorliteError(
+          'corrupt',
+          'Cannot apply a replicated row: the cluster has no record of the schema it uses',
+        );
+    }
+    while (this.isReady) {
+      const isDone = await this.replica.merge((merge) => {
+        const missed = new Set<number>();
+        for (const row of rows) {
+          const table = this.replica.tables.get(row.object);
+          if (table === undefined) missed.add(row.object);
+          else merge.receive(table, row);
+        }
+        if (missed.size > 0) markIncomplete(this.#file, missed);
+        this.#file.set('applied', applied);
+      });
+      if (isDone) {
+        this.counts.received += rows.length;
+        return true;
+      }
+      await this.send();
+    }
+    return false;
+  }
+
+  /**
+   * Schedules a full copy of all tables from the cluster. `applied` holds a log index for each
+   * shard. The copy covers the changes up to that index, and later changes are received as usual.
+   */
+  async #beginCopy(applied: readonly number[]): Promise<void> {
+    await this.#readRevisions();
+    await this.#file.write(() => {
+      const tables = [...latestOf(this.#revisions).values()].filter(
+        ({ kind, sql }) => kind === 'table' && sql !== null,
+      );
+      markIncomplete(
+        this.#file,
+        tables.map(({ object }) => object),
+      );
+      this.#file.set('applied', applied);
+    });
+    this.applied = applied;
+    this.#copying = null;
+  }
+
+  async #readRevisions(): Promise<void> {
+    this.#mayLackRevisions = true;
+    const newer = await this.#store.revisionsAfter(this.#revisions.length);
+    this.#revisions = [...this.#revisions, ...newer];
+  }
+}
+
+function hasCode(error: unknown, code: QuorliteError['code']): boolean {
+  return error instanceof QuorliteError && error.code === code;
+}

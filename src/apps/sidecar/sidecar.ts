@@ -1,0 +1,208 @@
+import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import { MessageChannel, Worker } from 'node:worker_threads';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { programFile } from '../../base/system/package-files.ts';
+import type { RunningNode } from '../../cluster/catalog/node-options.ts';
+import type { HistoryPart } from '../../database/changes/history-files.ts';
+import type { Exposition } from '../../server/metrics/exposition.ts';
+import { checkSinks } from '../../sqlite/request/sink-settings.ts';
+import { spreadLeaders } from './cluster/leaders.ts';
+import { nodeShards } from './cluster/node-shards.ts';
+import { serveShards } from './cluster/remote-shards.ts';
+import { Store } from './cluster/store.ts';
+import { showChanges } from './cluster/stream-view.ts';
+import { lockFile, openFile } from './file/install.ts';
+import { CONFLICTS } from './file/layout.ts';
+import type { Revision } from './schema/revision.ts';
+import { type SidecarStatus, STARTING } from './status.ts';
+import type { WorkerData, WorkerMessage } from './worker.ts';
+
+/**
+ * Replicated rows are spread over several databases, called shards. This is how often a node checks
+ * that the leaders of the shards are distributed evenly across the nodes.
+ */
+const BALANCE_MS = 3000;
+
+/**
+ * The longest time between attempts to rebalance the shard leaders. The interval grows after each
+ * failure, because a failed leadership transfer delays writes.
+ */
+const BALANCE_MS_MAX = 20_000;
+
+/** How long a sidecar continues to send pending changes at shutdown. */
+const DRAIN_MS = 3000;
+
+/** A row timestamp more than this far in the future indicates a wrong clock. */
+const SKEW_MS_MAX = 5000;
+
+/** Settings of the sidecar, the process that replicates an application's SQLite file. */
+export interface SidecarSettings extends Omit<WorkerData, 'port'> {
+  /** The minimum number of shards, the cluster databases over which the rows are spread. */
+  readonly shards: number;
+  /** The URL to which all row changes are delivered, or null for no delivery. */
+  readonly sink: string | null;
+}
+
+/** Replicates an application's SQLite file through the node in this process. */
+export class Sidecar {
+  readonly #settings: SidecarSettings;
+  readonly #logger: Logger;
+  readonly #lock: Disposable;
+  #status = STARTING;
+  /**
+   * Whether the node has joined the cluster. Until then, status warnings are not logged, because
+   * the node itself already logs why it is waiting.
+   */
+  #isMember = false;
+  #notices: ReadonlySet<string> = new Set();
+  #revisionOf: (number: number) => Promise<Revision | undefined> = () =>
+    Promise.reject(new QuorliteError('not-ready', 'The sidecar is still starting'));
+
+  /** @throws {QuorliteError} when the file cannot be replicated; the message says what to do */
+  constructor(settings: SidecarSettings, logger: Logger) {
+    if (settings.sink !== null) checkSinks({ sidecar: { url: settings.sink } });
+    openFile(settings.path)[Symbol.dispose]();
+    this.#settings = settings;
+    this.#logger = logger;
+    this.#lock = lockFile(settings.path);
+  }
+
+  /** Returns the sidecar's section of `/status`. */
+  sections(): Readonly<Record<string, unknown>> {
+    return { sidecar: { file: this.#settings.path, ...this.#status } };
+  }
+
+  /** Writes the sidecar's metrics for `/metrics`. */
+  writeMetrics(out: Exposition): void {
+    const status = this.#status;
+    const gauge = (name: string, help: string, value: number): void =>
+      out.gauge(`quorlite_sidecar_${name}`, help, value);
+    gauge(
+      'pending_rows',
+      'Local changes that the cluster has not acknowledged.',
+      status.pending_rows,
+    );
+    gauge('lag_seconds', 'Age of the oldest unacknowledged change.', status.lag_ms / 1000);
+    gauge(
+      'delay_seconds',
+      'Replication delay of the latest change received from another node.',
+      status.delay_ms / 1000,
+    );
+    gauge(
+      'failing',
+      '1 if the last attempt to replicate failed, otherwise 0.',
+      Number(status.error !== ''),
+    );
+    gauge(
+      'stopped',
+      'Tables and other objects whose replication is stopped.',
+      Object.keys(status.stopped).length,
+    );
+    gauge(
+      'conflicts',
+      'Rows saved for manual review because of a write conflict or a replication failure.',
+      status.conflicts,
+    );
+    out.counter('quorlite_sidecar_rows_total', 'Rows sent to or received from the cluster.', [
+      [{ direction: 'sent' }, status.sent_rows],
+      [{ direction: 'received' }, status.received_rows],
+    ]);
+  }
+
+  /**
+   * The cluster stores the application's rows in internal tables. This method rewrites changes to
+   * those tables so that subscribers see the application's own tables and columns.
+   */
+  showChanges(part: HistoryPart): Promise<HistoryPart> {
+    return showChanges(part, this.#revisionOf);
+  }
+
+  /** Replicates until `signal` is aborted. Rejects on a fatal error. */
+  async run(node: RunningNode, signal: AbortSignal): Promise<void> {
+    const { shards: count, sink, ...options } = this.#settings;
+    const { port1, port2: port } = new MessageChannel();
+    serveShards(port1, nodeShards(node.databases, { count, sink }));
+    this.#revisionOf = revisionsOf(node);
+    void node.entered.then(() => {
+      this.#isMember = true;
+    });
+    const url = programFile('workers/sidecar');
+    const workerData: WorkerData = { ...options, port };
+    const worker = new Worker(url, { workerData, transferList: [port] });
+    worker.on('message', (message: WorkerMessage) => this.#onMessage(message));
+    const failed = once(worker, 'exit');
+    try {
+      await Promise.race([failed, this.#balance(node, signal)]);
+      worker.postMessage('drain');
+      await Promise.race([failed, delay(DRAIN_MS, null, { ref: false })]);
+    } finally {
+      await worker.terminate();
+      port1.close();
+      this.#lock[Symbol.dispose]();
+    }
+  }
+
+  async #balance({ databases, id }: RunningNode, signal: AbortSignal): Promise<void> {
+    for (let pauseMs = BALANCE_MS; !signal.aborted;) {
+      try {
+        await spreadLeaders(databases, id);
+        pauseMs = BALANCE_MS;
+      } catch (error) {
+        pauseMs = Math.min(1.5 * pauseMs, BALANCE_MS_MAX);
+        this.#logger.debug?.('Cannot spread shard leadership evenly across the nodes; will retry', {
+          reason: messageOf(error),
+        });
+      }
+      await delay(pauseMs, null, { signal }).catch(() => {});
+    }
+  }
+
+  #onMessage(message: WorkerMessage): void {
+    if (typeof message === 'string') {
+      this.#logger.warn?.(message);
+      return;
+    }
+    const notices = noticesOf(message, this.#settings.path);
+    for (const notice of notices)
+      if (this.#isMember && !this.#notices.has(notice)) this.#logger.warn?.(notice);
+    if (message.tables.join() !== this.#status.tables.join())
+      this.#logger.info?.('Replicating', { tables: message.tables });
+    this.#notices = notices;
+    this.#status = message;
+  }
+}
+
+/** Returns the current warnings. Each is logged once, when its condition first appears. */
+function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
+  const notices = new Set<string>();
+  if (status.error !== '') notices.add(`Replication failed and will be retried. ${status.error}`);
+  for (const [name, why] of Object.entries(status.local))
+    notices.add(`The rows of ${name} are not replicated: ${why}`);
+  for (const [name, why] of Object.entries(status.stopped))
+    notices.add(
+      `Replication of ${name} is stopped: ${why}. To resume, run ` +
+        `quorlite sidecar-resume ${name} --db ${path} with --keep cluster or --keep local`,
+    );
+  if (status.conflicts > 0)
+    notices.add(`Some rows had write conflicts or failed to replicate. See the table ${CONFLICTS}`);
+  if (status.delay_ms < -SKEW_MS_MAX)
+    notices.add('Rows arrive with timestamps in the future: check the clocks of all machines');
+  return notices;
+}
+
+/** Returns a function that looks up a schema revision by number in the cluster, with a cache. */
+function revisionsOf({
+  databases,
+}: RunningNode): (number: number) => Promise<Revision | undefined> {
+  const shards = nodeShards(databases, { count: 1, sink: null });
+  let known = { id: '', revisions: [] as readonly Revision[] };
+  return async (number) => {
+    const [id = ''] = await shards.open();
+    if (id === known.id && number <= known.revisions.length) return known.revisions[number - 1];
+    known = { id, revisions: await new Store(shards).revisionsAfter(0) };
+    return known.revisions[number - 1];
+  };
+}

@@ -1,0 +1,176 @@
+import fs from 'node:fs';
+
+import { messageOf, QuorliteError } from '../pure/errors.ts';
+import type { Disk, DiskFile, SyncDone } from './disk.ts';
+import { freeSlowly } from './free-slowly.ts';
+import { syncDirectory, syncDirectorySoon } from './sync-directory.ts';
+
+/** Files of at least this size are deleted in steps, to avoid stalling other disk operations. */
+const LARGE_BYTES = 8_388_608;
+
+/** A `Disk` backed by node:fs. */
+export class NodeDisk implements Disk {
+  /** Inode numbers of the open files, one element per open handle. */
+  readonly #open: number[] = [];
+
+  open(path: string, mode: 'create' | 'existing'): DiskFile {
+    return attempt(`open ${path}`, () => {
+      const descriptor = fs.openSync(path, mode === 'create' ? 'wx+' : 'r+');
+      const { ino } = fs.fstatSync(descriptor);
+      this.#open.push(ino);
+      return new NodeFile(path, descriptor, () => {
+        this.#open.splice(this.#open.indexOf(ino), 1);
+      });
+    });
+  }
+
+  exists(path: string): boolean {
+    return fs.existsSync(path);
+  }
+
+  list(directory: string): string[] {
+    return attempt(`list ${directory}`, () => fs.readdirSync(directory).sort());
+  }
+
+  makeDirectory(path: string): void {
+    attempt(`make directory ${path}`, () => fs.mkdirSync(path, { recursive: true }));
+  }
+
+  readAll(path: string): Uint8Array {
+    return attempt(`read ${path}`, () => {
+      const bytes = fs.readFileSync(path);
+      return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    });
+  }
+
+  rename(from: string, to: string): void {
+    attempt(`rename ${from} to ${to}`, () => fs.renameSync(from, to));
+  }
+
+  remove(path: string): void {
+    attempt(`remove ${path}`, () => {
+      const found = fs.lstatSync(path);
+      const isSmall = found.size < LARGE_BYTES || process.platform === 'win32';
+      if (found.isDirectory()) fs.rmdirSync(path);
+      // Large files are normally deleted by truncating them in steps. A file that is still open or
+      // has another hard link must keep its data, so it is only unlinked.
+      else if (isSmall || found.nlink > 1 || this.#open.includes(found.ino)) fs.unlinkSync(path);
+      else {
+        const descriptor = fs.openSync(path, 'r+');
+        fs.unlinkSync(path);
+        freeSlowly(descriptor, found.size);
+      }
+    });
+  }
+
+  syncDirectory(directory: string): void {
+    attempt(`sync directory ${directory}`, () => syncDirectory(directory));
+  }
+
+  syncDirectorySoon(directory: string, done: SyncDone): void {
+    syncDirectorySoon(directory, (error) =>
+      done(error ? failure(`sync directory ${directory}`, error) : null),
+    );
+  }
+
+  freeBytes(path: string): number {
+    return attempt(`measure free space of ${path}`, () => {
+      const { bavail, bsize } = fs.statfsSync(path);
+      return bavail * bsize;
+    });
+  }
+}
+
+class NodeFile implements DiskFile {
+  readonly #path: string;
+  readonly #descriptor: number;
+  readonly #onClose: () => void;
+  #syncs = 0;
+  #closed = false;
+
+  constructor(path: string, descriptor: number, onClose: () => void) {
+    this.#path = path;
+    this.#descriptor = descriptor;
+    this.#onClose = onClose;
+  }
+
+  size(): number {
+    return attempt(`get the size of ${this.#path}`, () => fs.fstatSync(this.#descriptor).size);
+  }
+
+  read(into: Uint8Array, position: number): number {
+    return attempt(`read ${into.length} bytes at offset ${position} of ${this.#path}`, () => {
+      let total = 0;
+      while (total < into.length) {
+        const left = into.length - total;
+        const count = fs.readSync(this.#descriptor, into, total, left, position + total);
+        if (count === 0) break;
+        total += count;
+      }
+      return total;
+    });
+  }
+
+  // Catches errors inline. The `attempt` helper would allocate a closure for every write.
+  write(bytes: Uint8Array, position: number): void {
+    try {
+      let total = 0;
+      while (total < bytes.length) {
+        const left = bytes.length - total;
+        total += fs.writeSync(this.#descriptor, bytes, total, left, position + total);
+      }
+    } catch (error) {
+      throw failure(`write ${bytes.length} bytes at offset ${position} of ${this.#path}`, error);
+    }
+  }
+
+  sync(): void {
+    try {
+      fs.fdatasyncSync(this.#descriptor);
+    } catch (error) {
+      throw failure(`sync ${this.#path}`, error);
+    }
+  }
+
+  syncSoon(done: SyncDone): void {
+    this.#syncs++;
+    fs.fdatasync(this.#descriptor, (error) => {
+      this.#syncs--;
+      this.#closeWhenIdle();
+      done(error ? failure(`sync ${this.#path}`, error) : null);
+    });
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#onClose();
+    this.#closeWhenIdle();
+  }
+
+  // Closes the descriptor only once no sync is pending. Otherwise its number could be reused, and a
+  // pending sync would run on the wrong file.
+  #closeWhenIdle(): void {
+    if (!this.#closed || this.#syncs > 0) return;
+    // Close in the background: closing the last handle of a large unlinked file is slow.
+    fs.close(this.#descriptor, () => {
+      // A close error can be ignored, because all data that must survive was already synced.
+    });
+  }
+}
+
+function attempt<T>(what: string, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw failure(what, error);
+  }
+}
+
+function failure(attempted: string, cause: unknown): QuorliteError {
+  const code = cause instanceof Error && 'code' in cause ? cause.code : null;
+  if (code === 'ENOSPC' || code === 'EDQUOT') {
+    return new QuorliteError('disk-full', `Cannot ${attempted}: no space is left`, { cause });
+  }
+  return new QuorliteError('disk', `Cannot ${attempted}: ${messageOf(cause)}`, { cause });
+}

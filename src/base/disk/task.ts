@@ -1,0 +1,75 @@
+import type { Clock } from '../pure/clock.ts';
+import type { DiskFile, SyncDone } from './disk.ts';
+import type { Cancellation } from './hash-file.ts';
+
+/** Starts an asynchronous operation and calls `resume` later, with an error or null. */
+export type Wait = (resume: SyncDone) => void;
+
+/**
+ * An asynchronous task, written as a generator that yields the operations it waits for. A failed
+ * operation throws at its `yield`. After cancellation, only the `finally` blocks run.
+ */
+export type Task<T> = Generator<Wait, T, undefined>;
+
+/** The result of a task, or its error. */
+export type Outcome<T> =
+  | { readonly error: null; readonly result: T }
+  | { readonly error: Error; readonly result: null };
+
+/** Called once when a task finishes. */
+export type Done<T> = (outcome: Outcome<T>) => void;
+
+/** Starts `task` synchronously and calls `done` when it finishes, unless it was cancelled. */
+export function runTask<T>(task: Task<T>, cancellation: Cancellation, done: Done<T>): void {
+  const advance = (error: Error | null): void => {
+    let step: IteratorResult<Wait, T>;
+    try {
+      if (cancellation.cancelled) {
+        task.return(undefined as T);
+        return;
+      }
+      step = error === null ? task.next() : task.throw(error);
+    } catch (failure) {
+      const error = failure instanceof Error ? failure : new Error(String(failure));
+      done({ error, result: null });
+      return;
+    }
+    if (step.done === true) done({ error: null, result: step.value });
+    else step.value(advance);
+  };
+  advance(null);
+}
+
+/** Yields to the event loop, so that other work can run. */
+export function pause(clock: Clock): Wait {
+  return (resume) => clock.defer(() => resume(null));
+}
+
+/** Waits until what was written to `file` is durable. */
+export function synced(file: DiskFile): Wait {
+  return (resume) => file.syncSoon(resume);
+}
+
+/** Runs tasks one at a time. */
+export class TaskMutex {
+  readonly #clock: Clock;
+  readonly #waiting: SyncDone[] = [];
+  #busy = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Runs `task` once no other task is running. */
+  *pass<T>(task: () => Task<T>): Task<T> {
+    while (this.#busy) yield (resume) => this.#waiting.push(resume);
+    this.#busy = true;
+    try {
+      return yield* task();
+    } finally {
+      this.#busy = false;
+      const next = this.#waiting.shift();
+      if (next !== undefined) this.#clock.defer(() => next(null));
+    }
+  }
+}

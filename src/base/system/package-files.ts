@@ -1,0 +1,56 @@
+import { existsSync } from 'node:fs';
+
+import { QuorliteError } from '../pure/errors.ts';
+
+/**
+ * The URL of this module. In an application's bundle it is the URL of the bundle, or undefined if
+ * that is CommonJS.
+ */
+const HERE = import.meta.url as string | undefined;
+
+/**
+ * The modules that run as a process or a worker thread: each path in `dist`, and its source in
+ * `src`. Each is an entry point of the build. Service files may name the path of the command.
+ */
+export const PROGRAMS = {
+  'cli/main': 'apps/cli/main',
+  'workers/functions': 'sqlite/functions/declaring',
+  'workers/sidecar': 'apps/sidecar/worker',
+  'workers/sidecar-restore': 'apps/sidecar/restore-worker',
+  'workers/sql': 'database/state/worker',
+} as const;
+
+/**
+ * Checks that this code runs from the installed package. A bundler copies the code, but not the
+ * files that it opens later. `attempted` completes "Cannot …" in the message.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export function checkPackageFiles(attempted: string): void {
+  if (HERE?.startsWith('file:') && existsSync(programFile('workers/sql'))) return;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot ${attempted}: the files of the quorlite package are missing, probably because its ` +
+      'code is in a bundle. Install quorlite beside the bundle, and keep it external: ' +
+      '--external:quorlite for esbuild, ssr.external for Vite, serverExternalPackages for Next.js',
+  );
+}
+
+/**
+ * Returns the URL of a file in this package. `path` is relative to the package's root. Do not call
+ * it while a module loads: in a bundle it may throw, and `checkPackageFiles` must report that.
+ */
+export function packageFile(path: string): URL {
+  // This module is `src/base/system/package-files.ts`, or part of a file in `dist/chunks`.
+  return new URL(`${HERE?.endsWith('.ts') ? '../../..' : '../..'}/${path}`, HERE);
+}
+
+/**
+ * Returns the file from which to start a process or a worker thread. Code that runs from `src`
+ * starts the source file, unless QUORLITE_TEST_BUILT is 1. `npm test` sets that variable, because
+ * the built files start faster and are what users run.
+ */
+export function programFile(name: keyof typeof PROGRAMS): URL {
+  const isSource = HERE?.endsWith('.ts') && process.env['QUORLITE_TEST_BUILT'] !== '1';
+  return packageFile(isSource ? `src/${PROGRAMS[name]}.ts` : `dist/${name}.js`);
+}

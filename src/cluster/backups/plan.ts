@@ -1,0 +1,119 @@
+import { readFileSync } from 'node:fs';
+
+import { type Environment, Fields } from '../../base/pure/fields.ts';
+
+/** A bucket of an S3-compatible service, with its credentials. */
+export interface BucketPlace {
+  readonly type: 's3';
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  /** The service URL without the bucket: `https://s3.eu-west-1.amazonaws.com`. */
+  readonly endpoint: URL;
+  readonly region: string;
+  readonly bucket: string;
+  /** Put the bucket name in the URL's path instead of its host name. */
+  readonly forcePathStyle: boolean;
+}
+
+/** A backup directory, which may be shared with other machines. */
+export interface DirectoryPlace {
+  readonly type: 'file';
+  readonly directory: string;
+}
+
+/** The storage location and name of a backup. */
+export interface Location {
+  readonly place: BucketPlace | DirectoryPlace;
+  readonly name: string;
+}
+
+/** The parsed configuration of automatic backups. */
+export interface BackupPlan extends Location {
+  readonly intervalMs: number;
+  readonly vacuum: boolean;
+  readonly compress: boolean;
+  /** Add a timestamp to the name of each backup. */
+  readonly timestamp: boolean;
+  /**
+   * The names of the databases to back up; the name `*` selects all. Each backup's name is prefixed
+   * with the name of its database. If null, only `main` is backed up, and no prefix is added.
+   */
+  readonly databases: readonly string[] | null;
+}
+
+/** The parsed configuration of an automatic restore. */
+export interface RestorePlan extends Location {
+  readonly timeoutMs: number;
+  readonly continueOnFailure: boolean;
+}
+
+/** Reads a backup configuration. @throws {QuorliteError} `configuration` if it is invalid */
+export function readBackupPlan(file: string, environment: Environment): BackupPlan {
+  const fields = readFields(file, environment);
+  const plan = {
+    ...locationIn(fields),
+    intervalMs: fields.duration('interval'),
+    vacuum: fields.flag('vacuum'),
+    compress: !fields.flag('no_compress'),
+    timestamp: fields.flag('timestamp'),
+    databases: fields.texts('databases'),
+  };
+  fields.finish();
+  return plan;
+}
+
+/** Reads a restore configuration. @throws {QuorliteError} `configuration` if it is invalid */
+export function readRestorePlan(file: string, environment: Environment): RestorePlan {
+  const fields = readFields(file, environment);
+  const plan = {
+    ...locationIn(fields),
+    timeoutMs: fields.duration('timeout', '30s'),
+    continueOnFailure: fields.flag('continue_on_failure'),
+  };
+  fields.finish();
+  return plan;
+}
+
+function readFields(file: string, environment: Environment): Fields {
+  return Fields.parse(() => readFileSync(file, 'utf8'), file, environment);
+}
+
+function locationIn(fields: Fields): Location {
+  fields.version();
+  const type = fields.text('type');
+  const sub = fields.fields('sub');
+  const location = type === 's3' ? bucketIn(sub) : type === 'file' ? directoryIn(sub) : null;
+  if (location !== null) {
+    sub.finish();
+    return location;
+  }
+  const instead =
+    'Google Cloud Storage is supported only through its S3 API. Use the type s3 with the ' +
+    'endpoint https://storage.googleapis.com and an HMAC key';
+  throw fields.refusal('type', type === 'gcs' ? instead : 'it must be s3 or file');
+}
+
+function bucketIn(sub: Fields): Location {
+  const region = sub.text('region', 'us-east-1');
+  const place = {
+    type: 's3',
+    accessKeyId: sub.text('access_key_id'),
+    secretAccessKey: sub.text('secret_access_key'),
+    endpoint: endpointIn(sub, region),
+    region,
+    bucket: sub.text('bucket'),
+    forcePathStyle: sub.flag('force_path_style'),
+  } as const;
+  return { place, name: sub.text('path').replace(/^\/+/, '') };
+}
+
+function endpointIn(sub: Fields, region: string): URL {
+  const text = sub.text('endpoint', '') || `s3.${region}.amazonaws.com`;
+  const url = URL.parse(text.includes('://') ? text : `https://${text}`);
+  if (url !== null) return url;
+  throw sub.refusal('endpoint', 'it must be an address such as https://s3.example.com');
+}
+
+function directoryIn(sub: Fields): Location {
+  return { place: { type: 'file', directory: sub.text('dir') }, name: sub.text('name') };
+}

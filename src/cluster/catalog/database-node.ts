@@ -1,0 +1,479 @@
+import { statSync } from 'node:fs';
+
+import { must } from '../../base/pure/assert.ts';
+import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
+import { decodeError } from '../../base/pure/error-table.ts';
+import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { VERSION } from '../../base/pure/version.ts';
+import { Changes } from '../../database/changes/changes.ts';
+import { Closing } from '../../database/requests/closing.ts';
+import type { DatabaseGate } from '../../database/requests/database-gate.ts';
+import { isSingleSelect, NO_DATA } from '../../database/requests/no-data.ts';
+import { ReadService } from '../../database/requests/read.ts';
+import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import { replicatedPart } from '../../database/requests/replicated-part.ts';
+import { type NodeReport, reportOf, type ReportParts } from '../../database/requests/report.ts';
+import type { DatabaseStatus } from '../../database/requests/request.ts';
+import { rpcOver } from '../../database/requests/rpc-over-calls.ts';
+import { Verification } from '../../database/requests/verify.ts';
+import { WriteService } from '../../database/requests/write.ts';
+import { ENTRY_FORMAT } from '../../database/state/entry.ts';
+import { type Import, importFile } from '../../database/state/import.ts';
+import type { DatabaseMachine } from '../../database/state/machine.ts';
+import { openDatabase } from '../../database/state/open.ts';
+import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
+import { ThreadSlots } from '../../database/state/thread-slots.ts';
+import type { ChainCatalog } from '../../replication/host/chains/record.ts';
+import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
+import type { Group } from '../../replication/host/groups/group.ts';
+import type { GroupPlan } from '../../replication/host/groups/hosted-group.ts';
+import { foundersIn } from '../../replication/host/membership/founding.ts';
+import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
+import { FIRST_GROUP, CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import { type OpenedNode, openNode as openHost } from '../../replication/host/open-node.ts';
+import type { Member } from '../../replication/raft/config.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { declareFunctions } from '../../sqlite/functions/declare.ts';
+import { type DatabaseLimits, DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import type { InitialFile, NodeOptions } from './node-options.ts';
+import { databaseStatus } from './node-status.ts';
+
+/** Maximum number of worker threads for all databases together. Each uses 15 MiB. */
+const THREADS_MAX = 64;
+
+/**
+ * The minimum idle time before a database is unloaded from memory, as a multiple of the transaction
+ * idle timeout. This ensures that open transactions expire before the database is unloaded.
+ */
+const IDLE_LIMITS = 2;
+
+/** Events that a node reports to its owner. */
+export interface DatabaseNodeEvents {
+  /**
+   * Called once the node is a cluster member. `catalog` is the internal database that lists all
+   * other databases.
+   */
+  onEntered(catalog: ReplicatedDatabase): void;
+  /** Called when the node has stopped because of an error. */
+  onStopped(error: Error): void;
+}
+
+/**
+ * A node and its databases. Databases are identified here by the id of their replication group; the
+ * catalog layer maps names to these ids.
+ */
+export class DatabaseNode {
+  /** Loads the latest settings of all databases. Called when another node has changed them. */
+  reloadSettings: () => Promise<void> = () => Promise.resolve();
+  readonly #options: NodeOptions;
+  readonly #node: OpenedNode;
+  readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
+  readonly #slots: ThreadSlots;
+  readonly #gates = new Map<GroupId, DatabaseGate>();
+  readonly #limits = new Map<GroupId, DatabaseLimits>();
+  /** The limits used for a database until its settings are known. */
+  readonly #defaultLimits: DatabaseLimits;
+
+  constructor(
+    options: NodeOptions,
+    node: OpenedNode,
+    { machines, slots }: Pick<ReportParts, 'machines' | 'slots'>,
+  ) {
+    this.#options = options;
+    this.#defaultLimits = { ...DEFAULT_SETTINGS, changes: options.keepsChanges };
+    this.#node = node;
+    this.#machines = machines;
+    this.#slots = slots;
+    node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
+      answer(null, encodeText(options.grpcAddress ?? ''));
+    });
+    node.calls.handle(CLUSTER_GROUP, TOPIC.reloadSettings, (_from, _body, answer) => {
+      this.reloadSettings().then(
+        () => answer(null, NO_BYTES),
+        () => answer('not-ready: Cannot load the latest database settings', NO_BYTES),
+      );
+    });
+  }
+
+  /**
+   * Opens the data directory and listens for other nodes. Call `start` afterwards.
+   *
+   * @throws {QuorliteError} `locked`, `address`, `configuration`, `wrong-version`, `wrong-cluster`,
+   *   `wrong-incarnation`, `corrupt`, `disk`, `disk-full`; the message says what to do
+   */
+  static async open(options: NodeOptions, events: DatabaseNodeEvents): Promise<DatabaseNode> {
+    const { logger, readWorkers, writeTimeoutMs, transactionLimits } = options;
+    const { functions: url } = options;
+    const sqlite = new SharedSqlite({
+      functions: url === null ? null : await declareFunctions(url),
+    });
+    const shared = { sqlite, slots: new ThreadSlots(THREADS_MAX) };
+    const common = { logger, readWorkers, writeTimeoutMs, ...shared };
+    const machines = new Map<GroupId, DatabaseMachine>();
+    const late: { node: DatabaseNode | null } = { node: null };
+    const opened = (): DatabaseNode => must(late.node, () => 'The node is not open yet');
+    const { initialFile } = options;
+    const node = await openHost({
+      ...options,
+      initialData: initialFile && {
+        isOptional: initialFile.isOptional,
+        write: (path) => opened().#importInitial(initialFile, path),
+      },
+      sleepAfterMs: Math.max(options.sleepAfterMs, IDLE_LIMITS * transactionLimits.idleMs),
+      version: VERSION,
+      entryFormat: ENTRY_FORMAT,
+      openMachine: async (group, place) => {
+        const defaults = group === CLUSTER_GROUP ? DEFAULT_SETTINGS : opened().#defaultLimits;
+        const limits = (): DatabaseLimits => opened().#limits.get(group) ?? defaults;
+        const machine = await openDatabase({ ...place, ...common, limits });
+        machines.set(group, machine);
+        return machine;
+      },
+      events: {
+        onEntered: (group) => {
+          events.onEntered(opened().#assemble(group));
+        },
+        onAwake: (group) => {
+          const node = opened();
+          node.#gates.get(group.id)?.enter(node.#assemble(group));
+        },
+        onAsleep: (group) => {
+          machines.delete(group);
+          opened().#gates.get(group)?.sleep();
+        },
+        onStopped: (error) => {
+          events.onStopped(error);
+        },
+      },
+    });
+    late.node = new DatabaseNode(options, node, { machines, ...shared });
+    return late.node;
+  }
+
+  get id(): NodeId {
+    return this.#node.host.self.id;
+  }
+
+  get peerAddress(): Address {
+    return this.#node.host.self.peerAddress;
+  }
+
+  /** Returns another node's gRPC address, or '' if it has none or does not respond. */
+  grpcAddressOf(id: NodeId): Promise<Address> {
+    const question = { group: CLUSTER_GROUP, topic: TOPIC.grpcAddress, body: NO_BYTES };
+    return new Promise((resolve) => {
+      this.#node.calls.call(
+        id,
+        { ...question, timeoutMs: this.#options.electionTimeoutMs },
+        (result) => {
+          resolve(result.ok ? decodeText(result.body) : '');
+        },
+      );
+    });
+  }
+
+  /** Runs `reloadSettings` on all other nodes. A node that fails or does not respond is ignored. */
+  async reloadSettingsOnOthers(timeoutMs: number): Promise<void> {
+    const { calls, host } = this.#node;
+    const call = { group: CLUSTER_GROUP, topic: TOPIC.reloadSettings, body: NO_BYTES, timeoutMs };
+    const others = this.members.filter(({ id }) => id !== host.self.id);
+    await Promise.all(
+      others.map(({ id }) => new Promise((done) => void calls.call(id, call, done))),
+    );
+  }
+
+  /** The nodes of the cluster. */
+  get members(): readonly Member[] {
+    return this.#node.host.config.members;
+  }
+
+  /**
+   * The node that decides the members of each replication chain, or null if unknown. This is always
+   * the leader of the catalog database.
+   */
+  get coordinator(): NodeId | null {
+    return this.#node.host.chains.coordinator;
+  }
+
+  /**
+   * Applies the catalog's current settings to the groups that use chain replication. For a new
+   * group of that kind, call this method before `add`.
+   */
+  followChains(catalog: ChainCatalog): void {
+    this.#node.host.chains.follow(catalog);
+  }
+
+  /** The initial members for a new group. */
+  get founders(): readonly Member[] {
+    return foundersIn(this.#node.host.config);
+  }
+
+  /** The members that are leaving. Empty unless this node is the cluster leader. */
+  get leaving(): readonly Member[] {
+    const { config, isLeader } = this.#node.host;
+    return isLeader ? config.members.filter(({ role }) => role === 'leaving') : [];
+  }
+
+  /**
+   * A member must leave its replication groups before it is removed from the cluster. This method
+   * delays the removal of member `id` until `knowsGroupsOf(id)` returns true, meaning that the
+   * local node knows which groups the member is in.
+   */
+  keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
+    this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
+  }
+
+  /** Whether this node is still waiting for the log entry that makes it a member of `group`. */
+  isJoining(group: GroupId): boolean {
+    return this.#node.host.groups.isJoining(group);
+  }
+
+  /** The groups that have files on this node, including groups that it is not a member of. */
+  get stored(): readonly GroupId[] {
+    return this.#node.groupsStored();
+  }
+
+  /** Returns whether this node found a stored log for the group at startup. */
+  had(group: GroupId): boolean {
+    return this.#node.storage.restored(group) !== null;
+  }
+
+  /** Whether the log of the catalog (the list of databases) contained no writes at startup. */
+  get hadEmptyCatalog(): boolean {
+    const log = this.#node.storage.restored(CLUSTER_GROUP);
+    return log?.mark === null && log.entries.every(({ kind }) => kind !== 'normal');
+  }
+
+  /** Starts the node. Returns false if it still has to join or form a cluster with other nodes. */
+  start(): boolean {
+    return this.#node.start();
+  }
+
+  /** Replaces the join settings, for example with addresses from service discovery. */
+  setJoinPlan(plan: JoinPlan): void {
+    this.#node.host.setJoinPlan(plan);
+  }
+
+  /**
+   * Registers a replication group on this node. Requests reach the group's database through `gate`,
+   * which loads the database on demand.
+   */
+  add({ group, staysAwake, founders }: GroupPlan, gate: DatabaseGate): void {
+    this.#gates.set(group, gate);
+    const { host } = this.#node;
+    gate.wait(() => ({
+      ...this.status(null),
+      group,
+      appliedIndex: host.groups.closedLastIndex(group),
+    }));
+    host.whenConfigured(() => {
+      const isFirst = group === FIRST_GROUP;
+      const plan = { group, staysAwake, founders: isFirst ? host.founders : founders };
+      const usage = host.groups.add(plan);
+      if (staysAwake) return;
+      gate.maySleep({
+        usage,
+        wake: () => {
+          host.groups.wake(group);
+        },
+      });
+    });
+  }
+
+  /** Sets the limits for future requests on a group. */
+  limit(group: GroupId, limits: DatabaseLimits): void {
+    const changes = limits.changes || this.#options.keepsChanges;
+    this.#limits.set(group, { ...limits, changes });
+  }
+
+  /** Keeps a group in memory even when it is idle. */
+  keepAwake(group: GroupId, gate: DatabaseGate): void {
+    this.#node.host.groups.keepAwake(group);
+    gate.stayAwake();
+  }
+
+  /** The unique id of this node's data directory. */
+  get incarnation(): Incarnation {
+    return this.#node.host.self.incarnation;
+  }
+
+  /** Returns whether the peer with the given incarnation (data directory id) is connected. */
+  isConnected(incarnation: Incarnation): boolean {
+    return this.#node.transport.connected().some((peer) => peer.incarnation === incarnation);
+  }
+
+  /** Initializes a new group with existing data. `write` must write that data to a file. */
+  found(group: GroupId, write: WriteCopy): Promise<void> {
+    return this.#node.host.found(group, write);
+  }
+
+  /**
+   * Converts the SQLite file `from` into the snapshot file `to`. The snapshot is labelled as the
+   * database's state at log index `state.index`.
+   */
+  import(from: string, to: string, state: Pick<Import, 'index' | 'settings'>): Promise<Index> {
+    const { clock, disk } = this.#node;
+    return new Promise((resolve, reject) => {
+      this.checkFreeSpace(statSync(from).size);
+      importFile(
+        { disk, clock, from, to, ...state, cancellation: { cancelled: false } },
+        (error) => {
+          if (error === null) resolve(state.index);
+          else reject(error);
+        },
+      );
+    });
+  }
+
+  async #importInitial({ write }: InitialFile, path: string): Promise<Index> {
+    const file = `${this.uploadPath}/initial.tmp`;
+    try {
+      await write(file);
+      return await this.import(file, path, { index: 1, settings: 0 });
+    } finally {
+      this.discard(file);
+    }
+  }
+
+  /**
+   * Returns the fraction of voters that have a group's whole log. In Raft only the leader tracks
+   * this, so a follower returns 0.
+   */
+  replicated(group: GroupId): number {
+    const core = this.#node.host.groups.replica(group)?.core;
+    if (core?.protocol === 'chain') return Number(core.report().hasBegun);
+    if (core?.role !== 'leader') return 0;
+    const { progress, last, config } = core.status();
+    const peers = new Set(this.#node.transport.connected().map(({ id }) => id));
+    return replicatedPart(config, {
+      has: (id) => progress.every((one) => one.id !== id || one.match >= last),
+      isConnected: (id) => peers.has(id),
+    });
+  }
+
+  /** Whether the group uses chain replication and has too few reachable nodes to accept writes. */
+  lacksNodes(group: GroupId): boolean {
+    const core = this.#node.host.groups.replica(group)?.core;
+    if (core?.protocol !== 'chain' || core.layout === null) return false;
+    const { order, joining, minimum } = core.layout;
+    const others = [...order, ...joining].filter((one) => this.isConnected(one.incarnation));
+    return others.length + 1 < minimum;
+  }
+
+  /** Whether this node is a witness: it votes, but stores no data of user databases. */
+  get isWitness(): boolean {
+    return this.#node.host.self.role === 'witness';
+  }
+
+  /** The directory for temporary upload files. Leftover files are deleted at startup. */
+  get uploadPath(): string {
+    return this.#node.storage.directory.snapshotsPath;
+  }
+
+  /** Deletes a temporary file if it exists. */
+  discard(path: string): void {
+    const { disk } = this.#node;
+    if (disk.exists(path)) disk.remove(path);
+  }
+
+  /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
+  checkFreeSpace(bytes: number): void {
+    this.#node.checkFreeSpace(bytes);
+  }
+
+  /** Removes a group from this node, with its data. */
+  remove(group: GroupId): void {
+    this.#gates.delete(group);
+    this.#limits.delete(group);
+    this.#node.host.groups.remove(group);
+  }
+
+  /** Returns the status of this node. If `group` is not null, includes its database's status. */
+  status(group: Group | null): DatabaseStatus {
+    return databaseStatus({
+      options: this.#options,
+      version: VERSION,
+      node: this.#node,
+      machine: (group === null ? null : this.#machines.get(group.id)) ?? null,
+      replica: group?.replica ?? null,
+    });
+  }
+
+  /** Returns the metrics of this node and of the given databases. */
+  report(names: ReportParts['names']): NodeReport {
+    return reportOf({ node: this.#node, machines: this.#machines, slots: this.#slots, names });
+  }
+
+  /** Removes this node from its cluster. Call `stop` afterwards. @throws {QuorliteError} */
+  async leaveCluster(): Promise<void> {
+    const error = await this.#node.leaveCluster();
+    if (error !== null) throw decodeError(error, 'membership');
+  }
+
+  /** Stops the node, first transferring leadership if it is a leader. */
+  stop(): Promise<void> {
+    return this.#node.stop();
+  }
+
+  /** Creates the `ReplicatedDatabase` for a loaded group. */
+  #assemble(group: Group): ReplicatedDatabase {
+    const { host, calls, clock, random, transport } = this.#node;
+    const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = this.#options;
+    const { replica, transfers } = group;
+    const machine = this.#machines.get(group.id) ?? NO_DATA;
+    const rpc = rpcOver(calls, group.id);
+    // How long a request waits for a leader. This is long enough for an election to finish.
+    const leaderWaitMs = 3 * electionTimeoutMs;
+    const self = (): NodeId => host.self.id;
+    const common = { self, replica, rpc, clock, random, limits };
+    return new ReplicatedDatabase({
+      self: () => host.self,
+      version: VERSION,
+      replica,
+      writes: new WriteService({
+        ...common,
+        execute: (work, deadline, terms) => machine.execute(work, deadline, terms),
+      }),
+      reads: new ReadService({
+        ...common,
+        engine: machine,
+        leaderWaitMs,
+        durations: host.measures.reads,
+        leaderContactAgeMs: () => replica.core.leaderContactAge(clock.now()),
+      }),
+      verification: new Verification({ self, replica, machine, rpc, clock }),
+      changes: new Changes({
+        self,
+        replica,
+        rpc,
+        clock,
+        kept: machine.changes,
+        isClosed: () => machine.closedBy !== 0,
+        show: this.#options.showChanges,
+      }),
+      rpc,
+      cluster: () => host.config,
+      requests: host.requests,
+      transfers,
+      clock,
+      leaderWaitMs,
+      trailingBytes,
+      backup: (job, settle) => machine.backup(job, settle),
+      copy: (path, done) => {
+        machine.snapshot(path, done);
+      },
+      closing: new Closing({ replica, machine, rpc, clock }),
+      onlyReads: (statements, rights) =>
+        replica.isOutside
+          ? statements.every(isSingleSelect)
+          : machine.onlyReads(statements, rights),
+      connected: () => transport.connected(),
+      usable: () =>
+        !replica.core.status().recovering &&
+        !replica.damaged &&
+        (!replica.isChain || host.chains.coordinator !== null),
+      status: () => this.status(group),
+    });
+  }
+}

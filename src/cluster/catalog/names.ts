@@ -1,0 +1,35 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+
+/** The default database, for requests that do not name one. It always exists. */
+export const MAIN = 'main';
+
+const LENGTH_MAX = 64;
+
+/** Maximum number of existing names listed in an `unknown-database` error. */
+const TOLD_MAX = 20;
+
+/**
+ * Validates a database name.
+ * @throws {QuorliteError} `invalid-request`, explaining the naming rules
+ */
+export function checkName(name: string): void {
+  const isUsable = name.length <= LENGTH_MAX && /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name);
+  if (isUsable) return;
+  throw new QuorliteError(
+    'invalid-request',
+    `Cannot name a database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}: a name has 1 to ` +
+      `${LENGTH_MAX} characters (letters, digits, "_", "-", ".") and must not ` +
+      'start with "-" or "."',
+  );
+}
+
+/** Returns the error for an unknown database name. The message lists the existing names. */
+export function unknownDatabase(name: string, names: readonly string[]): QuorliteError {
+  const others = names.length - TOLD_MAX;
+  const more = others > 0 ? ` and ${others} more` : '';
+  return new QuorliteError(
+    'unknown-database',
+    `there is no database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}; existing databases: ` +
+      `${names.slice(0, TOLD_MAX).join(', ')}${more}`,
+  );
+}

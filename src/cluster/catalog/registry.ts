@@ -1,0 +1,65 @@
+import type { Caller } from '../../base/pure/caller.ts';
+import type { ChainView } from '../../base/pure/chain-policy.ts';
+import type { Database } from '../../database/requests/database.ts';
+import type { NodeReport } from '../../database/requests/report.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+
+/** The description of a database that is returned to clients. */
+export interface DatabaseInfo {
+  readonly name: string;
+  /** The id of the database's replication group. Renaming or replacing the database changes it. */
+  readonly id: number;
+  readonly settings: DatabaseSettings;
+  /** The chain's nodes, if the database uses chain replication. */
+  readonly chain?: ChainView;
+}
+
+/** A new position for a sink, and the conditions for saving it. */
+export interface SinkPosition {
+  /** The id of the database. */
+  readonly id: number;
+  /** The name of the sink. */
+  readonly name: string;
+  readonly url: string;
+  /** Save `to` only if the currently stored position is in this list. '' means none is stored. */
+  readonly from: readonly string[];
+  readonly to: string;
+}
+
+/** Finds and manages the databases of a cluster by name. Available on every node. */
+export interface DatabaseRegistry {
+  /** The default database, for requests that do not name one. */
+  readonly main: Database;
+  /**
+   * Returns the database called `name`.
+   * @throws {QuorliteError} `unknown-database`, listing the existing names
+   */
+  find(name: string): Promise<Database>;
+  /** Lists the databases known locally, without contacting other nodes. */
+  known(): readonly DatabaseInfo[];
+  /** Catches up with the cluster, then lists all databases, sorted by name. */
+  list(timeoutMs: number): Promise<readonly DatabaseInfo[]>;
+  /** Creates an empty database. @throws {QuorliteError} `name-taken`, `invalid-request` */
+  create(name: string, timeoutMs: number, settings?: unknown): Promise<DatabaseInfo>;
+  /** Changes a database's settings. @throws {QuorliteError} if the new settings are invalid */
+  configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo>;
+  /** Saves a sink's position. Returns false if the sink or its database has changed or is gone. */
+  saveSinkPosition(position: SinkPosition, timeoutMs: number): Promise<boolean>;
+  /**
+   * Renames a database by copying it and dropping the original. During the rename, requests to the
+   * database wait or are rejected.
+   */
+  rename(name: string, to: string, timeoutMs: number): Promise<void>;
+  /** Creates the database `to` as an independent copy of `name`. */
+  fork(name: string, to: string): Promise<DatabaseInfo>;
+  /**
+   * Creates or replaces the database `name` from a SQLite file. The old content stays in use until
+   * the whole file is received and checked.
+   * @throws {QuorliteError} `invalid-request` if the file is invalid or damaged; `disk-full`
+   */
+  load(name: string, pieces: AsyncIterable<Uint8Array>, caller?: Caller): Promise<DatabaseInfo>;
+  /** Returns this node's metrics, or null if it is not in a cluster. */
+  report(): NodeReport | null;
+  /** Deletes a database and all its data. */
+  drop(name: string, timeoutMs: number): Promise<void>;
+}

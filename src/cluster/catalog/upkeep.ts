@@ -1,0 +1,169 @@
+import { BUILT_IN } from '../../base/pure/built-in.ts';
+import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { ask, run } from './ask.ts';
+import type { Followed } from './followed.ts';
+import type { MakingParts } from './making.ts';
+
+/**
+ * Interval between checks for due maintenance. A database is maintained only if it had no write
+ * between two checks.
+ */
+const CHECK_INTERVAL_MS = 3000;
+
+/** A maintenance task that has never run on a database is due this long after the node starts. */
+const FIRST_MS = 3_600_000;
+
+const STEP_MS = 10_000;
+
+/** Timeout of one maintenance statement, which blocks other writes. */
+const WORK_MS = 60_000;
+
+/**
+ * Updates the query planner's statistics for tables that have changed a lot. The argument makes
+ * SQLite check all tables, including those that this connection has never queried.
+ */
+const OPTIMIZE = 'PRAGMA optimize(0x10002)';
+
+/**
+ * A database with more data than this is not vacuumed automatically. VACUUM rewrites all of the
+ * data, and every rewritten page must be replicated.
+ */
+const VACUUM_BYTES_MAX = 268_435_456;
+
+/**
+ * A query that tells whether VACUUM is worthwhile. It returns one of:
+ * - 'little': less than 10% of the pages are free.
+ * - 'much': at least 10% are free, so VACUUM should run.
+ * - 'too large': at least 10% are free, but the data exceeds `VACUUM_BYTES_MAX`.
+ */
+export const FREE_SPACE: string = `SELECT CASE
+    WHEN free * 10 < pages THEN 'little'
+    WHEN (pages - free) * size > ${VACUUM_BYTES_MAX} THEN 'too large'
+    ELSE 'much'
+  END
+  FROM (SELECT (SELECT freelist_count FROM ${BUILT_IN}.pragma_freelist_count) AS free,
+    (SELECT page_count FROM ${BUILT_IN}.pragma_page_count) AS pages,
+    (SELECT page_size FROM ${BUILT_IN}.pragma_page_size) AS size)`;
+
+type Column = 'optimized' | 'vacuumed';
+
+/**
+ * Periodically optimizes and vacuums the databases for which this node is the leader. A database is
+ * skipped while it is receiving writes, or while it is sleeping (closed because it is unused).
+ */
+export class Upkeep {
+  readonly #parts: MakingParts;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #startedMs: number;
+  /**
+   * The log index of each database's last write, as seen at the previous check. Only databases that
+   * are due for maintenance are listed.
+   */
+  #seen = new Map<GroupId, Index>();
+  /** The timer for the next check, or null once this node has stopped. */
+  #timer: Timer | null;
+
+  constructor(parts: MakingParts, clock: Clock, logger: Logger) {
+    this.#parts = parts;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#startedMs = clock.calendar();
+    this.#timer = this.#lookLater();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #lookLater(): Timer {
+    return this.#clock.after(CHECK_INTERVAL_MS, () => {
+      // Schedule the next check only after this one ends, because maintenance is CPU-heavy.
+      const end = (): void => {
+        if (this.#timer !== null) this.#timer = this.#lookLater();
+      };
+      // Ignore errors: a database may be dropped during the check.
+      this.#look().then(end, end);
+    });
+  }
+
+  async #look(): Promise<void> {
+    const before = this.#seen;
+    this.#seen = new Map();
+    for (const followed of this.#parts.followed.all) {
+      const { record, group } = followed;
+      if (group.leader()?.id !== this.#parts.node.id) continue;
+      if (group.closedBy !== 0) {
+        await this.#reopen(followed).catch(() => {});
+        continue;
+      }
+      const columns = this.#dueOf(followed);
+      if (columns.length === 0) continue;
+      const { changedIndex } = group.status();
+      this.#seen.set(record.id, changedIndex);
+      if (before.get(record.id) !== changedIndex) continue;
+      for (const column of columns) {
+        if (this.#timer === null) return;
+        const problem = await this.#keepUp(followed, column).catch(messageOf);
+        const about = { database: record.name, reason: problem };
+        const task = column === 'vacuumed' ? 'VACUUM' : 'PRAGMA optimize';
+        if (problem !== null) this.#logger.warn?.(`Automatic ${task} failed`, about);
+      }
+    }
+  }
+
+  /**
+   * A database rejects requests while a new database is taking its place, as in a restore. If that
+   * operation was aborted, this method makes the old database accept requests again.
+   */
+  async #reopen({ record, group }: Followed): Promise<void> {
+    const { followed, catchUp } = this.#parts;
+    const by = group.closedBy;
+    await catchUp(STEP_MS);
+    // The old database (`record.id`) was closed so that a new one (`by`) could replace it.
+    // If the old one no longer exists, the replacement is done. If both exist, the replacement
+    // is still in progress. In either case, do not reopen the old database.
+    if (followed.get(record.id) === undefined || followed.get(by) !== undefined) return;
+    await group.reopen(by, STEP_MS);
+  }
+
+  /** Returns the maintenance tasks that are due for a database. */
+  #dueOf({ record }: Followed): readonly Column[] {
+    const { settings, optimizedMs, vacuumedMs } = record;
+    const { optimizeIntervalMs, vacuumIntervalMs } = settings;
+    const due: Column[] = [];
+    if (this.#isDue(vacuumedMs, vacuumIntervalMs)) due.push('vacuumed');
+    if (this.#isDue(optimizedMs, optimizeIntervalMs)) due.push('optimized');
+    return due;
+  }
+
+  #isDue(lastMs: number | null, intervalMs: number): boolean {
+    if (intervalMs === 0) return false;
+    const nextMs = lastMs === null ? this.#startedMs + FIRST_MS : lastMs + intervalMs;
+    return this.#clock.calendar() >= nextMs;
+  }
+
+  /** Runs one maintenance task. Returns the reason for a failure, or null. */
+  async #keepUp({ record, group }: Followed, column: Column): Promise<string | null> {
+    const { table, catchUp } = this.#parts;
+    // Record the time first, so that neither this node nor another repeats the task right away.
+    const sql = `UPDATE databases SET ${column} = ? WHERE id = ?`;
+    const now = BigInt(Math.floor(this.#clock.calendar()));
+    await table.change([[sql, now, BigInt(record.id)]], STEP_MS);
+    await catchUp(STEP_MS);
+    if (column === 'optimized') return run(group, OPTIMIZE, WORK_MS);
+    const free = await ask(group, FREE_SPACE, STEP_MS);
+    if (free === 'little') return null;
+    if (free === 'much') return run(group, 'VACUUM', WORK_MS);
+    if (free !== 'too large') return `cannot measure the free space in the database: ${free}`;
+    return (
+      'the database is too large for automatic VACUUM. To reclaim its free space, ' +
+      'make a backup with --vacuum, then restore that backup'
+    );
+  }
+}

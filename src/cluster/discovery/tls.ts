@@ -1,0 +1,69 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { createSecureContext, getCACertificates } from 'node:tls';
+
+import { messageOf } from '../../base/pure/errors.ts';
+import type { Fields } from '../../base/pure/fields.ts';
+import type { TlsOptions } from './http.ts';
+
+/**
+ * Parses the field `tls_config`, which uses Consul's option names. Certificates are loaded now, so
+ * that an invalid one fails at startup. `isNeeded` is true if any server uses `https`.
+ */
+export function tlsIn(fields: Fields, isNeeded: boolean): TlsOptions {
+  const sub = fields.fields('tls_config', {});
+  const ca = [...pemIn(sub, 'ca'), ...directoryIn(sub)];
+  const [cert] = pemIn(sub, 'cert');
+  const [key] = pemIn(sub, 'key');
+  const servername = sub.text('address', '').replace(/:\d+$/, '');
+  const rejectUnauthorized = !sub.flag('insecure_skip_verify');
+  sub.finish();
+  if ((cert === undefined) !== (key === undefined))
+    throw fields.refusal('tls_config', 'set both cert_file and key_file, or neither');
+  if (!isNeeded) return {};
+  try {
+    const secureContext = createSecureContext({
+      ca: ca.length > 0 ? ca : knownAuthorities(),
+      ...(cert === undefined || key === undefined ? {} : { cert, key }),
+    });
+    return { secureContext, rejectUnauthorized, ...(servername === '' ? {} : { servername }) };
+  } catch (error) {
+    throw fields.refusal('tls_config', `a certificate or key is invalid: ${messageOf(error)}`);
+  }
+}
+
+/**
+ * Returns Node's bundled CA certificates and those of the operating system. rqlite trusts the
+ * system's certificates, so a configuration written for it may rely on them.
+ */
+function knownAuthorities(): string[] {
+  return [...new Set([...getCACertificates('bundled'), ...getCACertificates('system')])];
+}
+
+/** Reads PEM data from a file or an inline field. As in rqlite, inline data may be Base64. */
+function pemIn(sub: Fields, name: string): readonly string[] {
+  const file = sub.text(`${name}_file`, '');
+  const given = sub.text(`${name}_pem`, '');
+  if (file !== '') return [read(sub, `${name}_file`, () => readFileSync(file, 'utf8'))];
+  if (given === '') return [];
+  return [given.includes('-----BEGIN') ? given : Buffer.from(given, 'base64').toString('utf8')];
+}
+
+function directoryIn(sub: Fields): readonly string[] {
+  const directory = sub.text('ca_path', '');
+  if (directory === '') return [];
+  return read(sub, 'ca_path', () =>
+    readdirSync(directory)
+      .map((name) => path.join(directory, name))
+      .filter((file) => statSync(file).isFile())
+      .map((file) => readFileSync(file, 'utf8')),
+  );
+}
+
+function read<T>(sub: Fields, name: string, reader: () => T): T {
+  try {
+    return reader();
+  } catch (error) {
+    throw sub.refusal(name, messageOf(error));
+  }
+}

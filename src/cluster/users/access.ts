@@ -1,0 +1,73 @@
+import type { TableRights } from '../../sqlite/request/table-rights.ts';
+import { DATABASE_PERMISSIONS, type Permission } from './permission.ts';
+import type { DatabaseGrant, Grants } from './user.ts';
+
+/** The permissions of a request: those of its user plus those granted to all clients. */
+export interface Access {
+  /**
+   * Whether the request has `permission` on `database`. For `query` and `execute`, this is true
+   * even if the permission covers only some tables. `rightsOn` lists those tables.
+   */
+  permits(permission: Permission, database: string): boolean;
+  /**
+   * Returns the tables that a read (`query`) or a write (`execute`) may use. Returns undefined if
+   * it may use the whole database.
+   */
+  rightsOn(database: string, use: 'query' | 'execute'): TableRights | undefined;
+  /** True if the node has not loaded its users yet, so a denied request may be allowed later. */
+  readonly isPending?: true;
+}
+
+/** Unrestricted access, used when authentication is off. */
+export const FULL_ACCESS: Access = {
+  permits: () => true,
+  rightsOn: () => undefined,
+};
+
+const NOTHING: DatabaseGrant = { perms: [], tables: {} };
+
+/**
+ * The limited access that clients get while the node is still loading the user accounts. Until they
+ * are loaded, the node cannot tell whether authentication is required.
+ */
+export const PENDING_ACCESS: Access = {
+  ...accessOf([{ perms: ['status', 'ready'], databases: {} }]),
+  isPending: true,
+};
+
+/** Returns the combined access of all `grants`. */
+export function accessOf(grants: readonly Grants[]): Access {
+  const isGeneral = (permission: Permission): boolean =>
+    grants.some(({ perms }) => has(perms, permission));
+  if (isGeneral('all')) return FULL_ACCESS;
+  const grantsOn = (database: string): readonly DatabaseGrant[] =>
+    grants.map(({ databases }) =>
+      Object.hasOwn(databases, database) ? (databases[database] ?? NOTHING) : NOTHING,
+    );
+  const isWhole = (permission: Permission, database: string): boolean =>
+    isGeneral(permission) ||
+    (DATABASE_PERMISSIONS.includes(permission) &&
+      grantsOn(database).some(({ perms }) => has(perms, permission)));
+  const tablesWith = (permission: Permission, database: string): readonly string[] =>
+    grantsOn(database).flatMap(({ tables }) =>
+      Object.keys(tables).filter((name) => has(tables[name] ?? [], permission)),
+    );
+  return {
+    permits: (permission, database) =>
+      isWhole(permission, database) || tablesWith(permission, database).length > 0,
+    rightsOn: (database, use) => {
+      if (isWhole(use, database)) return undefined;
+      const readable = tablesWith('query', database);
+      if (use === 'query') return { reads: readable, writes: [] };
+      const writes = tablesWith('execute', database);
+      // A user who may write to a table may also read it, because writes can read rows too, as in
+      // `UPDATE t SET n = n + 1 RETURNING n`.
+      const reads = isWhole('query', database) ? null : [...new Set([...readable, ...writes])];
+      return { reads, writes };
+    },
+  };
+}
+
+function has(perms: readonly Permission[], permission: Permission): boolean {
+  return perms.includes(permission) || perms.includes('all');
+}

@@ -1,0 +1,214 @@
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { type Access, accessOf, FULL_ACCESS, PENDING_ACCESS } from './access.ts';
+import { isPassword } from './password.ts';
+import { EVERYBODY, isManager, type User } from './user.ts';
+
+/** Maximum concurrent password checks. Each uses a thread of Node's pool and 32 MiB of memory. */
+const CHECKS_MAX = 2;
+const WAITING_MAX = 64;
+
+/** Maximum number of cached logins. The cache avoids checking a password on every request. */
+const KNOWN_MAX = 4096;
+
+/** A successful login. */
+interface Login {
+  readonly username: string;
+  readonly access: Access;
+}
+
+/** Holds the users of a node and authenticates requests. */
+export class Users {
+  readonly #own: readonly User[];
+  #shared: readonly User[] = [];
+  #byName = new Map<string, User>();
+  /**
+   * Cached logins, keyed by `Authorization` header. The keys are normalized, so that one user
+   * cannot fill the cache or exhaust memory with headers that differ only in padding.
+   */
+  readonly #known = new Map<string, Login>();
+  /** Password checks in progress, by `Authorization` header. Concurrent requests share one. */
+  readonly #checking = new Map<string, Promise<Access>>();
+  #anonymous: Access = FULL_ACCESS;
+  /** True while this node is waiting for the cluster's users to be loaded. */
+  #isPending = false;
+  #checks = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  /** `own` are the users local to this node. Authentication is off while no users exist. */
+  constructor(own: readonly User[]) {
+    this.#own = own;
+    this.#change();
+  }
+
+  /** Whether authentication is enabled. */
+  get isAuthenticationEnabled(): boolean {
+    return this.#anonymous !== FULL_ACCESS && this.#anonymous !== PENDING_ACCESS;
+  }
+
+  /** Whether the cluster's users are still being loaded. Valid logins may be refused meanwhile. */
+  get arePending(): boolean {
+    return this.#isPending;
+  }
+
+  /** Whether a user that is configured locally on this node can manage the cluster's users. */
+  get hasManager(): boolean {
+    return this.#own.some(isManager);
+  }
+
+  /**
+   * Marks the cluster's users as not loaded yet. Until they are passed to `follow`, clients do not
+   * get the full access that a node without users normally grants.
+   */
+  expect(): void {
+    this.#isPending = true;
+    this.#change();
+  }
+
+  /** Sets the cluster's users. A local user overrides a cluster user of the same name. */
+  follow(shared: readonly User[]): void {
+    this.#isPending = false;
+    this.#shared = shared;
+    this.#change();
+  }
+
+  /** Returns the user with this name, or null. */
+  find(username: string): User | null {
+    return this.#byName.get(username) ?? null;
+  }
+
+  /**
+   * Returns a client's permissions. `authorization` is its `Authorization` header, or null if it
+   * sent none. The result is a promise if a password must be checked.
+   *
+   * @throws {QuorliteError} `unauthorized` for wrong credentials; `not-ready` for unknown
+   * credentials while the cluster's users are still loading; `overloaded` if too many password
+   * checks are waiting
+   */
+  accessFor(authorization: string | null): Access | Promise<Access> {
+    if (authorization === null || !this.isAuthenticationEnabled) return this.#anonymous;
+    const known = this.#known.get(authorization);
+    if (known !== undefined) return known.access;
+    const [, scheme = '', credentials = ''] = /^(\w+) +(\S+) *$/.exec(authorization) ?? [];
+    switch (scheme.toLowerCase()) {
+      case 'bearer':
+        return this.#remember(`Bearer ${credentials}`, this.#userOfToken(credentials));
+      case 'basic': {
+        const decoded = Buffer.from(credentials, 'base64').toString();
+        const canonical = `Basic ${Buffer.from(decoded).toString('base64')}`;
+        return this.#known.get(canonical)?.access ?? this.#checkOnce(canonical, decoded);
+      }
+      default:
+        throw wrong('the Authorization header must be Basic or Bearer');
+    }
+  }
+
+  /** Whether `authorization` is a cached login. Always true when authentication is off. */
+  isKnown(authorization: string | null): boolean {
+    return (
+      !this.isAuthenticationEnabled || (authorization !== null && this.#known.has(authorization))
+    );
+  }
+
+  /**
+   * Checks a password and returns the user's access.
+   *
+   * @throws {QuorliteError} the same errors as `accessFor`
+   */
+  async check(username: string, password: string): Promise<Access> {
+    const user = username === EVERYBODY ? null : this.find(username);
+    await this.#enter();
+    try {
+      if (await isPassword(password, user?.password ?? null)) return this.#accessOf(user);
+    } finally {
+      this.#checks--;
+      this.#waiting.shift()?.();
+    }
+    throw this.#unknown('unknown user or wrong password');
+  }
+
+  #checkOnce(authorization: string, credentials: string): Promise<Access> {
+    const checking = this.#checking.get(authorization);
+    if (checking !== undefined) return checking;
+    const begun = this.#logIn(authorization, credentials).finally(() => {
+      if (this.#checking.get(authorization) === begun) this.#checking.delete(authorization);
+    });
+    this.#checking.set(authorization, begun);
+    return begun;
+  }
+
+  async #logIn(authorization: string, credentials: string): Promise<Access> {
+    const colon = credentials.indexOf(':');
+    const [username, password] = [credentials.slice(0, colon), credentials.slice(colon + 1)];
+    const before = this.#byName;
+    const access = await this.check(colon < 0 ? '' : username, password);
+    // Do not cache the login if the users changed during the check.
+    return before === this.#byName ? this.#keep(authorization, { username, access }) : access;
+  }
+
+  #userOfToken(token: string): User {
+    const hash = createHash('sha256').update(token).digest('hex');
+    for (const user of this.#byName.values())
+      if (user.tokens.some((one) => one.hash === hash)) return user;
+    throw this.#unknown('unknown token');
+  }
+
+  #unknown(reason: string): QuorliteError {
+    if (!this.#isPending) return wrong(reason);
+    return new QuorliteError('not-ready', 'this node does not know the users of its cluster yet');
+  }
+
+  #remember(authorization: string, user: User): Access {
+    const { username } = user;
+    return this.#keep(authorization, { username, access: this.#accessOf(user) });
+  }
+
+  #keep(authorization: string, login: Login): Access {
+    if (this.#known.size >= KNOWN_MAX) this.#known.clear();
+    this.#known.set(authorization, login);
+    return login.access;
+  }
+
+  #accessOf(user: User | null): Access {
+    return accessOf([user, this.find(EVERYBODY)].filter((one) => one !== null));
+  }
+
+  #change(): void {
+    const all = [...this.#shared, ...this.#own];
+    const before = this.#byName;
+    this.#byName = new Map(all.map((user) => [user.username, user]));
+    this.#forget(before);
+    const everybody = this.#isPending ? PENDING_ACCESS : FULL_ACCESS;
+    this.#anonymous = all.length === 0 ? everybody : this.#accessOf(null);
+  }
+
+  /** Drops the cached logins of users that were changed or removed. `before` has the old users. */
+  #forget(before: ReadonlyMap<string, User>): void {
+    this.#checking.clear();
+    const isChanged = (username: string): boolean =>
+      !isDeepStrictEqual(before.get(username), this.#byName.get(username));
+    // The permissions of the user `*` apply to everybody. If that user changed, all cached logins
+    // are out of date.
+    if (isChanged(EVERYBODY)) this.#known.clear();
+    const changed = new Set([...before.keys()].filter(isChanged));
+    for (const [authorization, { username }] of this.#known)
+      if (changed.has(username)) this.#known.delete(authorization);
+  }
+
+  /** Waits until another password check may start. */
+  async #enter(): Promise<void> {
+    if (this.#waiting.length >= WAITING_MAX)
+      throw new QuorliteError('overloaded', 'too many logins are in progress, try again later');
+    if (this.#checks >= CHECKS_MAX)
+      await new Promise<void>((resolve) => {
+        this.#waiting.push(resolve);
+      });
+    this.#checks++;
+  }
+}
+
+function wrong(reason: string): QuorliteError {
+  return new QuorliteError('unauthorized', reason);
+}

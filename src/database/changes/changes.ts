@@ -1,0 +1,319 @@
+import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
+import type { Caller } from '../../base/pure/caller.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { encodeError } from '../../base/pure/error-table.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { outsideChain } from '../requests/no-data.ts';
+import type { Respond, Rpc } from '../requests/rpc.ts';
+import { unpackBody } from '../state/entry.ts';
+import { moved } from '../state/moved.ts';
+import type { HistoryPart } from './history-files.ts';
+import type { KeptChanges } from './kept-changes.ts';
+import { encodeRecords, readRecords } from './record.ts';
+
+/** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
+const ASK_MS = 5000;
+
+/** Delay before asking again for changes that another node may not have applied yet. */
+const ASK_AGAIN_MS = 250;
+
+/** Sent in place of a log index to ask another node where its change history starts. */
+const OLDEST: Index = -1;
+
+/** Sent in place of a log index to ask another node where a new subscriber starts. */
+const NEWEST: Index = Number.MAX_SAFE_INTEGER - 1;
+
+/** The error with which a node answers if it has not applied the requested log index yet. */
+const BEHIND = 'not-kept: This node does not have the requested changes yet';
+
+const NOT_RECORDED = 'this database does not record changes. Set "changes" to true in its settings';
+
+/**
+ * Limit on the decompressed size of a response. It is needed because one compressed megabyte can
+ * expand to gigabytes of rows.
+ */
+const UNPACKED_BYTES_MAX = 4_194_304;
+
+/** A client's request for row changes. */
+export interface ChangesRequest {
+  /**
+   * Return the changes after this log index. Pass 0 for all retained changes, or null for future
+   * changes only.
+   */
+  readonly after: Index | null;
+  /** How long to wait for the next change. */
+  readonly timeoutMs: number;
+  readonly caller?: Caller | undefined;
+  /** If true, return the changes as they are stored, without converting them for clients. */
+  readonly isStored?: boolean;
+}
+
+/** Converts changes from their stored form to the form that clients see. */
+export type ShowChanges = (part: HistoryPart) => Promise<HistoryPart>;
+
+/** The dependencies of `Changes`. */
+export interface ChangesOptions {
+  readonly replica: Replica;
+  /** The local change history, or null if this node stores no data. */
+  readonly kept: KeptChanges | null;
+  /** Whether the database is closed because another one is replacing it. */
+  readonly isClosed: () => boolean;
+  readonly self: () => NodeId;
+  readonly rpc: Rpc;
+  readonly clock: Clock;
+  readonly show?: ShowChanges | undefined;
+}
+
+/** Reads row changes from this node, or from another node with a longer history. */
+export class Changes {
+  readonly #options: ChangesOptions;
+
+  constructor(options: ChangesOptions) {
+    this.#options = options;
+    options.rpc.handle(TOPIC.changes, (_from, body, answer) => {
+      this.#onAsked(new ByteReader(body).varint() - 1, answer);
+    });
+  }
+
+  /** Waits for the next changes. Returns no records on timeout or if the client disconnects. */
+  async read(request: ChangesRequest): Promise<HistoryPart> {
+    const { show } = this.#options;
+    const part = await this.#read(request);
+    return show === undefined || request.isStored === true ? part : show(part);
+  }
+
+  async #read({ after, timeoutMs, caller }: ChangesRequest): Promise<HistoryPart> {
+    const { replica, clock, kept } = this.#options;
+    this.#checkKept();
+    if (after === null && this.#options.isClosed()) throw moved();
+    if (after === null)
+      return { records: [], through: kept?.startAfter(replica.applied) ?? (await this.#newest()) };
+    const deadline = clock.now() + timeoutMs;
+    for (let index = after === 0 ? await this.#oldest() : after; ;) {
+      const { applied } = replica;
+      this.#checkKept();
+      const own = this.#readOwn(index);
+      const part = own ?? (await this.#askOthers(index));
+      index = Math.max(index, part.through);
+      if (part.records.length > 0) return unpackSome({ records: part.records, through: index });
+      if (index > replica.applied) await this.#checkExists(index);
+      // Wait for an entry that is not applied yet. `index` can be lower than `applied`, for example
+      // after an election. Waiting for `index + 1` would then return at once and cause a busy loop.
+      const leftMs = deadline - clock.now();
+      const asksAgain = own === null && index < applied && leftMs > ASK_AGAIN_MS;
+      const waitMs = asksAgain ? ASK_AGAIN_MS : leftMs;
+      const end = await this.#wait(Math.max(index, applied) + 1, waitMs, caller);
+      if (end === 'disconnected' || (end === 'timeout' && !asksAgain))
+        return { records: [], through: index };
+    }
+  }
+
+  /**
+   * Throws if the cluster has no committed log entry at `index`. This node may be lagging, so it
+   * catches up with the leader before it decides.
+   */
+  async #checkExists(index: Index): Promise<void> {
+    const { replica, clock } = this.#options;
+    const kind = await new Promise<string>((resolve) => {
+      replica.read(clock.now() + ASK_MS, (outcome) => {
+        resolve(outcome.kind);
+      });
+    });
+    if (kind === 'ready' && index > replica.applied)
+      throw notKept(`the log ends before entry ${index}. The database may have been replaced`);
+  }
+
+  #checkKept(): void {
+    const { kept, replica, self } = this.#options;
+    if (replica.isOutside && !replica.core.config.learners.includes(self()))
+      throw outsideChain(replica);
+    if (kept === null || kept.after !== null) return;
+    throw notKept(NOT_RECORDED);
+  }
+
+  /** Returns the log index just before the start of the longest change history on any node. */
+  async #oldest(): Promise<Index> {
+    const own = this.#options.kept?.after ?? Infinity;
+    if (own === 0) return 0;
+    const others = await Promise.all(this.#others.map((id) => this.#ask(id, OLDEST)));
+    const oldest = Math.min(
+      own,
+      ...others.flatMap((part) => (typeof part === 'string' ? [] : part.through)),
+    );
+    return Number.isFinite(oldest) ? oldest : 0;
+  }
+
+  /**
+   * Asks another node for the log index at which a new subscription starts. A node that stores no
+   * data must ask, because it cannot tell where the last transaction ends.
+   */
+  async #newest(): Promise<Index> {
+    for (const to of this.#others) {
+      const part = await this.#ask(to, NEWEST);
+      if (typeof part !== 'string') return part.through;
+      if (part === 'not-kept') throw notKept(NOT_RECORDED);
+    }
+    throw new QuorliteError('not-ready', 'Cannot read the changes: no node with data is ready');
+  }
+
+  #readOwn(index: Index): HistoryPart | null {
+    const { kept, replica, isClosed } = this.#options;
+    const part = replica.damaged ? null : (kept?.read(index) ?? null);
+    if (part === null || !isClosed()) return part;
+    // This database is closed and is being replaced by a copy. Both logs keep growing, and use the
+    // same indexes for different entries. Do not advance `through` past the last change, or a
+    // subscriber that resumes on the copy would skip writes.
+    return { ...part, through: part.records.at(-1)?.index ?? Math.min(index, part.through) };
+  }
+
+  /** Waits for `index` to be applied. Returns why the wait ended. */
+  #wait(
+    index: Index,
+    timeoutMs: number,
+    caller: Caller | undefined,
+  ): Promise<'applied' | 'timeout' | 'disconnected'> {
+    const { replica, clock } = this.#options;
+    if (timeoutMs <= 0) return Promise.resolve('timeout');
+    return new Promise((resolve, reject) => {
+      const endWait = replica.whenApplied(index, () => {
+        timer.cancel();
+        if (replica.applied >= index) resolve('applied');
+        else reject(new QuorliteError('stopping', 'Cannot wait for changes: the node is stopping'));
+      });
+      const giveUp = (reason: 'timeout' | 'disconnected'): void => {
+        timer.cancel();
+        endWait();
+        resolve(reason);
+      };
+      const timer = clock.after(timeoutMs, () => giveUp('timeout'));
+      caller?.onDisconnect(() => giveUp('disconnected'));
+    });
+  }
+
+  /** Asks the other nodes, one at a time, for the changes after `index`. */
+  async #askOthers(index: Index): Promise<HistoryPart> {
+    const silent: NodeId[] = [];
+    let isAnyBehind = false;
+    for (const to of this.#others) {
+      const part = await this.#ask(to, index);
+      if (typeof part !== 'string') return part;
+      if (part === 'no-answer') silent.push(to);
+      isAnyBehind ||= part === 'behind';
+    }
+    // This node stores no data, and a node that does has not applied `index` yet. That node will
+    // catch up, so return no changes instead of an error.
+    if (isAnyBehind && this.#options.kept === null) return { records: [], through: index };
+    if (silent.length > 0) throw notReachable(index, silent);
+    const oldest = this.#options.kept?.after ?? null;
+    const reason = oldest === null ? '' : `; the history starts after entry ${oldest}`;
+    throw notKept(`the changes after entry ${index} are not kept any more${reason}`);
+  }
+
+  /** The other members that store data, with the leader first. */
+  get #others(): readonly NodeId[] {
+    const { replica, self } = this.#options;
+    const { leader } = replica.leadership;
+    return replica.core.config.members
+      .filter(({ role }) => role !== 'witness')
+      .map(({ id }) => id)
+      .filter((id) => id !== self())
+      .sort((a, b) => Number(b === leader) - Number(a === leader));
+  }
+
+  /** Requests changes from one node. Returns the changes, or the reason why there are none. */
+  #ask(to: NodeId, index: Index): Promise<HistoryPart | 'not-kept' | 'behind' | 'no-answer'> {
+    const body = new ByteWriter(8).varint(index + 1).copy();
+    return new Promise((resolve) => {
+      const question = { to, topic: TOPIC.changes, body, timeoutMs: ASK_MS };
+      this.#options.rpc.ask(question, (answer) => {
+        if (answer.kind !== 'answered') resolve('no-answer');
+        else if (answer.error === null) resolve(decodePart(answer.body) ?? 'no-answer');
+        else if (answer.error === BEHIND) resolve('behind');
+        else resolve(answer.error.startsWith('not-kept') ? 'not-kept' : 'no-answer');
+      });
+    });
+  }
+
+  #onAsked(index: Index, answer: Respond): void {
+    const { kept, replica } = this.#options;
+    if (index === OLDEST && kept !== null && kept.after !== null) {
+      answer(null, encodePart({ records: [], through: kept.after }));
+      return;
+    }
+    if (index === NEWEST && kept !== null) {
+      if (kept.after === null) answer(`not-kept: ${NOT_RECORDED}`, NO_BYTES);
+      else if (this.#options.isClosed()) answer(encodeError(moved()), NO_BYTES);
+      else answer(null, encodePart({ records: [], through: kept.startAfter(replica.applied) }));
+      return;
+    }
+    const part = this.#readOwn(index);
+    if (part === null) answer('not-kept: This node does not have the requested changes', NO_BYTES);
+    else if (Math.max(part.through, replica.applied) < index) answer(BEHIND, NO_BYTES);
+    else answer(null, encodePart(part));
+  }
+}
+
+/**
+ * Given an error saying that row changes were not found (`not-kept`), returns whether some node did
+ * not answer. That node may still have the changes, so a retry may succeed.
+ */
+export function mayBeKeptElsewhere({ cause }: QuorliteError): boolean {
+  return cause instanceof QuorliteError && cause.code === 'unavailable';
+}
+
+function notReachable(index: Index, silent: readonly NodeId[]): QuorliteError {
+  const nodes = `${silent.length === 1 ? 'node' : 'nodes'} ${silent.join(', ')}`;
+  const cause = new QuorliteError('unavailable', `${nodes} did not answer`);
+  const text = `Cannot read the changes after entry ${index}: no reachable node has them`;
+  const remedy =
+    'Try again later, or get the current data from a new backup and read only later changes';
+  return new QuorliteError('not-kept', `${text}, and ${cause.message}. ${remedy}`, { cause });
+}
+
+function notKept(reason: string): QuorliteError {
+  const remedy = 'Take a backup to get the current data, then read the changes since that backup';
+  return new QuorliteError('not-kept', `Cannot read the changes: ${reason}. ${remedy}`);
+}
+
+/**
+ * Decompresses the records of `part` in order, and stops once their total size reaches
+ * `UNPACKED_BYTES_MAX`. The remaining records are left out of the result.
+ */
+function unpackSome(part: HistoryPart): HistoryPart {
+  const records = [];
+  let bytes = 0;
+  for (const packed of part.records) {
+    if (bytes >= UNPACKED_BYTES_MAX) return { records, through: packed.index - 1 };
+    const record = unpack(packed);
+    records.push(record);
+    bytes += record.bytes.length;
+  }
+  return { records, through: part.through };
+}
+
+function unpack(record: HistoryPart['records'][number]): HistoryPart['records'][number] {
+  const bytes = unpackBody(record);
+  if (bytes === null || bytes === 'newer')
+    throw new QuorliteError(
+      'wrong-version',
+      'Cannot read changes written by a newer version of quorlite',
+    );
+  return { ...record, compression: 0, bytes };
+}
+
+/** Encodes a batch of changes: the last log index that it covers, followed by its records. */
+function encodePart({ records, through }: HistoryPart): Uint8Array {
+  const bytes = encodeRecords(records);
+  return new ByteWriter(bytes.length + 8).varint(through).raw(bytes).view();
+}
+
+function decodePart(bytes: Uint8Array): HistoryPart | null {
+  const reader = new ByteReader(bytes);
+  const through = reader.varint();
+  const records = readRecords(reader);
+  return reader.failed ? null : { records, through };
+}

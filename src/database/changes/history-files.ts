@@ -1,0 +1,205 @@
+/**
+ * The history of row changes is stored in files named `changes-INDEX.log`. Each file is a sequence
+ * of blocks with this layout (little endian; u53 is a JavaScript safe integer in eight bytes):
+ *
+ *     u32    magic            "QLC1"
+ *     u32    payload bytes
+ *     u53    after            the block has all changes after this log index ...
+ *     u53    through          ... up to and including this log index
+ *     u53    clock            time of the newest change, in milliseconds since 1970
+ *     u32    checksum         of the payload
+ *     u32    checksum         of the 36 bytes before
+ *     payload                 records (record.ts)
+ *
+ * A crash can leave the last block incomplete. Discarding that block is safe, because its changes
+ * are recovered from the replicated log.
+ */
+
+import { checksum } from '../../base/disk/crc.ts';
+import type { Disk, DiskFile } from '../../base/disk/disk.ts';
+import { pause, synced, type Task } from '../../base/disk/task.ts';
+import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { type ChangeRecord, encodeRecords, readRecords } from './record.ts';
+
+const MAGIC = 0x31434c51;
+const HEADER_BYTES = 40;
+const CHECKED_BYTES = 36;
+const FILE_BYTES = 16_777_216;
+const NAME = /^changes-(\d{16})\.log$/;
+
+/** The location and header fields of a block in a history file. */
+interface Block {
+  readonly path: string;
+  readonly position: number;
+  readonly length: number;
+  readonly crc: number;
+  readonly after: Index;
+  readonly through: Index;
+  readonly clockMs: number;
+}
+
+/** The change records of a contiguous range of log entries. */
+export interface HistoryPart {
+  readonly records: readonly ChangeRecord[];
+  /** The part includes all changes up to this log index. */
+  readonly through: Index;
+}
+
+/** The storage location of a change history. @internal */
+export interface HistoryPlace {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  /** The directory, which must exist. */
+  readonly path: string;
+}
+
+/**
+ * The history files of one database. Their blocks cover a contiguous range of the log.
+ * @internal
+ */
+export class HistoryFiles {
+  readonly #place: HistoryPlace;
+  #blocks: Block[] = [];
+
+  /** Scans the existing history files. @throws {QuorliteError} `disk` */
+  constructor(place: HistoryPlace) {
+    this.#place = place;
+    for (const name of place.disk.list(place.path)) {
+      if (!NAME.test(name)) continue;
+      const found = blocksOf(place.disk, `${place.path}/${name}`);
+      const isNext = found[0]?.after === this.#blocks.at(-1)?.through;
+      if (!isNext) this.clear();
+      this.#blocks.push(...found);
+    }
+    const last = this.#blocks.at(-1);
+    if (last !== undefined && this.#read(last) === null) this.#blocks.pop();
+  }
+
+  /** The log index after which the stored changes start; null if there are no blocks. */
+  get after(): Index | null {
+    return this.#blocks[0]?.after ?? null;
+  }
+
+  get through(): Index | null {
+    return this.#blocks.at(-1)?.through ?? null;
+  }
+
+  /**
+   * Returns the next change records after log index `index`, reading only one block. The list of
+   * records can be empty. Returns null if that block is damaged or does not exist.
+   */
+  readAfter(index: Index): HistoryPart | null {
+    const block = this.#blocks.find(({ through }) => through > index);
+    const records = block === undefined ? null : this.#read(block);
+    if (block === undefined || records === null) return null;
+    return { records: records.filter((record) => record.index > index), through: block.through };
+  }
+
+  /**
+   * Appends a block with the changes after log index `after`. Syncs the file if it is now full, or
+   * if `isLast` says that the caller has no more blocks to append. A block that continues a
+   * transaction never begins a file, because `prune` would then remove a part of that transaction.
+   */
+  *append(
+    { records, through }: HistoryPart,
+    after: Index,
+    { isLast, isInTransaction }: { readonly isLast: boolean; readonly isInTransaction: boolean },
+  ): Task<void> {
+    const { disk, clock, path: directory } = this.#place;
+    const last = this.#blocks.at(-1);
+    const end = last === undefined ? FILE_BYTES : last.position + HEADER_BYTES + last.length;
+    const isNew = last === undefined || (end >= FILE_BYTES && !isInTransaction);
+    const path = isNew ? `${directory}/changes-${String(after).padStart(16, '0')}.log` : last.path;
+    const position = isNew ? 0 : end;
+    const payload = encodeRecords(records);
+    const { length } = payload;
+    const crc = checksum(payload);
+    const clockMs = records.at(-1)?.clockMs ?? last?.clockMs ?? Math.floor(clock.calendar());
+    const header = new ByteWriter(HEADER_BYTES).u32(MAGIC).u32(length);
+    header.u53(after).u53(through).u53(clockMs).u32(crc).u32(checksum(header.view()));
+    // If the new file already exists, it is left over from a write that failed, so remove it.
+    if (isNew && disk.exists(path)) disk.remove(path);
+    const file = disk.open(path, isNew ? 'create' : 'existing');
+    try {
+      file.write(payload, position + HEADER_BYTES);
+      file.write(header.view(), position);
+      this.#blocks.push({ path, position, length, crc, after, through, clockMs });
+      const isFull = position + HEADER_BYTES + length >= FILE_BYTES;
+      yield isLast || isFull ? synced(file) : pause(clock);
+    } finally {
+      file.close();
+    }
+    if (isNew) yield (resume) => disk.syncDirectorySoon(directory, resume);
+  }
+
+  /**
+   * Removes the oldest files until the rest fit in `maxBytes`. Also removes files whose newest
+   * change was made before the time `sinceMs`.
+   */
+  prune(maxBytes: number, sinceMs: number): void {
+    let bytes = this.#blocks.reduce((sum, { length }) => sum + length, 0);
+    while (this.#blocks.length > 0) {
+      const path = this.#blocks[0]?.path;
+      const oldest = this.#blocks.filter((block) => block.path === path);
+      if (bytes <= maxBytes && (oldest.at(-1)?.clockMs ?? 0) >= sinceMs) return;
+      bytes -= oldest.reduce((sum, { length }) => sum + length, 0);
+      this.#blocks = this.#blocks.slice(oldest.length);
+      this.#place.disk.remove(path ?? '');
+    }
+  }
+
+  /** Removes all history files. */
+  clear(): void {
+    for (const path of new Set(this.#blocks.map((block) => block.path)))
+      this.#place.disk.remove(path);
+    this.#blocks = [];
+  }
+
+  #read({ path, position, length, crc }: Block): ChangeRecord[] | null {
+    const payload = new Uint8Array(length);
+    const file = this.#place.disk.open(path, 'existing');
+    try {
+      file.read(payload, position + HEADER_BYTES);
+    } finally {
+      file.close();
+    }
+    if (checksum(payload) !== crc) return null;
+    const reader = new ByteReader(payload);
+    const records = readRecords(reader);
+    return reader.failed ? null : records;
+  }
+}
+
+/** Lists the blocks of a file, stopping at the first incomplete one. */
+function blocksOf(disk: Disk, path: string): Block[] {
+  const blocks: Block[] = [];
+  const file = disk.open(path, 'existing');
+  try {
+    const size = file.size();
+    for (let position = 0; position + HEADER_BYTES <= size;) {
+      const block = readHeader(file, path, position);
+      const last = blocks.at(-1);
+      const isNext = last === undefined || last.through === block?.after;
+      if (block === null || !isNext || position + HEADER_BYTES + block.length > size) break;
+      blocks.push(block);
+      position += HEADER_BYTES + block.length;
+    }
+  } finally {
+    file.close();
+  }
+  return blocks;
+}
+
+function readHeader(file: DiskFile, path: string, position: number): Block | null {
+  const header = new Uint8Array(HEADER_BYTES);
+  file.read(header, position);
+  const reader = new ByteReader(header);
+  const [magic, length] = [reader.u32(), reader.u32()];
+  const [after, through, clockMs] = [reader.u53(), reader.u53(), reader.u53()];
+  const [crc, check] = [reader.u32(), reader.u32()];
+  const isRight = magic === MAGIC && check === checksum(header.subarray(0, CHECKED_BYTES));
+  if (reader.failed || !isRight) return null;
+  return { path, position, length, crc, after, through, clockMs };
+}

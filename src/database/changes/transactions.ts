@@ -1,0 +1,95 @@
+import { foldName } from '../../base/pure/text.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { type Change, ChangesReader } from '../../sqlite/rows/reader.ts';
+import type { ChangeRecord } from './record.ts';
+
+/** Maximum number of changes per part. Larger transactions are split into several parts. */
+const PART_CHANGES_MAX = 1000;
+
+/** The changes made by a transaction. A large transaction is split over several such objects. */
+export interface ChangedTransaction {
+  /**
+   * The position from which a consumer can resume after this transaction. If the transaction is
+   * split into parts, this is null in all parts but the last.
+   */
+  readonly id: string | null;
+  /** When the transaction was executed, in milliseconds since 1970. */
+  readonly timeMs: number;
+  readonly changes: readonly Change[];
+}
+
+/** A position in the change stream: after the first `count` transactions of log entry `index`. */
+interface Position {
+  readonly index: Index;
+  readonly count: number;
+}
+
+/**
+ * Groups change records into transactions, and gives each transaction an id. A log entry can hold
+ * several transactions. If entry 812 holds three, their ids are `812.1`, `812.2` and `812`: the
+ * last one always gets the plain index.
+ */
+export class TransactionReader {
+  readonly #wants: (change: Change) => boolean;
+  readonly #start: Position;
+  readonly #bigints: boolean;
+  #changes: Change[] = [];
+  #isInTransaction = false;
+
+  /** Reads from `start`, a result of `parsePosition`. Skips changes for which `wants` is false. */
+  constructor(start: Position, wants: (change: Change) => boolean, bigints = false) {
+    this.#bigints = bigints;
+    this.#start = start;
+    this.#wants = wants;
+  }
+
+  /**
+   * Whether the most recently read record ended in the middle of a transaction. A consumer must not
+   * resume after such a record, because it would miss the first part of the transaction.
+   */
+  get isInTransaction(): boolean {
+    return this.#isInTransaction;
+  }
+
+  /** Yields the non-empty transactions in a record. A large transaction is split into parts. */
+  *read({ index, clockMs: timeMs, bytes }: ChangeRecord): Generator<ChangedTransaction> {
+    const known = index === this.#start.index ? this.#start.count : 0;
+    let count = 0;
+    let last: readonly Change[] | null = null;
+    for (const change of new ChangesReader(bytes, this.#bigints).items()) {
+      if (last !== null && last.length > 0)
+        yield { id: `${index}.${count}`, timeMs, changes: last };
+      last = null;
+      this.#isInTransaction = change !== null;
+      if (change === null) {
+        count++;
+        last = this.#changes;
+        this.#changes = [];
+      } else if (count >= known && this.#wants(change)) {
+        if (this.#changes.length >= PART_CHANGES_MAX)
+          yield { id: null, timeMs, changes: this.#changes.splice(0) };
+        this.#changes.push(change);
+      }
+    }
+    if (last !== null && last.length > 0) yield { id: String(index), timeMs, changes: last };
+  }
+}
+
+/** Parses a transaction id or a log index into a position; null if it is malformed. */
+export function parsePosition(id: string): Position | null {
+  const [, index = '', count] = /^(\d{1,15})(?:\.(\d{1,9}))?$/.exec(id) ?? [];
+  if (index === '') return null;
+  // An id without a count means "after this whole log entry", so start at the next entry.
+  if (count === undefined) return { index: Number(index) + 1, count: 0 };
+  return { index: Number(index), count: Number(count) };
+}
+
+/**
+ * Returns a filter that accepts schema changes and changes to `tables`. If `tables` is empty, the
+ * filter accepts every change.
+ */
+export function wantsTables(tables: readonly string[]): (change: Change) => boolean {
+  const names = new Set(tables.map(foldName));
+  if (names.size === 0) return () => true;
+  return (change) => change.kind === 'schema' || names.has(foldName(change.table.name));
+}

@@ -1,0 +1,186 @@
+import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { READ_LEVELS, type ReadLevel } from '../../base/pure/read-level.ts';
+import type { Work } from '../../sqlite/request/command.ts';
+import { decodeWork } from '../../sqlite/request/decode.ts';
+import { encodeWork } from '../../sqlite/request/encode.ts';
+import { readKey, type RequestKey, writeKey } from '../../sqlite/request/request-key.ts';
+
+/**
+ * The wire format of a client request that a node forwards to the leader:
+ *
+ *     u8     minimum format version that the receiver must support
+ *     varint length of the header, which contains:
+ *       u32  timeout in ms
+ *       u32  timeout per statement in ms, 0 for none    (reads)
+ *       u8   read level                                 (reads)
+ *       u8   1 if a transaction may stay open           (from version 2 on)
+ *       text token of the transaction to continue, or empty    (from version 2 on)
+ *       u8   1 if an idempotency key follows, else 0    (writes, from version 2 on)
+ *       u8   1 if the reply may precede the commit      (writes with chain replication; optional)
+ *       u8   1 if a u53 log index to wait for follows   (reads with chain replication; optional)
+ *       any fields added by newer versions
+ *     the statements (see sqlite/request/layout.ts)
+ *
+ * To add a field, append it to the header and increment VERSION. Older nodes ignore the field. If
+ * a request depends on the field, set its minimum format version to the new VERSION, so that older
+ * nodes reject the request.
+ *
+ * A reply:
+ *
+ *     u53    log index
+ *     text   token of the open transaction, or empty (only if the request can use a transaction)
+ *     results
+ */
+
+/** The newest version of the forwarded request format that this node understands. */
+const VERSION = 2;
+
+/** The oldest format version. Requests use it when possible, so that old nodes accept them. */
+const VERSION_LEAST = 1;
+
+/**
+ * How long a forwarding node keeps waiting for the leader's response after the request's timeout.
+ * Clients wait 250 ms past the timeout (sdk/remote/sender.ts). This value is lower, to leave time to
+ * pass the response on to the client.
+ */
+export const ANSWER_MS = 200;
+
+/** The request fields for transactions that span several requests. */
+export interface InTransaction {
+  /** The token of the transaction to continue, or null. */
+  readonly transaction: string | null;
+  readonly mayStayOpen: boolean;
+}
+
+/** A write forwarded to the leader. */
+export interface ForwardedWrite extends InTransaction {
+  readonly work: Work;
+  readonly timeoutMs: number;
+  readonly key: RequestKey | null;
+  readonly isEarly?: boolean;
+}
+
+/** A read forwarded to another node. */
+export interface ForwardedRead extends Omit<ForwardedWrite, 'key'> {
+  readonly statementTimeoutMs: number;
+  readonly level: ReadLevel;
+  /** The log index that the receiver must apply before it reads. */
+  readonly minIndex?: number;
+}
+
+/** The response to a forwarded request: results in the client's format, and their log index. */
+export interface ForwardedReply {
+  readonly index: number;
+  readonly body: Uint8Array;
+  /** The token of the transaction left open, or null. */
+  readonly transaction: string | null;
+}
+
+/** Encodes a forwarded write. */
+export function encodeForwardedWrite(write: ForwardedWrite): Uint8Array {
+  return encode(write, new ByteWriter(64).u32(write.timeoutMs), write.key);
+}
+
+/** Decodes a forwarded write. Returns an error if it is malformed or its version is too new. */
+export function decodeForwardedWrite(body: Uint8Array): ForwardedWrite | QuorliteError {
+  return decode(body, (header, work) => {
+    const timeoutMs = header.u32();
+    const rest = readTransaction(header);
+    const hasKey = header.left > 0 && header.u8() === 1;
+    const write = { work, timeoutMs, ...rest, key: hasKey ? readKey(header) : null };
+    return header.left > 0 && header.u8() === 1 ? { ...write, isEarly: true } : write;
+  });
+}
+
+/** Encodes a forwarded read. */
+export function encodeForwardedRead(read: ForwardedRead): Uint8Array {
+  const header = new ByteWriter(64).u32(read.timeoutMs).u32(read.statementTimeoutMs);
+  return encode(read, header.u8(READ_LEVELS.indexOf(read.level)));
+}
+
+function encode(
+  request: Omit<ForwardedWrite, 'key'> & Pick<ForwardedRead, 'minIndex'>,
+  header: ByteWriter,
+  key: RequestKey | null = null,
+): Uint8Array {
+  const payload = encodeWork(request.work);
+  const writer = new ByteWriter(payload.length + 96);
+  const { isEarly = false, minIndex = 0 } = request;
+  if (isTransactional(request) || key !== null || isEarly || minIndex > 0) {
+    writer.u8(VERSION);
+    header.u8(request.mayStayOpen ? 1 : 0).text(request.transaction ?? '');
+    if (key !== null) writeKey(header.u8(1), key);
+    else if (isEarly) header.u8(0);
+    if (isEarly) header.u8(1);
+    if (minIndex > 0) header.u8(1).u53(Math.min(Math.ceil(minIndex), Number.MAX_SAFE_INTEGER));
+  } else writer.u8(VERSION_LEAST);
+  return writer.blob(header.view()).raw(payload).copy();
+}
+
+/**
+ * Returns whether the request continues a transaction or may start one. Only then does the reply
+ * have a field for the transaction token.
+ */
+function isTransactional({ transaction, mayStayOpen }: InTransaction): boolean {
+  return mayStayOpen || transaction !== null;
+}
+
+/** Reads the transaction fields, which version 1 requests do not have. */
+function readTransaction(header: ByteReader): InTransaction {
+  if (header.left === 0) return { mayStayOpen: false, transaction: null };
+  const mayStayOpen = header.u8() === 1;
+  return { mayStayOpen, transaction: header.text() || null };
+}
+
+/** Decodes a forwarded read. Returns an error if it is malformed or its version is too new. */
+export function decodeForwardedRead(body: Uint8Array): ForwardedRead | QuorliteError {
+  return decode(body, (header, work) => {
+    const timeoutMs = header.u32();
+    const statementTimeoutMs = header.u32();
+    const level = READ_LEVELS[header.u8()];
+    const rest = readTransaction(header);
+    if (level === undefined) return null;
+    const read = { work, timeoutMs, statementTimeoutMs, level, ...rest };
+    return header.left > 0 && header.u8() === 1 ? { ...read, minIndex: header.u53() } : read;
+  });
+}
+
+function decode<Request>(
+  body: Uint8Array,
+  read: (header: ByteReader, work: Work) => Request | null,
+): Request | QuorliteError {
+  const reader = new ByteReader(body);
+  const version = reader.u8();
+  if (version > VERSION) {
+    return new QuorliteError(
+      'wrong-version',
+      'Cannot decode the forwarded request: upgrade the leader to a newer version of quorlite',
+    );
+  }
+  const header = new ByteReader(reader.blob());
+  const work = decodeWork(reader.raw(reader.left));
+  const request = work === null ? null : read(header, work);
+  if (request !== null && !reader.failed && !header.failed) return request;
+  return new QuorliteError('invalid-request', 'Malformed forwarded request');
+}
+
+/** Encodes the reply to `request`. */
+export function encodeForwardedReply(reply: ForwardedReply, request: InTransaction): Uint8Array {
+  const { body, index, transaction } = reply;
+  const writer = new ByteWriter(body.length + 96).u53(index);
+  if (isTransactional(request)) writer.text(transaction ?? '');
+  return writer.raw(body).copy();
+}
+
+/** Decodes the reply to `request`. Returns null if it is malformed. */
+export function decodeForwardedReply(
+  bytes: Uint8Array,
+  request: InTransaction,
+): ForwardedReply | null {
+  const reader = new ByteReader(bytes);
+  const index = reader.u53();
+  const transaction = isTransactional(request) ? reader.text() || null : null;
+  const body = reader.raw(reader.left);
+  return reader.failed ? null : { index, body, transaction };
+}

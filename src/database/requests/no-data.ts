@@ -1,0 +1,76 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
+import type { Statement } from '../../sqlite/request/command.ts';
+import type { DatabaseMachine } from '../state/machine.ts';
+import type { NodeView } from './request.ts';
+
+/** The state machine operations that a replicated database uses. */
+export type DatabaseEngine = Pick<
+  DatabaseMachine,
+  | 'execute'
+  | 'query'
+  | 'keep'
+  | 'closedBy'
+  | 'setClosedBy'
+  | 'digestAt'
+  | 'holdNext'
+  | 'contentHash'
+  | 'backup'
+  | 'snapshot'
+  | 'onlyReads'
+> & {
+  /** The history of row changes, or null on a witness node, which stores no data. */
+  readonly changes: DatabaseMachine['changes'] | null;
+};
+
+/** A stub engine for witness nodes, which vote but store no data. Data operations all fail. */
+export const NO_DATA: DatabaseEngine = {
+  closedBy: 0,
+  changes: null,
+  // A witness has no schema with which to analyze statements. Treat them all as writes, so that
+  // they are forwarded to the leader.
+  onlyReads: () => false,
+  digestAt: () => null,
+  contentHash: (_index, settle) => {
+    settle.reject(noData(null));
+  },
+  snapshot: (_path, done) => {
+    done({ ok: false, reason: noData(null).message });
+  },
+  execute: refuse,
+  query: refuse,
+  keep: refuse,
+  setClosedBy: refuse,
+  holdNext: refuse,
+  backup: refuse,
+};
+
+/**
+ * Returns the error with which a witness node rejects a request that needs data. The message refers
+ * the client to the leader, if one is known.
+ */
+export function noData(leader: NodeView | null): QuorliteError {
+  const address = leader?.clientAddress ?? '';
+  const other = address === '' ? 'another node' : `${leader?.id ?? ''} (${address})`;
+  const text = `This node is a witness: it votes but has no data to serve requests. Ask ${other}`;
+  return new QuorliteError('no-data', text);
+}
+
+/** Returns the error for a request that only chain members can serve. It lists the members. */
+export function outsideChain({ core }: Replica): QuorliteError {
+  const members = core.config.voters.join(', ');
+  const text = `This node is not in the replication chain. Send the request to one of ${members}`;
+  return new QuorliteError('no-data', text);
+}
+
+/**
+ * Whether the SQL is a single SELECT or VALUES statement, and therefore read-only. This check is
+ * for nodes that have no copy of the database, and so cannot prepare the statement.
+ */
+export function isSingleSelect({ sql }: Statement): boolean {
+  return /^\s*(?:select|values)\b[^;]*(?:;\s*)?$/i.test(sql);
+}
+
+function refuse(): never {
+  throw noData(null);
+}

@@ -1,0 +1,79 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import type { ProposalOutcome, RefusalReason } from '../../replication/replica/outcome.ts';
+import { transactionEnded } from './open-transactions.ts';
+
+/** Whether the command was rejected because leadership is changing, so a retry is safe. */
+export function isLeaderChanging(outcome: ProposalOutcome): boolean {
+  if (outcome.kind !== 'refused') return false;
+  return outcome.reason === 'not-leader' || outcome.reason === 'transferring';
+}
+
+/** Returns the error for a write that this follower received and cannot forward to `leader`. */
+export function notLeader(leader: NodeId | null = null): QuorliteError {
+  const other = leader === null ? '' : `, ${leader} is`;
+  return new QuorliteError('not-leader', `Cannot write here: this node is not the leader${other}`);
+}
+
+/** Returns the error for a write that may or may not have been committed. */
+export function unknownOutcome(reason: string): QuorliteError {
+  return new QuorliteError(
+    'unknown-outcome',
+    `Cannot tell whether the write happened: ${reason}. Check the data before you try again`,
+  );
+}
+
+/** Returns the error to report for a write that failed or whose outcome is unknown. */
+export function errorOf(outcome: Exclude<ProposalOutcome, { kind: 'applied' }>): QuorliteError {
+  switch (outcome.kind) {
+    case 'unknown':
+      return unknownOutcome(outcome.reason);
+    case 'superseded':
+      return new QuorliteError(
+        'superseded',
+        'leadership lost while committing log: another leader took over first, nothing was written',
+      );
+    case 'refused':
+      return refusal(outcome.reason);
+  }
+}
+
+function refusal(reason: RefusalReason): QuorliteError {
+  switch (reason) {
+    case 'not-leader':
+    case 'transferring':
+    case 'removed':
+      return notLeader();
+    case 'overloaded':
+      return new QuorliteError(
+        'overloaded',
+        'Cannot accept the write: too many writes are waiting to be replicated. Try again later',
+      );
+    case 'ended':
+      return transactionEnded('the leader has changed, so the transaction was rolled back');
+    case 'busy':
+      return new QuorliteError(
+        'timeout',
+        'Cannot accept the write: it timed out while waiting for another write',
+      );
+    case 'stopping':
+      return new QuorliteError('stopping', 'Cannot accept the write: the node is stopping');
+    case 'disk-full':
+      return new QuorliteError(
+        'disk-full',
+        'Cannot accept the write: the disk of the leader is full. Free some space; reads continue',
+      );
+    case 'short-chain':
+      return new QuorliteError(
+        'unavailable',
+        'Cannot accept the write: the replication chain has too few members. ' +
+          'Start the nodes that are down, or lower the minimum chain length (--chain-minimum)',
+      );
+    case 'pending':
+      return new QuorliteError('not-ready', 'Another cluster membership change is in progress');
+    case 'not-ready':
+      return new QuorliteError('not-ready', 'Cannot accept the write: the leader is not ready');
+    case 'invalid':
+      return new QuorliteError('not-ready', 'The requested cluster membership change is invalid');
+  }
+}

@@ -1,0 +1,346 @@
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { decodeError } from '../../base/pure/error-table.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Settle } from '../../base/pure/settle.ts';
+import type { ClusterRequests } from '../../replication/host/membership/requests.ts';
+import type { Transfers } from '../../replication/host/membership/transfers.ts';
+import { decodePong } from '../../replication/host/pong.ts';
+import type { Config, Member } from '../../replication/raft/config.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { Machine } from '../../replication/replica/machine.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { checkBackup } from '../../sqlite/request/backup.ts';
+import type { Statement, Work } from '../../sqlite/request/command.ts';
+import { checkWork, WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
+import type { TableRights } from '../../sqlite/request/table-rights.ts';
+import type { Changes, ChangesRequest } from '../changes/changes.ts';
+import type { HistoryPart } from '../changes/history-files.ts';
+import { ROLLBACK } from '../state/rollback.ts';
+import { type BackUp, beginBackup } from './backup.ts';
+import type { Closing } from './closing.ts';
+import type { GroupDatabase } from './group-database.ts';
+import { noData, outsideChain } from './no-data.ts';
+import { onlyReads } from './open-transactions.ts';
+import type { ReadService } from './read.ts';
+import {
+  type Backup,
+  type BackupRequest,
+  type DatabaseStatus,
+  NO_BOUNDS,
+  type NodeView,
+  type Readiness,
+  type ReadRequest,
+  type Reply,
+  type WriteRequest,
+} from './request.ts';
+import type { Rpc } from './rpc.ts';
+import type { Verification, Verified, VerifyRequest } from './verify.ts';
+import type { WriteService, WrittenReply } from './write.ts';
+
+const NESTED = 'Cannot start a transaction within a transaction: use SAVEPOINT and RELEASE';
+
+/**
+ * How long this node may take to catch up with the leader before it copies the database. The copy
+ * must include all acknowledged writes.
+ */
+const COPY_MS = 30_000;
+
+/** Timeout for ending an abandoned transaction. */
+const ABANDON_MS = 5000;
+const NO_WORK: Work = { ...ROLLBACK, statements: [] };
+
+/**
+ * Limit on the total size of pending requests, which stay in memory while a transaction or a long
+ * write blocks them.
+ */
+const PENDING_BYTES_MAX = 32 * WORK_BYTES_MAX;
+
+/**
+ * This many bytes of each request are exempt from the limit on pending bytes, so that small
+ * requests such as COMMIT and ROLLBACK are always accepted.
+ */
+const UNCOUNTED_BYTES = 65_536;
+
+/** The fields of a peer's handshake that the database uses. */
+export interface PeerView {
+  readonly id: NodeId;
+  readonly version: string;
+}
+
+/** The components of a `ReplicatedDatabase`, assembled in `open.ts`. */
+export interface DatabaseParts {
+  readonly self: () => Member;
+  readonly version: string;
+  readonly replica: Replica;
+  readonly writes: WriteService;
+  readonly reads: ReadService;
+  readonly verification: Verification;
+  readonly changes: Changes;
+  readonly rpc: Rpc;
+  /** Returns the cluster configuration. */
+  readonly cluster: () => Config;
+  readonly requests: ClusterRequests;
+  readonly transfers: Transfers;
+  readonly clock: Clock;
+  /** How long to look for a leader before giving up. */
+  readonly leaderWaitMs: number;
+  readonly trailingBytes: number;
+  readonly backup: BackUp;
+  readonly copy: Machine['snapshot'];
+  readonly closing: Closing;
+  readonly onlyReads: GroupDatabase['onlyReads'];
+  readonly connected: () => readonly PeerView[];
+  /** Returns false while the local replica cannot be used, for example because it is damaged. */
+  readonly usable: () => boolean;
+  readonly status: () => DatabaseStatus;
+}
+
+/** A replicated database on this node. All client protocols use this class. */
+export class ReplicatedDatabase implements GroupDatabase {
+  readonly #parts: DatabaseParts;
+  /** The bytes of pending requests that count towards `PENDING_BYTES_MAX`. */
+  #bytes = 0;
+
+  constructor(parts: DatabaseParts) {
+    this.#parts = parts;
+  }
+
+  execute(request: WriteRequest): Promise<Reply> {
+    const { work, timeoutMs, forward, caller } = request;
+    const { transaction = null, mayStayOpen = false, key = null } = request;
+    return this.#answer(work, (settle) => {
+      if (transaction !== null && work.transaction) {
+        settle.reject(new QuorliteError('invalid-request', NESTED));
+        return;
+      }
+      const now = this.#parts.clock.now();
+      const leaderDeadline = now + this.#parts.leaderWaitMs;
+      this.#parts.writes.write(
+        {
+          work,
+          deadline: now + timeoutMs,
+          leaderDeadline: key === null ? leaderDeadline : now + timeoutMs,
+          forward,
+          transaction,
+          mayStayOpen,
+          key,
+          isEarly: request.acknowledge === 'head',
+          caller,
+        },
+        settle,
+      );
+    });
+  }
+
+  query(request: ReadRequest): Promise<Reply> {
+    return this.#answer(request.work, (settle) => {
+      this.#parts.reads.read(request, settle);
+    });
+  }
+
+  abandon(transaction: string): void {
+    const common = { timeoutMs: ABANDON_MS, forward: true, transaction };
+    const ended = onlyReads(transaction)
+      ? this.query({ ...NO_BOUNDS, ...common, work: NO_WORK, level: 'none' })
+      : this.execute({ ...common, work: ROLLBACK });
+    // Ignore a failure, because the transaction will time out anyway.
+    ended.catch(() => {});
+  }
+
+  onlyReads(statements: readonly Statement[], rights?: TableRights): boolean {
+    return this.#parts.onlyReads(statements, rights);
+  }
+
+  leader(): NodeView | null {
+    const { leader } = this.#parts.replica.leadership;
+    const views = this.#views();
+    // A joining node has an incomplete member list until the list includes the node itself. Report
+    // no leader until then.
+    const isMember = views.some(({ id }) => id === this.#parts.self().id);
+    return (isMember ? views.find(({ id }) => id === leader) : null) ?? null;
+  }
+
+  async nodes(timeoutMs: number): Promise<readonly NodeView[]> {
+    if (timeoutMs === 0) return this.#views();
+    return Promise.all(this.#views().map((view) => this.#measure(view, timeoutMs)));
+  }
+
+  readiness(): Readiness {
+    const { replica, usable } = this.#parts;
+    const { commit } = replica.core.status();
+    return {
+      leader: this.leader()?.clientAddress ?? null,
+      store: usable(),
+      caughtUp: replica.applied >= commit,
+    };
+  }
+
+  caughtUp(timeoutMs: number): Promise<void> {
+    const { replica, clock } = this.#parts;
+    return new Promise((resolve, reject) => {
+      replica.read(clock.now() + timeoutMs, (outcome) => {
+        if (outcome.kind === 'ready') resolve();
+        else if (outcome.kind === 'outside') reject(outsideChain(replica));
+        else reject(new QuorliteError('timeout', 'Cannot catch up with the leader in time'));
+      });
+    });
+  }
+
+  status(): DatabaseStatus {
+    return this.#parts.status();
+  }
+
+  transferLeadership(to: NodeId | null, timeoutMs: number): Promise<void> {
+    return this.#asked((done) => {
+      this.#parts.transfers.transfer(to, timeoutMs, done);
+    });
+  }
+
+  remove(id: NodeId, timeoutMs: number): Promise<void> {
+    return this.#asked((done) => {
+      this.#parts.requests.remove(id, timeoutMs, done);
+    });
+  }
+
+  verify(request: VerifyRequest): Promise<Verified> {
+    return new Promise((resolve, reject) => {
+      this.#parts.verification.verify(this.#config().members, request, { resolve, reject });
+    });
+  }
+
+  async backup(request: BackupRequest): Promise<Backup> {
+    const { content, level, timeoutMs, caller } = request;
+    checkBackup(content);
+    if (this.#parts.replica.isWitness) throw noData(this.leader());
+    if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
+    const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
+    // Run an empty read first. It waits until the local data meets the consistency level.
+    const { servedBy } = await this.query(caller === undefined ? read : { ...read, caller });
+    return { ...(await beginBackup(this.#parts.backup, request)), servedBy };
+  }
+
+  changes(request: ChangesRequest): Promise<HistoryPart> {
+    return this.#parts.changes.read(request);
+  }
+
+  async copy(path: string): Promise<Index> {
+    await this.caughtUp(COPY_MS);
+    return new Promise((resolve, reject) => {
+      this.#parts.copy(path, (outcome) => {
+        if (outcome.ok) resolve(outcome.index);
+        else reject(new QuorliteError('not-ready', `Cannot copy the database: ${outcome.reason}`));
+      });
+    });
+  }
+
+  get closedBy(): GroupId {
+    return this.#parts.closing.closedBy;
+  }
+
+  close(by: GroupId, timeoutMs: number): Promise<boolean> {
+    return this.#parts.closing.set('close', by, timeoutMs);
+  }
+
+  async reopen(by: GroupId | null, timeoutMs: number): Promise<void> {
+    await this.#parts.closing.set('open', by ?? 0, timeoutMs);
+  }
+
+  /** Tries to write a checkpoint. Returns the last log index known to be in the database file. */
+  checkpoint(): Promise<number> {
+    const { replica, trailingBytes } = this.#parts;
+    return new Promise((resolve) => {
+      replica.compact(trailingBytes, (_compacted, durable) => resolve(durable));
+    });
+  }
+
+  compact(): Promise<boolean> {
+    const { replica, trailingBytes } = this.#parts;
+    return new Promise((resolve) => {
+      replica.compact(trailingBytes, resolve);
+    });
+  }
+
+  #asked(ask: (done: (error: string | null) => void) => void): Promise<void> {
+    return new Promise((resolve, reject) => {
+      ask((error) => {
+        if (error === null) resolve();
+        else reject(decodeError(error, 'membership'));
+      });
+    });
+  }
+
+  #config(): Config {
+    return this.#parts.replica.core.config;
+  }
+
+  /** Validates a client request and runs it, unless pending requests would use too much memory. */
+  #answer(work: Work, run: (settle: Settle<WrittenReply>) => void): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const bytes = Math.max(0, checkWork(work) - UNCOUNTED_BYTES);
+      if (bytes > 0 && this.#bytes + bytes > PENDING_BYTES_MAX) {
+        const text = `too many large requests are in progress (${this.#bytes} bytes in total)`;
+        throw new QuorliteError('overloaded', `${text}, try again later`);
+      }
+      this.#bytes += bytes;
+      run({
+        resolve: ({ body, index, servedBy, transaction }) => {
+          this.#bytes -= bytes;
+          resolve({ body, index, transaction, servedBy: this.#clientAddressOf(servedBy) });
+        },
+        reject: (error) => {
+          this.#bytes -= bytes;
+          reject(error);
+        },
+      });
+    });
+  }
+
+  /** Calls `done` once, when the next entry is applied. */
+  whenNewer(done: () => void): void {
+    const { replica } = this.#parts;
+    replica.whenApplied(replica.applied + 1, done);
+  }
+
+  #clientAddressOf(id: NodeId | null): string {
+    const { self, cluster } = this.#parts;
+    if (id === null) return self().clientAddress;
+    return cluster().members.find((member) => member.id === id)?.clientAddress ?? '';
+  }
+
+  #views(): readonly NodeView[] {
+    const { self, version, replica, connected, cluster } = this.#parts;
+    const own = self().id;
+    const { members } = cluster();
+    const { voters, votersOutgoing } = this.#config();
+    const peers = new Map(connected().map((peer) => [peer.id, peer]));
+    return members.map(({ id, clientAddress, peerAddress }) => ({
+      id,
+      clientAddress,
+      peerAddress,
+      voter: voters.includes(id) || votersOutgoing.includes(id),
+      leader: replica.leadership.leader === id,
+      reachable: id === own || peers.has(id),
+      version: id === own ? version : (peers.get(id)?.version ?? ''),
+      roundTripMs: 0,
+      error: id === own || peers.has(id) ? '' : 'not connected',
+    }));
+  }
+
+  #measure(view: NodeView, timeoutMs: number): Promise<NodeView> {
+    const { clock, rpc, replica, self } = this.#parts;
+    if (view.id === self().id) return Promise.resolve({ ...view, appliedIndex: replica.applied });
+    if (!view.reachable) return Promise.resolve(view);
+    const startedAt = clock.now();
+    return new Promise((resolve) => {
+      rpc.ask({ to: view.id, topic: TOPIC.ping, body: NO_BYTES, timeoutMs }, (answer) => {
+        const roundTripMs = clock.now() - startedAt;
+        if (answer.kind === 'answered')
+          resolve({ ...view, roundTripMs, ...decodePong(answer.body) });
+        else resolve({ ...view, reachable: false, error: answer.reason });
+      });
+    });
+  }
+}

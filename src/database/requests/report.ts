@@ -1,0 +1,139 @@
+import type { Histogram } from '../../base/pure/histogram.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { OpenedNode } from '../../replication/host/open-node.ts';
+import type { Role } from '../../replication/raft/effects.ts';
+import type { Measures } from '../../replication/replica/measures.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
+import type { DatabaseMachine } from '../state/machine.ts';
+import type { ThreadSlots } from '../state/thread-slots.ts';
+
+/** Maximum number of databases listed in a metrics report. This keeps the report small. */
+export const REPORTED_MAX = 100;
+
+/** The metrics of a node. Counters are reset when the process restarts. */
+export interface NodeReport {
+  readonly measures: Measures;
+  readonly syncs: Histogram;
+  /** Total size of the journal files, which hold the replication logs of this node's databases. */
+  readonly journalBytes: number;
+  readonly diskFreeBytes: number;
+  /** Whether writes are being rejected because the disk is full. */
+  readonly diskLow: boolean;
+  /** The number of worker threads in use. */
+  readonly threads: number;
+  /** The number of cluster members. */
+  readonly members: number;
+  /** The number of peers that are connected to this node. */
+  readonly connected: number;
+  /** The number of requests to other nodes that are awaiting a response. */
+  readonly calls: number;
+  /** The number of times that a connection to a peer was re-established. */
+  readonly renewals: number;
+  /** Whether the node started with existing data. */
+  readonly hadData: boolean;
+  readonly databases: number;
+  readonly databasesAwake: number;
+  /** Metrics of the databases in memory, at most `REPORTED_MAX`. */
+  readonly awake: readonly DatabaseReport[];
+  /**
+   * For each database that uses chain replication, the number of nodes that its chain lacks. Sorted
+   * by that number, highest first, and limited to `REPORTED_MAX` databases.
+   */
+  readonly chains: readonly { readonly name: string; readonly missing: number }[];
+}
+
+/** The metrics of one database that is in memory. */
+export interface DatabaseReport {
+  readonly name: string;
+  /** The database size; null if the database file is not open. */
+  readonly bytes: number | null;
+  readonly role: Role;
+  readonly term: number;
+  readonly hasLeader: boolean;
+  readonly lastIndex: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly logBytes: number;
+  readonly elections: number;
+  readonly leaderChanges: number;
+  /** The number of pending writes. */
+  readonly writesWaiting: number;
+  /** The number of requests that are waiting for a leader or for a log entry to be applied. */
+  readonly requestsWaiting: number;
+  /** How many entries each follower is behind. Empty unless this node is the leader. */
+  readonly behind: readonly { readonly member: NodeId; readonly entries: number }[];
+}
+
+/** Counters for a node's automatic backups. */
+export interface BackupCounts {
+  readonly stored: number;
+  readonly failed: number;
+  /** The number of backups skipped because this process had already backed up the same data. */
+  readonly unchanged: number;
+  /** The number of backups skipped because another process had already backed up the same data. */
+  readonly known: number;
+}
+
+/** The inputs of `reportOf`. */
+export interface ReportParts {
+  readonly node: OpenedNode;
+  readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
+  readonly slots: ThreadSlots;
+  /**
+   * The replication group id and name of each database. A report lists a limited number of
+   * databases, so those at the end of this list may be left out.
+   */
+  readonly names: readonly (readonly [GroupId, string])[];
+}
+
+/** Collects the metrics of a node and of the databases that it currently has in memory. */
+export function reportOf({ node, machines, slots, names }: ReportParts): NodeReport {
+  const { host, storage, space, calls, transport } = node;
+  const awake: DatabaseReport[] = [];
+  for (const [group, name] of names) {
+    if (awake.length === REPORTED_MAX) break;
+    const replica = host.groups.replica(group);
+    const bytes = machines.get(group)?.bytes ?? null;
+    if (replica !== null) awake.push({ name, bytes, ...replicaReport(replica) });
+  }
+  const reachable = [host.self.id, ...transport.connected().map(({ id }) => id)];
+  const chains = names.flatMap(([group, name]) => {
+    const missing = host.chains.missing(group, host.config.members, reachable);
+    return missing === null ? [] : [{ name, missing }];
+  });
+  return {
+    chains: chains.sort((a, b) => b.missing - a.missing).slice(0, REPORTED_MAX),
+    measures: host.measures,
+    syncs: storage.journal.syncs,
+    journalBytes: storage.journal.status().bytes,
+    diskFreeBytes: space.freeBytes,
+    diskLow: space.low,
+    threads: slots.taken,
+    members: host.config.members.length,
+    connected: transport.connected().length,
+    calls: calls.outstanding,
+    renewals: calls.renewals,
+    hadData: names.some(([group]) => storage.restored(group) !== null),
+    databases: host.groups.count,
+    databasesAwake: host.groups.awake,
+    awake,
+  };
+}
+
+function replicaReport(replica: Replica): Omit<DatabaseReport, 'name' | 'bytes'> {
+  const { role, term, leader, last, commit, progress } = replica.core.status();
+  return {
+    role,
+    term,
+    hasLeader: leader !== null,
+    lastIndex: last,
+    commitIndex: commit,
+    appliedIndex: replica.applied,
+    logBytes: replica.logBytes,
+    elections: replica.elections,
+    leaderChanges: replica.leaderChanges,
+    writesWaiting: replica.writesWaiting,
+    requestsWaiting: replica.waiting,
+    behind: progress.map(({ id, match }) => ({ member: id, entries: Math.max(0, last - match) })),
+  };
+}

@@ -1,0 +1,396 @@
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import { type Caller, WaitingCaller } from '../../base/pure/caller.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { decodeError, encodeError } from '../../base/pure/error-table.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import type { Settle } from '../../base/pure/settle.ts';
+import type { ProposalOutcome } from '../../replication/replica/outcome.ts';
+import type { Transaction } from '../../replication/replica/proposals.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import type { Work } from '../../sqlite/request/command.ts';
+import type { RequestKey } from '../../sqlite/request/request-key.ts';
+import { mayCommitParts } from '../state/long-work.ts';
+import type { ExecutionOptions } from '../state/machine.ts';
+import { ROLLBACK } from '../state/rollback.ts';
+import {
+  ANSWER_MS,
+  decodeForwardedReply,
+  decodeForwardedWrite,
+  encodeForwardedReply,
+  encodeForwardedWrite,
+  type ForwardedReply,
+} from './forward.ts';
+import {
+  type HeldTransaction,
+  nodeOf,
+  OpenTransactions,
+  transactionEnded,
+  type TransactionLimits,
+} from './open-transactions.ts';
+import { errorOf, isLeaderChanging, notLeader, unknownOutcome } from './outcome-errors.ts';
+import type { Respond, Rpc } from './rpc.ts';
+import { tryAgain } from './try-again.ts';
+import { rejectIfOverloaded } from './waiting.ts';
+
+/** A write to be executed on the leader. */
+export interface OutgoingWrite {
+  readonly work: Work;
+  readonly deadline: number;
+  /** The write fails with `no-leader` if no leader is found by this time. */
+  readonly leaderDeadline: number;
+  readonly forward: boolean;
+  /** The token of the transaction to continue, or null. */
+  readonly transaction: string | null;
+  /** Whether the write may leave a transaction open. */
+  readonly mayStayOpen: boolean;
+  /** The idempotency key. If null, a repeated request is executed again. */
+  readonly key: RequestKey | null;
+  /** For chain replication: reply once the first node has the write on disk, before the commit. */
+  readonly isEarly?: boolean;
+  /** Notifies this write if its client disconnects. */
+  readonly caller?: Caller | undefined;
+}
+
+/**
+ * Executes statements on the newest version of the database. Returns null if they must run on a
+ * worker thread instead, or an error if the request's idempotency key is rejected.
+ */
+export type Execute = (
+  work: Work,
+  deadline: number,
+  terms: ExecutionOptions,
+) => Uint8Array | QuorliteError | null;
+
+/** Timeout for rolling back an abandoned transaction. While it is open, other writes must wait. */
+const ROLLBACK_MS = 10_000;
+
+/** The result of a request, and the node that executed it. */
+export interface WrittenReply extends ForwardedReply {
+  /** The node that executed the request; null for this node. */
+  readonly servedBy: NodeId | null;
+}
+
+/**
+ * Routes writes to the leader. A write without an idempotency key is retried only if it certainly
+ * had no effect. A write with a key is retried until its outcome is known or it times out.
+ */
+export class WriteService {
+  readonly #replica: Replica;
+  readonly #rpc: Rpc;
+  readonly #clock: Clock;
+  readonly #execute: Execute;
+  readonly #self: () => NodeId;
+  readonly #open: OpenTransactions<Transaction>;
+
+  constructor(options: {
+    readonly self: () => NodeId;
+    readonly replica: Replica;
+    readonly rpc: Rpc;
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly execute: Execute;
+    readonly limits: TransactionLimits;
+  }) {
+    this.#replica = options.replica;
+    this.#rpc = options.rpc;
+    this.#clock = options.clock;
+    this.#execute = options.execute;
+    this.#self = options.self;
+    this.#open = new OpenTransactions({
+      ...options,
+      kind: 'write',
+      abandon: (transaction) => {
+        this.#rollBack(transaction);
+      },
+    });
+    options.rpc.handle(TOPIC.propose, (_from, body, answer) => this.#onForwarded(body, answer));
+  }
+
+  /** Runs `write`; `settle` is called exactly once. */
+  write(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
+    if (write.transaction !== null) {
+      this.#continueTransaction(write, write.transaction, settle);
+      return;
+    }
+    if (this.#replica.isLeader) {
+      this.#propose(write, settle);
+      return;
+    }
+    const { leader } = this.#replica.leadership;
+    if (!write.forward) {
+      settle.reject(notLeader(leader));
+    } else if (leader === null) {
+      this.#wait(write, settle);
+    } else {
+      this.#forward(leader, write, settle);
+    }
+  }
+
+  #propose(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
+    const { deadline, mayStayOpen } = write;
+    const transaction: Transaction | null = mayStayOpen ? { state: 'none' } : null;
+    const command = this.#commandOf(write, deadline);
+    this.#replica.propose({
+      run: command.run,
+      isEarly: write.isEarly,
+      deadline,
+      ...(transaction === null ? {} : { transaction }),
+      done: (outcome) => {
+        if (command.refusal?.code === 'already-done' && outcome.kind !== 'applied') {
+          const reason = 'an earlier attempt was executed, but may not have been committed';
+          this.#fail(write, unknownOutcome(reason), settle);
+        } else if (command.refusal !== null) settle.reject(command.refusal);
+        else if (outcome.kind === 'applied') {
+          const isOver = transaction === null || transaction.state === 'none';
+          const token = isOver ? null : this.#keep(this.#open.begin(transaction));
+          settle.resolve(replyOf(outcome, token));
+        } else {
+          if (transaction !== null) this.#rollBack(transaction);
+          // A request that moved to a worker thread can span several log entries. Its first entry
+          // may have been committed even if a new leader replaced its last entry (`superseded`).
+          const mayBeSplit = !command.isDone && write.key === null && mayCommitParts(write.work);
+          if (outcome.kind === 'superseded' && mayBeSplit) {
+            const reason = 'the leader changed, and the first statements may have been committed';
+            settle.reject(unknownOutcome(reason));
+          } else if (isLeaderChanging(outcome) && write.forward) this.#wait(write, settle);
+          else this.#fail(write, errorOf(outcome), settle);
+        }
+      },
+    });
+  }
+
+  /** Continues a transaction on the node that holds it. */
+  #continueTransaction(write: OutgoingWrite, token: string, settle: Settle<WrittenReply>): void {
+    const self = this.#self();
+    const node = nodeOf(token, self);
+    if (node !== self && write.forward) {
+      this.#forward(node, write, settle);
+      return;
+    }
+    const held = this.#open.take(token);
+    if (held instanceof QuorliteError) {
+      // Each reply gives the client a new transaction token, so a client that missed a reply has an
+      // outdated token. Roll back on that client's request even though its token is outdated.
+      if (isRollback(write.work)) this.#open.abandon(token);
+      this.#lookUpOutcome(write, held, settle);
+      return;
+    }
+    const deadline = Math.min(write.deadline, held.endsAt);
+    const command = this.#commandOf(write, deadline);
+    this.#replica.resume({
+      run: command.run,
+      isEarly: write.isEarly,
+      deadline,
+      transaction: held.state,
+      done: (outcome) => {
+        if (outcome.kind === 'applied' && !command.isDone) {
+          settle.resolve(replyOf(outcome, this.#keep(held)));
+          return;
+        }
+        this.#open.end(held, 'the previous request in the transaction failed');
+        this.#rollBack(held.state);
+        const error =
+          outcome.kind === 'applied'
+            ? transactionEnded('the idempotency key of the request was used before')
+            : errorOf(outcome);
+        this.#lookUpOutcome(write, error, settle);
+      },
+    });
+  }
+
+  /**
+   * Handles a request on an ended transaction. If the request has an idempotency key, asks the
+   * leader whether an earlier attempt committed.
+   */
+  #lookUpOutcome(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
+    if (write.key === null || !write.forward) {
+      settle.reject(error);
+      return;
+    }
+    const work = { ...write.work, statements: [] };
+    const leaderDeadline = write.deadline;
+    // Set `isEarly` to false, so that the reply comes only after this lookup has committed.
+    // Otherwise, an outdated head (first node) of a replication chain could reply on its own, and
+    // report a rollback for a transaction that the new head has committed.
+    this.write(
+      { ...write, work, transaction: null, leaderDeadline, isEarly: false },
+      {
+        resolve: (reply) => {
+          // The request above has the original idempotency key but no statements. If an earlier
+          // attempt committed, the reply is that attempt's result. An empty reply means that none
+          // did. None can commit later either, because the key now counts as used.
+          if (reply.body.length > 0) settle.resolve(reply);
+          else settle.reject(transactionEnded('the transaction was rolled back'));
+        },
+        reject: (cause) => {
+          const text = `cannot find out whether the transaction was committed (${cause.message})`;
+          const isKnown = cause.code === 'invalid-request' || cause.code === 'already-done';
+          settle.reject(isKnown ? cause : unknownOutcome(text));
+        },
+      },
+    );
+  }
+
+  /**
+   * Builds the command that the leader runs. The command's `run` function sets two fields:
+   *
+   * - `refusal` is set to the error if the request's idempotency key was rejected.
+   * - `isDone` is set to true if the request got its result or error immediately, and to false if
+   *   its statements were passed to a worker thread.
+   */
+  #commandOf(
+    { work, key, mayStayOpen, caller }: OutgoingWrite,
+    deadline: number,
+  ): { readonly run: () => Uint8Array | null; refusal: QuorliteError | null; isDone: boolean } {
+    const command = {
+      refusal: null as QuorliteError | null,
+      isDone: false,
+      run: () => {
+        const result = this.#execute(work, deadline, { mayStayOpen, key, caller });
+        command.isDone = result !== null;
+        if (!(result instanceof QuorliteError)) return result;
+        command.refusal = result;
+        return NO_BYTES;
+      },
+    };
+    return command;
+  }
+
+  /**
+   * Returns the token that identifies the transaction in the client's next request. Returns null if
+   * the client has committed or rolled back the transaction.
+   */
+  #keep(held: HeldTransaction<Transaction>): string | null {
+    switch (held.state.state) {
+      case 'none':
+        this.#open.end(held, 'an earlier request ended the transaction');
+        return null;
+      case 'open':
+        return this.#open.keep(held);
+      case 'lost':
+        return this.#open.end(held, 'a failed request caused the transaction to roll back');
+    }
+  }
+
+  /** Rolls back an abandoned transaction if it is still open. */
+  #rollBack(transaction: Transaction): void {
+    const deadline = this.#clock.now() + ROLLBACK_MS;
+    const command = { work: ROLLBACK, mayStayOpen: true, key: null };
+    this.#replica.resume({
+      run: () => {
+        this.#execute(command.work, deadline, command);
+        return null;
+      },
+      deadline,
+      transaction,
+      done: () => {},
+    });
+  }
+
+  #forward(leader: NodeId, write: OutgoingWrite, settle: Settle<WrittenReply>): void {
+    const { transaction } = write;
+    const timeoutMs = Math.max(1, Math.ceil(write.deadline - this.#clock.now()));
+    const body = encodeForwardedWrite({ ...write, timeoutMs });
+    const question = { to: leader, topic: TOPIC.propose, body, timeoutMs: timeoutMs + ANSWER_MS };
+    const leave = this.#rpc.ask(question, (answer) => {
+      if (answer.kind === 'not-sent') {
+        const ended = transactionEnded(`the transaction's node, ${leader}, cannot be reached`);
+        if (transaction === null) this.#wait(write, settle);
+        else this.#lookUpOutcome(write, ended, settle);
+      } else if (answer.kind === 'lost') {
+        const error = unknownOutcome(`the leader ${leader} did not answer (${answer.reason})`);
+        this.#fail(write, error, settle);
+      } else if (answer.error === null) {
+        const reply = decodeForwardedReply(answer.body, write);
+        if (reply === null)
+          settle.reject(unknownOutcome('the response of the leader is malformed'));
+        else settle.resolve({ ...reply, servedBy: leader });
+      } else {
+        const error = decodeError(answer.error, 'unknown-outcome');
+        if (error.code === 'not-leader' || error.code === 'no-leader') this.#wait(write, settle);
+        else this.#fail(write, error, settle);
+      }
+    });
+    write.caller?.onDisconnect(leave);
+  }
+
+  /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
+  #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
+    if (write.transaction !== null) this.#lookUpOutcome(write, error, settle);
+    // `unavailable`: the replication chain has too few nodes. Retry, since one may join soon.
+    else if (error.code === 'unavailable' && write.forward) this.#wait(write, settle, error);
+    else if (write.key === null || !write.forward) settle.reject(error);
+    else if (error.code === 'superseded') this.#wait(write, settle);
+    else if (error.code !== 'unknown-outcome') settle.reject(error);
+    else {
+      this.#wait(write, {
+        resolve: (reply) => {
+          settle.resolve(reply);
+        },
+        // Report the original `unknown-outcome` error. Even though the retry failed, the first
+        // attempt may have been committed.
+        reject: (later) => {
+          settle.reject(later.code === 'already-done' ? later : error);
+        },
+      });
+    }
+  }
+
+  /** Retries the write shortly, or rejects it if one of its deadlines has passed. */
+  #wait(write: OutgoingWrite, settle: Settle<WrittenReply>, reason?: QuorliteError): void {
+    if (this.#replica.isClosed) {
+      settle.reject(errorOf({ kind: 'refused', reason: 'stopping', leader: null }));
+      return;
+    }
+    const now = this.#clock.now();
+    if (now >= write.deadline || now >= write.leaderDeadline) {
+      settle.reject(reason ?? new QuorliteError('no-leader', 'leader not found'));
+      return;
+    }
+    if (rejectIfOverloaded(this.#replica, settle)) return;
+    tryAgain({ replica: this.#replica, clock: this.#clock }, () => {
+      this.write(write, settle);
+    });
+  }
+
+  #onForwarded(body: Uint8Array, answer: Respond): (() => void) | undefined {
+    const forwarded = decodeForwardedWrite(body);
+    if (forwarded instanceof QuorliteError) {
+      answer(encodeError(forwarded), NO_BYTES);
+      return undefined;
+    }
+    const caller = new WaitingCaller();
+    const deadline = this.#clock.now() + forwarded.timeoutMs;
+    this.write(
+      { ...forwarded, deadline, leaderDeadline: deadline, forward: false, caller },
+      {
+        resolve: (reply) => {
+          // Abort the transaction if the client disconnected, since nobody will receive its token.
+          if (caller.isGone && reply.transaction !== null) this.#open.abandon(reply.transaction);
+          answer(null, encodeForwardedReply(reply, forwarded));
+        },
+        reject: (error) => {
+          answer(encodeError(error), NO_BYTES);
+        },
+      },
+    );
+    return () => {
+      caller.leave();
+    };
+  }
+}
+
+function isRollback({ statements }: Work): boolean {
+  const [first] = statements;
+  return statements.length === 1 && /^\s*rollback\s*;?\s*$/i.test(first?.sql ?? '');
+}
+
+function replyOf(
+  { index, result: body }: Extract<ProposalOutcome, { kind: 'applied' }>,
+  transaction: string | null,
+): WrittenReply {
+  return { index, body, transaction, servedBy: null };
+}

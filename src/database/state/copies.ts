@@ -1,0 +1,139 @@
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Settle } from '../../base/pure/settle.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { SnapshotOutcome } from '../../replication/replica/machine.ts';
+import type { MainFile } from '../../sqlite/pages/main-file.ts';
+import { plainState } from '../../sqlite/pages/readers.ts';
+import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
+import { PageVersions } from '../../sqlite/pages/versions.ts';
+import { failureOf } from './failure.ts';
+import { HeldStates } from './held-states.ts';
+import type { LongBackup, LongWork } from './long-work.ts';
+import { PendingCallbacks } from './pending-callbacks.ts';
+
+/** A backup in progress. */
+export interface BegunBackup {
+  /** Index of the newest entry that the backup includes. */
+  readonly index: Index;
+  /** Cancels the backup. */
+  readonly end: () => void;
+}
+
+/** Options of `Copies`. */
+export interface CopiesOptions {
+  readonly main: MainFile;
+  readonly versions: PageVersions;
+  readonly longWork: LongWork;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Returns the digest and metadata to store with a copy of the committed state. */
+  readonly facts: () => CheckpointInfo;
+  /** Whether the database has failed or is being replaced. No copy is written then. */
+  readonly isBroken: () => boolean;
+  /** Reports an error that stops the node. */
+  readonly fail: (error: unknown) => void;
+  /** Returns whether `error` means that the database is damaged, and if so reports that. */
+  readonly isDamage: (error: unknown) => boolean;
+}
+
+/** Copies the committed state: to `main.db`, to a snapshot file, to a backup, or into a hash. */
+export class Copies {
+  readonly held: HeldStates;
+  readonly #options: CopiesOptions;
+  readonly #callbacks = new PendingCallbacks();
+
+  constructor(options: CopiesOptions) {
+    this.#options = options;
+    this.held = new HeldStates(options);
+  }
+
+  persist(done: (durable: Index) => void): void {
+    const { main, logger } = this.#options;
+    const saved = (): Index => main.mark?.index ?? 0;
+    const tell = this.#callbacks.add(done, saved);
+    if (this.#options.isBroken()) {
+      tell(saved());
+      return;
+    }
+    main.checkpoint(this.#options.versions, this.#options.facts(), ({ error }) => {
+      if (error instanceof QuorliteError && error.code === 'disk') this.#options.fail(error);
+      else if (error !== null && !this.#options.isDamage(error)) {
+        logger.warn?.('Cannot write a checkpoint now', { reason: error.message });
+      }
+      tell(saved());
+    });
+  }
+
+  snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
+    const tell = this.#callbacks.add<SnapshotOutcome>(done, () => {
+      return { ok: false, reason: 'the node is stopping' };
+    });
+    if (this.#options.isBroken()) {
+      tell({ ok: false, reason: 'the database on this node is damaged or being replaced' });
+      return;
+    }
+    const source = { versions: this.#options.versions, facts: this.#options.facts() };
+    this.#options.main.writeCopy(path, source, ({ error, result }) => {
+      if (error !== null) this.#options.isDamage(error);
+      tell(error === null ? { ok: true, ...result } : { ok: false, reason: error.message });
+    });
+  }
+
+  /**
+   * Backs up the committed data. The last chunk goes to `settle`, all earlier ones to `channel`.
+   * The backup reads from a snapshot, and fails if the node discards that snapshot to free memory.
+   *
+   * @throws {QuorliteError} `overloaded` if too many snapshots are in use
+   */
+  backup(
+    { content, channel }: Pick<LongBackup, 'content' | 'channel'>,
+    settle: Settle<Uint8Array>,
+  ): BegunBackup {
+    const state = this.#options.versions.keep();
+    const job: LongBackup = { kind: 'backup', at: plainState(state), content, channel };
+    const end = this.#options.longWork.backup(job, {
+      resolve: (last) => {
+        // The snapshot may have been discarded without the worker noticing. If so, fail the backup.
+        const { isHeld } = state;
+        state.release();
+        if (isHeld) settle.resolve(last);
+        else settle.reject(new QuorliteError('timeout', 'The backup failed: its snapshot expired'));
+      },
+      reject: (error) => {
+        state.release();
+        this.#options.isDamage(error);
+        settle.reject(error);
+      },
+    });
+    return { index: state.version, end };
+  }
+
+  /** Checks the database file for damage, then hashes the snapshot taken at log index `index`. */
+  contentHash(index: Index, settle: Settle<string>): void {
+    this.held.hash(index, ({ error, result }) => {
+      if (error === null) settle.resolve(result);
+      else {
+        this.#options.isDamage(error);
+        settle.reject(failureOf(error));
+      }
+    });
+  }
+
+  /** Brings `main.db` up to date, unless the disk is full, and releases the held states. */
+  async finish(): Promise<void> {
+    const { main, versions } = this.#options;
+    if (versions.committed > (main.mark?.index ?? 0)) {
+      await new Promise((resolve) => {
+        this.persist(resolve);
+      });
+    }
+    this.held.clear();
+  }
+
+  /** Answers the callers that still wait. Call it after the database file is closed. */
+  close(): void {
+    this.#callbacks.close();
+  }
+}

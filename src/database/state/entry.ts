@@ -1,0 +1,196 @@
+/**
+ * An entry of the log, little endian:
+ *
+ *     u8     format                2 if the entry has optional fields, otherwise 1
+ *     u8     flags                 bit mask: 1 begins a transaction, 2 ends a transaction,
+ *                                  4 nodes take a snapshot here, to compare their databases
+ *     u8     compression           0 none, 1 zstd
+ *     u8     cipher                0 none; others are not defined yet
+ *     u53    clock                 milliseconds since 1970 on the leader, in eight bytes
+ *     u8     settings              bit mask, in effect after the entry: 1 foreign_keys,
+ *                                  2 recursive_triggers, 4 the database is being replaced
+ *     16 B   state                 digest of the previous entry
+ *     varint header bytes          total length of the optional fields, which are indented below;
+ *                                  readers skip any further fields that they do not know
+ *       replies                    stored replies for retries (kept-replies.ts); format 2 only
+ *       varint group               group id of the replacement database; only if `settings & 4`
+ *       u8     compression         compression of the changed rows; absent if not recorded
+ *       rows                       a varint length, then the changed rows (sqlite/rows/layout.ts)
+ *     body                         changed byte ranges (sqlite/pages/ranges.ts), possibly compressed
+ *
+ * The digest of an entry is the first half of the SHA-256 of its bytes, 32 hexadecimal digits. As
+ * each entry holds the previous digest, two logs that end with the same digest are identical.
+ */
+
+import { hash } from 'node:crypto';
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+
+import { assert } from '../../base/pure/assert.ts';
+import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { type KeptReply, readReplies, writeReplies } from './kept-replies.ts';
+import { closedBy, settingsByte, withCloser } from './settings.ts';
+
+/** The newest log entry format that this version of quorlite can read and write. */
+export const ENTRY_FORMAT = 2;
+
+/** The format written when an entry needs no feature of a newer format. */
+const ENTRY_FORMAT_LEAST = 1;
+
+/** Offset of the variable header fields, which follow the fixed-size part. */
+const HEADER_AT = 29;
+const DIGEST_BYTES = 16;
+
+/** The encoding of an empty list of optional header fields: just a length byte of 0. */
+const NO_FIELDS = Uint8Array.of(0);
+
+/** An entry can store replies, to answer clients that retry. This is the empty reply list. */
+export const NO_REPLIES: readonly KeptReply[] = [];
+
+/** The body of an entry that changes nothing. */
+export const NO_BODY: PackedBody = { compression: 0, bytes: NO_BYTES };
+
+/** The digest of the state before the first entry. */
+export const FIRST_DIGEST: string = '0'.repeat(2 * DIGEST_BYTES);
+
+/** Entry bodies up to this size are not compressed, as that would cost more time than it saves. */
+const COMPRESS_FROM_BYTES = 4096;
+
+/**
+ * Maximum uncompressed size of an entry's body. No node creates a larger one, so the decoder treats
+ * a larger one as malformed.
+ */
+const BODY_BYTES_MAX = 67_108_864;
+
+const FLAG = { begins: 1, ends: 2, holds: 4 } as const;
+const COMPRESSION = { none: 0, zstd: 1 } as const;
+
+/** Use a fast compression level, because entries are compressed while a client waits. */
+const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+
+/** The metadata of an entry: everything except its page changes. */
+export interface EntryHeader {
+  /** Whether this is the first entry of its transaction. Most transactions have only one entry. */
+  readonly begins: boolean;
+  /** Whether this is the last entry of its transaction. */
+  readonly ends: boolean;
+  /**
+   * Whether every node keeps a temporary snapshot of its database as of this entry, so that the
+   * nodes can be compared.
+   */
+  readonly holds: boolean;
+  readonly clockMs: number;
+  /** The replicated PRAGMA values, such as `foreign_keys`, encoded by `packSettings`. */
+  readonly settings: number;
+  /** Digest of the state that this entry must be applied to. */
+  readonly base: string;
+  /**
+   * A reply for each request in this entry that has an idempotency key. If a client retries such a
+   * request, it gets the stored reply.
+   */
+  readonly replies: readonly KeptReply[];
+  /** The rows that the entry changes, or null if they were not recorded. */
+  readonly rows: PackedBody | null;
+}
+
+/** The changes of an entry in their stored, possibly compressed form. */
+export interface PackedBody {
+  readonly compression: number;
+  readonly bytes: Uint8Array;
+}
+
+/** A decoded entry: its header and its uncompressed body. */
+export interface DecodedEntry extends EntryHeader {
+  readonly body: Uint8Array;
+}
+
+/** Compresses a body if it is large enough and compression makes it smaller. */
+export function packBody(body: Uint8Array): PackedBody {
+  assert(body.length <= BODY_BYTES_MAX, () => `Log entry too large: ${body.length} bytes`);
+  if (body.length > COMPRESS_FROM_BYTES) {
+    const bytes = zstdCompressSync(body, ZSTD);
+    if (bytes.length < body.length) return { compression: COMPRESSION.zstd, bytes };
+  }
+  return { compression: COMPRESSION.none, bytes: body };
+}
+
+/** Reverses `packBody`. Returns null if malformed, and 'newer' if the compression is unknown. */
+export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'newer' | null {
+  if (compression === COMPRESSION.none) return bytes;
+  if (compression !== COMPRESSION.zstd) return 'newer';
+  try {
+    return zstdDecompressSync(bytes, { maxOutputLength: BODY_BYTES_MAX });
+  } catch {
+    // Invalid zstd data: the entry is malformed.
+    return null;
+  }
+}
+
+/** Encodes an entry. Small entries are allocated from Node's shared buffer pool. */
+export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedBody): Uint8Array {
+  const { begins, ends, holds, clockMs, settings, base, replies, rows } = header;
+  const closer = closedBy(settings);
+  const isPlain = replies.length === 0 && closer === 0 && rows === null;
+  const fields = isPlain ? NO_FIELDS : fieldsOf(header, closer);
+  const entry = Buffer.allocUnsafe(HEADER_AT + fields.length + bytes.length);
+  entry[0] = isPlain ? ENTRY_FORMAT_LEAST : ENTRY_FORMAT;
+  entry[1] = (begins ? FLAG.begins : 0) | (ends ? FLAG.ends : 0) | (holds ? FLAG.holds : 0);
+  entry[2] = compression;
+  entry[3] = 0;
+  entry.writeUInt32LE(clockMs % 2 ** 32, 4);
+  entry.writeUInt32LE(Math.floor(clockMs / 2 ** 32), 8);
+  entry[12] = settingsByte(settings);
+  entry.write(base, 13, 'hex');
+  entry.set(fields, HEADER_AT);
+  entry.set(bytes, HEADER_AT + fields.length);
+  return entry;
+}
+
+function fieldsOf({ replies, rows }: EntryHeader, closer: GroupId): Uint8Array {
+  const writer = new ByteWriter(1024);
+  writeReplies(writer, replies);
+  if (closer > 0) writer.varint(closer);
+  if (rows !== null) writer.u8(rows.compression).blob(rows.bytes);
+  return new ByteWriter(writer.length + 8).blob(writer.view()).view();
+}
+
+/**
+ * Decodes the output of `encodeEntry`. Returns null if `data` is malformed, and 'newer' if it needs
+ * a newer version of quorlite.
+ */
+export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
+  const reader = new ByteReader(data);
+  const format = reader.u8();
+  if (format > ENTRY_FORMAT) return 'newer';
+  const flags = reader.u8();
+  const compression = reader.u8();
+  const cipher = reader.u8();
+  const clockMs = reader.u53();
+  const settings = reader.u8();
+  const base = Buffer.from(reader.raw(DIGEST_BYTES)).toString('hex');
+  const fields = new ByteReader(reader.blob());
+  const replies = format > ENTRY_FORMAT_LEAST ? readReplies(fields) : NO_REPLIES;
+  const closer = closedBy(settings) === 0 ? 0 : fields.varint();
+  const rows = fields.left > 0 ? { compression: fields.u8(), bytes: fields.blob() } : null;
+  const bytes = reader.raw(reader.left);
+  if (reader.failed || fields.failed || format < ENTRY_FORMAT_LEAST) return null;
+  if (flags > (FLAG.begins | FLAG.ends | FLAG.holds) || cipher !== 0) return 'newer';
+  const body = unpackBody({ compression, bytes });
+  if (body === null || body === 'newer') return body;
+  return {
+    begins: (flags & FLAG.begins) !== 0,
+    ends: (flags & FLAG.ends) !== 0,
+    holds: (flags & FLAG.holds) !== 0,
+    clockMs,
+    settings: withCloser(settings, closer),
+    base,
+    replies,
+    rows,
+    body,
+  };
+}
+
+/** Hashes the encoded entry `data`. The hash identifies the database state after that entry. */
+export function digestOf(data: Uint8Array): string {
+  return hash('sha256', data).slice(0, 2 * DIGEST_BYTES);
+}

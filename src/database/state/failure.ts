@@ -1,0 +1,17 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { DamagedPage } from '../../sqlite/pages/base-file.ts';
+
+/**
+ * Converts an error from SQLite or a virtual file to a `QuorliteError`. The code is `corrupt` if
+ * the database is damaged. If a file error caused the SQLite error, the file error is used, because
+ * it is more specific.
+ */
+export function failureOf(error: unknown): QuorliteError {
+  if (error instanceof DamagedPage) {
+    return new QuorliteError('corrupt', error.message, { cause: error });
+  }
+  if (error instanceof Error && !(error instanceof QuorliteError) && error.cause !== undefined) {
+    return failureOf(error.cause);
+  }
+  return QuorliteError.from(error, 'disk');
+}

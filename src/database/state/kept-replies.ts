@@ -1,0 +1,226 @@
+/**
+ * Stores the replies to requests that have an idempotency key, so that a retry gets the original
+ * reply and is not executed twice. The replies are replicated in log entries. To limit memory,
+ * every node evicts the same inactive clients at the same log index.
+ *
+ * If no replies are stored for a client, the client is either new or was evicted. To tell which,
+ * each request carries a log index from just before its client was created. All of that client's
+ * writes come after this index. So if no evicted client wrote after the index, this client is new.
+ * Otherwise this client may have been evicted, and its request is rejected.
+ */
+
+import type { ByteReader } from '../../base/pure/bytes.ts';
+import { ByteWriter } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { ALONE, readKey, type RequestKey, writeKey } from '../../sqlite/request/request-key.ts';
+
+/** Maximum number of clients with stored replies. The least recently active is evicted first. */
+const CLIENTS_MAX = 32_768;
+
+/**
+ * Maximum total size of the stored replies and their keys. The limit is low because all of them are
+ * written to disk again at every checkpoint.
+ */
+const BYTES_MAX = 8_388_608;
+
+/** Maximum size of a stored reply. If a reply is larger, nodes record only that its request ran. */
+const REPLY_BYTES_MAX = 16_384;
+
+/** Estimated bytes of bookkeeping for each client and each reply, counted in the total size. */
+const FRAME_BYTES = 32;
+
+/** A reply and the key of its request. `results` is null if the reply was not kept. */
+export interface KeptReply {
+  readonly key: RequestKey;
+  readonly results: Uint8Array | null;
+}
+
+interface Client {
+  /** Log index of the client's last request. */
+  at: Index;
+  /** A request number. The client has received the replies to all requests numbered below it. */
+  received: number;
+  readonly replies: Map<number, KeptReply>;
+}
+
+/** Stores the replies to committed requests, so that this node can answer retries. */
+export class KeptReplies {
+  readonly #clients = new Map<string, Client>();
+  #forgotten: Index;
+  #bytes = 0;
+
+  /**
+   * `forgotten` is the log index up to which replies may have been discarded. A request that was
+   * executed at or before that index may therefore have no stored reply.
+   */
+  constructor(forgotten: Index = 0) {
+    this.#forgotten = forgotten;
+  }
+
+  /** Returns the reply or error for a repeated request, or null if the request is new. */
+  find(key: RequestKey): Uint8Array | QuorliteError | null {
+    const client = this.#clients.get(key.client);
+    const reply = client?.replies.get(key.number);
+    if (reply !== undefined) return repeated(reply, key);
+    if (client === undefined && key.since >= this.#forgotten) return null;
+    if (client !== undefined && key.number >= client.received) return foundLater(key, client);
+    return new QuorliteError(
+      'forgotten',
+      'Cannot tell whether the request was executed before: the stored replies have expired',
+    );
+  }
+
+  /** Adds the replies of a committed entry, and evicts the oldest clients if over a limit. */
+  add(index: Index, replies: readonly KeptReply[]): void {
+    for (const reply of replies) {
+      // Skip the reply if its client may have been evicted while the request waited to commit.
+      // Storing the reply would recreate the client's record without its earlier replies. A retry
+      // of an earlier request would then look new, and would be executed a second time.
+      const { client, since } = reply.key;
+      if (this.#clients.has(client) || since >= this.#forgotten) this.#add(index, reply);
+    }
+    for (const [name, client] of this.#clients) {
+      if (this.#clients.size <= CLIENTS_MAX && this.#bytes <= BYTES_MAX) return;
+      this.#clients.delete(name);
+      this.#bytes -= FRAME_BYTES + name.length;
+      for (const reply of client.replies.values()) this.#bytes -= bytesOf(reply);
+      this.#forgotten = client.at;
+    }
+  }
+
+  /**
+   * Encodes the replies for a checkpoint. The output starts with the log index up to which replies
+   * may have been evicted, and the number of clients. Then, for each client, it has the log index
+   * of the client's last request and the client's replies.
+   */
+  encode(): Uint8Array {
+    const writer = new ByteWriter(this.#bytes + 64).varint(this.#forgotten);
+    writer.varint(this.#clients.size);
+    for (const { at, replies } of this.#clients.values()) {
+      writer.varint(at);
+      writeReplies(writer, [...replies.values()]);
+    }
+    return writer.view();
+  }
+
+  /**
+   * Decodes the output of `encode`. The input may be empty, because older versions of quorlite
+   * stored no replies in their checkpoints.
+   */
+  static decode(reader: ByteReader): KeptReplies {
+    const kept = new KeptReplies();
+    if (reader.left === 0) return kept;
+    kept.#forgotten = reader.varint();
+    for (let left = reader.varint(); left > 0 && !reader.failed; left--) {
+      const at = reader.varint();
+      for (const reply of readReplies(reader)) kept.#add(at, reply);
+    }
+    return kept;
+  }
+
+  #add(index: Index, reply: KeptReply): void {
+    const { client: name, number, received } = reply.key;
+    let client = this.#clients.get(name);
+    if (client === undefined) {
+      client = { at: index, received: 0, replies: new Map() };
+      this.#bytes += FRAME_BYTES + name.length;
+    }
+    // Reinsert the client, to keep the map ordered by last write.
+    this.#clients.delete(name);
+    this.#clients.set(name, client);
+    client.at = index;
+    const before = client.replies.get(number);
+    if (before !== undefined) this.#bytes -= bytesOf(before);
+    client.replies.set(number, reply);
+    this.#bytes += bytesOf(reply);
+    client.received = Math.max(client.received, received);
+    // Drop the replies that the client has received. The map is only roughly ordered by request
+    // number, so stopping early can miss a few. A later call drops those.
+    for (const [old, replaced] of client.replies) {
+      if (old >= client.received) break;
+      client.replies.delete(old);
+      this.#bytes -= bytesOf(replaced);
+    }
+  }
+}
+
+/**
+ * Prepares a reply for storage. The results are copied, because they may be a view of a larger
+ * shared buffer. Results that exceed the size limit are left out.
+ */
+export function keep(key: RequestKey, results: Uint8Array | null): KeptReply {
+  const isKept = results !== null && results.length <= REPLY_BYTES_MAX;
+  return { key, results: isKept ? new Uint8Array(results) : null };
+}
+
+/**
+ * Appends the number of replies, then each reply's key. A key is followed by the byte 1 and the
+ * length-prefixed results, or by the byte 0 if the results were not stored.
+ */
+export function writeReplies(writer: ByteWriter, replies: readonly KeptReply[]): void {
+  writer.varint(replies.length);
+  for (const { key, results } of replies) {
+    writeKey(writer, key);
+    if (results === null) writer.u8(0);
+    else writer.u8(1).blob(results);
+  }
+}
+
+/** Reads the output of `writeReplies`. */
+export function readReplies(reader: ByteReader): readonly KeptReply[] {
+  const replies: KeptReply[] = [];
+  for (let left = reader.varint(); left > 0 && !reader.failed; left--) {
+    const key = readKey(reader);
+    replies.push({ key, results: reader.u8() === 0 ? null : new Uint8Array(reader.blob()) });
+  }
+  return replies;
+}
+
+/**
+ * Returns the stored results for a retried request. Returns an error if the results were not
+ * stored, or if the client reused the idempotency key for a different request.
+ */
+export function repeated(
+  { key, results }: KeptReply,
+  again: RequestKey,
+): Uint8Array | QuorliteError {
+  if (key.digest !== again.digest)
+    return new QuorliteError(
+      'invalid-request',
+      'Cannot execute the request: its idempotency key was used ' +
+        'for another request. Choose a new key',
+    );
+  if (results !== null) return results;
+  return wasExecuted();
+}
+
+/**
+ * Checks whether one part of a multi-part request already ran, although it has no stored reply.
+ * Returns the error for the client if the part ran, or null if it may be executed.
+ *
+ * When several parts form a transaction, a reply is stored only for the part that ends it. A stored
+ * reply for a later part therefore proves that this part ran. If that reply is empty, the
+ * transaction was rolled back.
+ */
+function foundLater({ since, number }: RequestKey, { replies }: Client): QuorliteError | null {
+  if (since !== ALONE) return null;
+  const later = [...replies.values()].find(({ key }) => key.number > number);
+  if (later === undefined) return null;
+  if (later.results?.length !== 0) return wasExecuted();
+  const text =
+    'An earlier attempt of this request was rolled back. Retry with a new idempotency key';
+  return new QuorliteError('transaction-ended', text);
+}
+
+function wasExecuted(): QuorliteError {
+  return new QuorliteError(
+    'already-done',
+    'The request was executed before, but its reply was not kept, because the reply was too ' +
+      'long or the request was part of a transaction',
+  );
+}
+
+function bytesOf({ key, results }: KeptReply): number {
+  return FRAME_BYTES + key.client.length + key.digest.length + (results?.length ?? 0);
+}

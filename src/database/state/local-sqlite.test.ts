@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+
+import type { TestStatement } from '../../sqlite/execute/client.suite.ts';
+import { clock, madeGroup, type TestGroup } from './group.suite.ts';
+
+/** Creates a group whose leader has an empty cache and a disk on which each read takes `readMs`. */
+function slowGroup(t: TestContext, readMs: number): TestGroup {
+  const group = madeGroup();
+  group.write([['INSERT INTO t (b) VALUES (?)', 'x']]);
+  group.commit();
+  group.leader.persist();
+  const { disk } = group.restart(0);
+  const { now } = clock;
+  let slept = 0;
+  clock.now = () => now.call(clock) + slept;
+  disk.fault = ({ operation }) => {
+    if (operation === 'read') slept += readMs;
+    return null;
+  };
+  t.after(() => (clock.now = now));
+  return group;
+}
+
+test('write() and read() move to a worker thread when the disk is slow', (t) => {
+  const group = slowGroup(t, 6);
+  assert.equal(group.leader.value('SELECT b FROM t'), 'x');
+  assert.equal(group.execute(["UPDATE t SET b = 'y'"]), null);
+  group.append(group.finish().entries);
+  group.commit();
+  assert.equal(group.node(1).value('SELECT b FROM t'), 'y');
+});
+
+test('write() stays on the main thread when the disk is fast', (t) => {
+  const group = slowGroup(t, 1);
+  assert.notEqual(group.execute(["UPDATE t SET b = 'y'"]), null);
+});
+
+test('write() moves only potentially slow statements to a worker thread', () => {
+  const group = madeGroup();
+  const rows = (count: number, value: string): string =>
+    `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n
+     WHERE x < ${count}) SELECT ${value} FROM n`;
+  const cases: readonly (readonly [TestStatement, boolean])[] = [
+    [rows(1000, 'x'), false],
+    ['PRAGMA integrity_check', false],
+    ['VACUUM', false],
+    [rows(100_000, 'x'), true],
+    [['INSERT INTO t (b) VALUES (?)', new Uint8Array(16_000)], false],
+    [['INSERT INTO t (b) VALUES (?)', new Uint8Array(17_000)], true],
+    // A statement that uses a large value must run on a worker thread. For example, `instr` can
+    // take 1 s on a 64 KB value and cannot be interrupted, so it would block the main thread.
+    ["SELECT instr(zeroblob(17000), x'01')", true],
+  ];
+  for (const [said, isLong] of cases) {
+    const results = group.execute([said]);
+    assert.equal(results === null, isLong, JSON.stringify(said).slice(0, 99));
+    if (results === null) group.append(group.finish().entries);
+  }
+  group.compare();
+});
+
+test('onlyReads() returns false when the database cannot be read', (t) => {
+  const { leader } = slowGroup(t, 0);
+  const select = [{ sql: 'SELECT * FROM t', positional: [], named: [] }];
+  leader.disk.fault = ({ operation }) => (operation === 'read' ? 'disk' : null);
+  assert.equal(leader.machine.onlyReads(select), false);
+  leader.disk.fault = null;
+  assert.equal(leader.machine.onlyReads(select), true);
+});

@@ -1,0 +1,245 @@
+import { ChangeRecorder } from '../../sqlite/execute/change-recorder.ts';
+import {
+  DEFAULT_LIMITS,
+  type Done,
+  type Limits,
+  type Unfinished,
+  type ConnectionWork,
+} from '../../sqlite/execute/work.ts';
+import { PageReader } from '../../sqlite/pages/page-reader.ts';
+import type { State } from '../../sqlite/pages/readers.ts';
+import { READER_SETTINGS, WRITER_SETTINGS } from '../../sqlite/pages/settings.ts';
+import type { PageVersions } from '../../sqlite/pages/versions.ts';
+import type { Statement } from '../../sqlite/request/command.ts';
+import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
+import type { TableRights } from '../../sqlite/request/table-rights.ts';
+import { NO_BODY, type PackedBody, packBody } from './entry.ts';
+import { LazyRunner } from './lazy-runner.ts';
+import type { SharedSqlite } from './shared-sqlite.ts';
+import { sizeLimit } from './size-limit.ts';
+import type { TimeLimitedBase } from './time-limited-base.ts';
+
+/** How long one request may block the event loop before it moves to a worker thread. */
+const REQUEST_MS = 10;
+
+/**
+ * A request moves to a worker thread if it uses a text or blob larger than this. An SQL function
+ * cannot be interrupted, so a call on large values would block the main thread. For example,
+ * `instr` or `replace` can take 50 ms on arguments of 16 KB, and minutes on arguments of 1 MB.
+ */
+const VALUE_BYTES_MAX = 16_384;
+
+/**
+ * A read moves to a worker thread after this many SQLite bytecode steps. That many steps take about
+ * 40 µs, and handing a read to a worker takes about 50 µs. A lookup by key needs only about 100
+ * steps, so it stays on the main thread.
+ */
+const READ_STEPS = 2_000;
+const READ_RESULT_BYTES_MAX = 65_536;
+
+/**
+ * A write moves to a worker thread after this many SQLite bytecode steps. The limit corresponds to
+ * a few milliseconds, which is enough to write a thousand rows.
+ */
+const WRITE_STEPS = 200_000;
+const WRITE_RESULT_BYTES_MAX = 1_048_576;
+
+/** Maximum number of SQL texts that are remembered as needing a worker thread. */
+const TEXTS_MAX = 1000;
+/** Maximum length of an SQL text that is remembered as needing a worker thread. */
+const TEXT_LENGTH_MAX = 1000;
+
+/** Options of `LocalSqlite`. */
+export interface LocalSqliteOptions {
+  readonly versions: PageVersions;
+  /** The database file on disk. It must be the same object that `versions` reads from. */
+  readonly base: TimeLimitedBase;
+  /** Returns the time that SQL date functions use for 'now', in milliseconds since 1970. */
+  readonly calendar: () => number;
+  /** Returns the time of a monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  readonly limits: () => DatabaseLimits;
+  readonly sqlite: SharedSqlite;
+}
+
+/**
+ * Runs short requests in SQLite on the main thread. A request that takes too long or handles too
+ * much data is interrupted, and can continue on a worker thread.
+ */
+export class LocalSqlite {
+  readonly #versions: PageVersions;
+  readonly #base: TimeLimitedBase;
+  readonly #sqlite: SharedSqlite;
+  readonly #calendar: () => number;
+  readonly #limits: () => DatabaseLimits;
+  readonly #reader: PageReader;
+  readonly #writing: LazyRunner;
+  readonly #reading: LazyRunner;
+  readonly #writeLimits: Limits;
+  readonly #readLimits: Limits;
+  /** Statements known to call user-defined functions. They go directly to a worker thread. */
+  readonly #forThreads = new Set<string>();
+  /** The database size limit that is set on the write connection. */
+  #maxBytes = 0;
+  #records = false;
+  readonly #recorder = new ChangeRecorder(Infinity);
+  /** Whether the next log entry includes a write whose changed rows were not recorded. */
+  #hasUnrecorded = false;
+
+  constructor({ versions, base, calendar, now, limits, sqlite }: LocalSqliteOptions) {
+    this.#versions = versions;
+    this.#base = base;
+    this.#reader = new PageReader(versions.share, versions.readers.add(), base);
+    this.#calendar = calendar;
+    this.#sqlite = sqlite;
+    this.#limits = limits;
+    this.#writing = new LazyRunner({
+      now,
+      connections: sqlite.connectionsTo((heap) => versions.openWriter(heap), { readOnly: false }),
+      pragmas: () => WRITER_SETTINGS.text + sizeLimit(this.#maxBytes),
+      recorder: () => (this.#records ? this.#recorder : null),
+      // This connection is closed whenever another one has changed the database.
+      version: () => 0,
+    });
+    this.#reading = new LazyRunner({
+      now,
+      connections: sqlite.connectionsTo((heap) => this.#reader.open(heap), { readOnly: true }),
+      pragmas: () => READER_SETTINGS.text + sizeLimit(0),
+      recorder: () => null,
+      version: () => this.#reader.version,
+    });
+    this.#writeLimits = limitsOf(base, WRITE_STEPS, WRITE_RESULT_BYTES_MAX);
+    this.#readLimits = limitsOf(base, READ_STEPS, READ_RESULT_BYTES_MAX);
+  }
+
+  /**
+   * Executes a write on top of all earlier changes, committed or not. The changed pages go into the
+   * next log entry. Returns null if the write was not started and must run on a worker thread.
+   *
+   * @throws on a severe failure. All changes that are not yet part of a log entry are then lost.
+   */
+  write(work: ConnectionWork, settings: number): Done | Unfinished | null {
+    const { maxBytes, changes } = this.#limits();
+    if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
+    this.#maxBytes = maxBytes;
+    this.#records = changes;
+    // If `changes` is false, this write does not record which rows it changes. Several writes can
+    // share one log entry, so keep `#hasUnrecorded` set while earlier writes wait to be logged.
+    this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
+    return this.#run(this.#writing, work, this.#writeLimits, settings);
+  }
+
+  /** Returns the rows changed since the last call, or null if any write did not record its rows. */
+  takeRows(): PackedBody | null {
+    const isWhole = this.#records && !this.#hasUnrecorded;
+    this.#hasUnrecorded = false;
+    const [rows] = this.#recorder.take();
+    if (!isWhole) return null;
+    return rows === undefined ? NO_BODY : packBody(rows);
+  }
+
+  /**
+   * Runs a read on the snapshot `at`, or on the newest committed state if `at` is null. Returns
+   * null if the read was not started and must run on a worker thread.
+   */
+  read(work: ConnectionWork, settings: number, at: State | null): Done | Unfinished | null {
+    this.#reader.begin(at ?? undefined);
+    try {
+      return this.#run(this.#reading, work, this.#readLimits, settings);
+    } finally {
+      this.#reader.end();
+    }
+  }
+
+  /** Whether all `statements` are read-only. Returns false if that cannot be determined. */
+  onlyReads(statements: readonly Statement[], rights?: TableRights): boolean {
+    this.#reader.begin();
+    try {
+      return this.#reading.onlyReads(statements, this.#readLimits, rights);
+    } finally {
+      this.#reader.end();
+    }
+  }
+
+  /**
+   * Closes the write connection to discard its page cache. Call this when the pages are changed by
+   * anything other than that connection.
+   */
+  closeWriter(): void {
+    this.#writing.close();
+  }
+
+  /** Discards the changes that are not yet part of a log entry. */
+  dropChanges(): void {
+    this.#writing.close();
+    this.takeRows();
+  }
+
+  /** Closes the read and write connections. They reopen on demand. */
+  reset(): void {
+    this.#writing.close();
+    this.#reading.close();
+  }
+
+  close(): void {
+    this.reset();
+    this.#reader.close();
+  }
+
+  #run(
+    runner: LazyRunner,
+    work: ConnectionWork,
+    limits: Limits,
+    settings: number,
+  ): Done | Unfinished | null {
+    const { length, 0: first } = work.statements;
+    const text = length === 1 ? first?.sql : undefined;
+    if (text !== undefined && this.#forThreads.has(text)) return null;
+    const { functionCalls } = this.#sqlite;
+    this.#base.setLimit(REQUEST_MS);
+    this.#sqlite.calendar = this.#calendar;
+    try {
+      if (!runner.isOpen && !this.#opens(runner)) return null;
+      const outcome = runner.run(work, limits, settings);
+      if (text !== undefined && this.#sqlite.functionCalls > functionCalls) this.#remember(text);
+      return outcome;
+    } catch (error) {
+      // SQLite may have crashed, which makes the read and write connections unusable. Close both.
+      this.reset();
+      throw error;
+    } finally {
+      this.#base.clearLimit();
+    }
+  }
+
+  /**
+   * Records that the SQL `text` called a user-defined function. Later requests with the same text
+   * go directly to a worker thread.
+   */
+  #remember(text: string): void {
+    if (text.length > TEXT_LENGTH_MAX) return;
+    if (this.#forThreads.size === TEXTS_MAX) this.#forThreads.clear();
+    this.#forThreads.add(text);
+  }
+
+  /**
+   * Opens the connection, which reads the database file. Returns false if that read was too slow or
+   * found a damaged page. The request must then run on a worker thread.
+   */
+  #opens(runner: LazyRunner): boolean {
+    try {
+      runner.open();
+      return true;
+    } catch (error) {
+      if (!this.#base.isSpent) throw error;
+      runner.close();
+      return false;
+    }
+  }
+}
+
+function limitsOf(base: TimeLimitedBase, steps: number, resultBytesMax: number): Limits {
+  const isSpent = (): boolean => base.isSpent;
+  const budget = { ms: REQUEST_MS, steps, valueBytesMax: VALUE_BYTES_MAX, resultBytesMax, isSpent };
+  return { ...DEFAULT_LIMITS, budget };
+}

@@ -1,0 +1,366 @@
+import { gzipSync } from 'node:zlib';
+
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { ChangeRecorder } from '../../sqlite/execute/change-recorder.ts';
+import {
+  DEFAULT_LIMITS,
+  type Done,
+  type Limits,
+  type Unfinished,
+} from '../../sqlite/execute/work.ts';
+import type { BaseFile } from '../../sqlite/pages/base-file.ts';
+import { DetachedWriter } from '../../sqlite/pages/detached-writer.ts';
+import { PageReader } from '../../sqlite/pages/page-reader.ts';
+import { DETACHED_SETTINGS, READER_SETTINGS } from '../../sqlite/pages/settings.ts';
+import type { SharedPages } from '../../sqlite/pages/versions.ts';
+import type { SendPiece } from '../../sqlite/result/rows-writer.ts';
+import type { Connection } from '../../sqlite/wasm/connection.ts';
+import type { FileSystem, Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
+import type { SqlFunction } from '../../sqlite/wasm/sql-functions.ts';
+import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
+import { VACUUMED, VacuumedFile, writeBackup } from './backup.ts';
+import { type PackedBody, packBody } from './entry.ts';
+import { type Connections, LazyRunner } from './lazy-runner.ts';
+import type { LongBackup, LongRead, LongWrite, Written } from './long-work.ts';
+import { sendPiece } from './piece-channel.ts';
+import { packSettings } from './settings.ts';
+import { sizeLimit } from './size-limit.ts';
+import { TemporaryFile } from './temporary-file.ts';
+
+/** SQLite's heap limit on a worker thread. Large sorts and temporary tables spill to files. */
+const HEAP_BYTES_MAX = 268_435_456;
+
+/** Memory limit for the pages that one write changes. Further pages spill to a temporary file. */
+const CHANGED_BYTES_MAX = 33_554_432;
+
+/**
+ * Maximum compressed bytes that one request may add to the log. Every node holds them in memory
+ * until it has applied them.
+ */
+const LOG_BYTES_MAX = 268_435_456;
+
+/**
+ * Limits the page cache to 8 MB, so that a large sort can be interrupted promptly. SQLite sorts in
+ * batches of the cache size, and cannot be interrupted during a batch. An 8 MB batch takes 60 ms.
+ */
+const PRAGMAS = 'PRAGMA cache_size = -8000; PRAGMA temp_store = file;';
+
+/**
+ * Extra time added to the request timeout. When the statement timeout and the request timeout are
+ * equal, this makes the statement timeout fire first. Its error message is more specific.
+ */
+const SLACK_MS = 50;
+
+const READER = 'reader';
+const WRITER = 'writer';
+
+/** Options of `LongRunner`. */
+export interface LongRunnerOptions {
+  readonly module: WebAssembly.Module;
+  readonly pages: SharedPages;
+  /** This thread's reader for the checkpointed database file, `main.db`. */
+  readonly base: BaseFile;
+  /** The number under which this thread is registered as a reader of the shared `pages`. */
+  readonly reader: number;
+  /** Directory for temporary files. */
+  readonly directory: string;
+  /** Approximate size of each log entry that a large write is split into, before compression. */
+  readonly entryBytes: number;
+  /** User-defined SQL functions. */
+  readonly functions?: readonly SqlFunction[];
+  readonly random?: (into: Uint8Array) => void;
+  readonly clock: Pick<Clock, 'now' | 'calendar'>;
+}
+
+/** Runs SQL requests on a worker thread, so that slow ones do not block the main thread. */
+export class LongRunner {
+  readonly #options: LongRunnerOptions;
+  readonly #reader: PageReader;
+  readonly #files: Files;
+  readonly #sqlite: Sqlite;
+  readonly #reading: LazyRunner;
+  readonly #writing: LazyRunner;
+  /**
+   * The buffer for changed pages. All writes reuse it, because a SharedArrayBuffer cannot be freed
+   * explicitly and unused ones would pile up until garbage collection.
+   */
+  #memory: SharedArrayBuffer | null = null;
+  /**
+   * How many times this node had lost leadership as of the previous write. When the count changes,
+   * cached pages are discarded, because they may hold changes that were never committed.
+   */
+  #term = 0;
+  /** The database size limit that is set on the write connection. */
+  #maxBytes = 0;
+  /** Whether the write connection records changed rows. */
+  #recordsRows = false;
+  readonly #recorder: ChangeRecorder;
+  /**
+   * The earliest time that SQL date functions may use for 'now', so that it never runs backward.
+   */
+  #clockMs = 0;
+  /** The transaction that the last write left open. */
+  #open: DetachedWriter | null = null;
+
+  constructor(options: LongRunnerOptions) {
+    const { module, pages, base, reader, directory, functions = [], random, clock } = options;
+    this.#options = options;
+    this.#reader = new PageReader(pages, reader, base);
+    this.#recorder = new ChangeRecorder(options.entryBytes);
+    this.#files = new Files(this.#reader, directory);
+    this.#sqlite = new Sqlite({
+      module,
+      heapBytesMax: HEAP_BYTES_MAX,
+      files: this.#files,
+      clock: () => Math.max(this.#clockMs, clock.calendar()),
+      functions,
+      ...(random === undefined ? {} : { random }),
+    });
+    const now = (): number => clock.now();
+    this.#reading = new LazyRunner({
+      now,
+      connections: this.#connectionsTo(READER, true),
+      pragmas: () => READER_SETTINGS.text + PRAGMAS + sizeLimit(0),
+      recorder: () => null,
+      version: () => this.#reader.version,
+    });
+    this.#writing = new LazyRunner({
+      now,
+      connections: this.#connectionsTo(WRITER, false),
+      pragmas: () => DETACHED_SETTINGS.text + PRAGMAS + sizeLimit(this.#maxBytes),
+      recorder: () => (this.#recordsRows ? this.#recorder : null),
+      version: () => this.#reader.version,
+    });
+  }
+
+  /**
+   * Returns a connection factory for the file `name`. The `used` and `closed` hooks exist to find
+   * idle connections to close. They do nothing here, because a worker has only two connections.
+   */
+  #connectionsTo(name: string, readOnly: boolean): Connections {
+    return {
+      open: () => this.#sqlite.open(name, { readOnly }),
+      used: () => {},
+      closed: () => {},
+    };
+  }
+
+  /**
+   * Runs a read-only request on a snapshot of committed data, with a time limit of `timeoutMs`.
+   *
+   * @throws if storage failed, or the snapshot is no longer available
+   */
+  read(job: LongRead, timeoutMs: number): Uint8Array {
+    const { at, channel } = job;
+    const limits = channel === null ? {} : { rowsMax: Infinity, send: sendTo(channel) };
+    this.#reader.begin(at ?? undefined);
+    try {
+      return this.#run(this.#reading, job, timeoutMs, limits).results.slice();
+    } finally {
+      this.#reader.end();
+    }
+  }
+
+  /**
+   * Streams a backup of the snapshot `at`. All data goes through `channel`, so the returned array
+   * is always empty.
+   */
+  backup({ at, content, channel }: LongBackup): Uint8Array {
+    const send = sendTo(channel);
+    const sqlite = this.#sqlite;
+    sqlite.forgetFailure();
+    this.#reader.begin(at);
+    const connect = (): Connection => {
+      const connection = sqlite.open(READER, { readOnly: true });
+      connection.exec(READER_SETTINGS.text + PRAGMAS);
+      return connection;
+    };
+    try {
+      writeBackup(
+        content,
+        { reader: this.#reader, connect, vacuumed: () => this.#files.vacuumed },
+        // Each piece can be compressed separately, as concatenated gzip streams are valid gzip.
+        content.compress ? (piece) => send(gzipSync(piece)) : send,
+      );
+      return NO_BYTES;
+    } catch (error) {
+      throw sqlite.failure ?? error;
+    } finally {
+      this.#files.vacuumed?.drop();
+      this.#files.vacuumed = null;
+      this.#reader.end();
+    }
+  }
+
+  /**
+   * Executes a write, or continues the open transaction. `onExecuted` is called only for a large
+   * write that needs several log entries. It signals that the SQL has finished, although the
+   * entries are still being encoded.
+   */
+  write(job: LongWrite, timeoutMs: number, onExecuted = (): void => {}): Written {
+    const writer = job.continues ? this.#open : this.#begin(job);
+    if (writer === null)
+      throw new QuorliteError(
+        'transaction-ended',
+        'The transaction is no longer open on the worker thread',
+      );
+    this.#open = null;
+    try {
+      const outcome = this.#run(this.#writing, job, timeoutMs);
+      const { results, settings } = outcome;
+      const written = {
+        results: results.slice(),
+        settings: settings === null ? null : packSettings(settings),
+        rest: outcome.kind === 'done' ? null : outcome,
+      };
+      if (outcome.kind === 'done' && outcome.isOpen) {
+        this.#open = writer;
+        return { ...written, bodies: [], rows: null, transaction: 'open' };
+      }
+      const rows = job.recordsRows ? this.#takeRows() : null;
+      const bodies = pack(writer, this.#options.entryBytes, onExecuted);
+      writer.end();
+      this.#reader.end();
+      return { ...written, bodies, rows, transaction: 'none' };
+    } catch (error) {
+      this.#forget();
+      this.#reader.end();
+      throw error;
+    }
+  }
+
+  #begin(job: LongWrite): DetachedWriter {
+    const { directory, reader: number } = this.#options;
+    // A transaction may still be open here if this node lost leadership during it.
+    const isOpen = this.#open !== null;
+    const isSame = job.maxBytes === this.#maxBytes && job.recordsRows === this.#recordsRows;
+    const isOther = job.term !== this.#term || !isSame;
+    if (isOpen || isOther) this.#forget();
+    if (isOpen) this.#reader.end();
+    this.#term = job.term;
+    this.#maxBytes = job.maxBytes;
+    this.#recordsRows = job.recordsRows;
+    this.#recorder.recheckSchema();
+    this.#clockMs = job.clockMs;
+    this.#reader.begin(job);
+    this.#memory ??= new SharedArrayBuffer(CHANGED_BYTES_MAX);
+    this.#files.writer ??= new DetachedWriter({
+      reader: this.#reader,
+      spillPath: `${directory}/changes-${number}.tmp`,
+      memory: this.#memory,
+    });
+    this.#files.writer.begin();
+    return this.#files.writer;
+  }
+
+  /**
+   * Returns the recorded row changes, compressed, and clears the recorder.
+   *
+   * @throws {QuorliteError} `too-large` if the changes did not fit in the recorder
+   */
+  #takeRows(): readonly PackedBody[] {
+    if (this.#recorder.isFull) {
+      const text = 'the request changes more rows than change data capture can record at once';
+      throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
+    }
+    return this.#recorder.take().map(packBody);
+  }
+
+  /**
+   * Rolls back any open transaction and closes the write connection. Closing discards the
+   * connection's page cache, which may hold changes that were never committed.
+   */
+  #forget(): void {
+    this.#open = null;
+    this.#writing.close();
+    this.#recorder.take();
+    this.#files.writer?.end();
+    this.#files.writer = null;
+  }
+
+  #run(
+    runner: LazyRunner,
+    { work, from, statementMs, settings }: LongRead | LongWrite,
+    timeoutMs: number,
+    limits: Partial<Limits> = {},
+  ): Done | Unfinished {
+    const { clock } = this.#options;
+    const end = clock.now() + timeoutMs + SLACK_MS;
+    const stop = (): string | null =>
+      clock.now() > end ? `timeout: the request was stopped after ${timeoutMs} ms` : null;
+    const sqlite = this.#sqlite;
+    sqlite.forgetFailure();
+    const outcome = runner.run(
+      work,
+      { ...DEFAULT_LIMITS, ...limits, statementMs, stop },
+      settings,
+      from,
+    );
+    // Check for a storage failure even though nothing was thrown. PRAGMA integrity_check, for
+    // example, turns an unreadable page into a result row instead of an error.
+    if (sqlite.failure !== null) throw sqlite.failure;
+    return outcome;
+  }
+}
+
+function sendTo(channel: SharedArrayBuffer): SendPiece {
+  return (piece) => {
+    sendPiece(channel, piece);
+  };
+}
+
+/**
+ * Encodes the changed pages as compressed log entries.
+ *
+ * @throws {QuorliteError} `too-large` if the entries exceed `LOG_BYTES_MAX` in total
+ */
+function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): PackedBody[] {
+  const bodies: PackedBody[] = [];
+  let bytes = 0;
+  for (const body of writer.bodies(entryBytes)) {
+    if (bodies.length === 1) onMore();
+    const packed = packBody(body);
+    // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
+    // might keep it for a long time.
+    if (packed.bytes !== body) body.buffer.transfer(0);
+    bytes += packed.bytes.length;
+    if (bytes > LOG_BYTES_MAX) {
+      const text = `the request would create more than ${LOG_BYTES_MAX} bytes of log entries`;
+      throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
+    }
+    bodies.push(packed);
+  }
+  return bodies;
+}
+
+/**
+ * SQLite's file system on a worker thread. The names `READER` and `WRITER` both open the database.
+ * Any other name opens a temporary file.
+ */
+class Files implements FileSystem {
+  readonly exists = null;
+  writer: DetachedWriter | null = null;
+  vacuumed: VacuumedFile | null = null;
+  readonly #reader: PageReader;
+  readonly #directory: string;
+
+  constructor(reader: PageReader, directory: string) {
+    this.#reader = reader;
+    this.#directory = directory;
+  }
+
+  open(name: string | null, heap: Heap): VirtualFile | null {
+    if (name === READER) return this.#reader.open(heap);
+    if (name === WRITER) return this.writer?.open(heap) ?? null;
+    if (name === VACUUMED) {
+      this.vacuumed = new VacuumedFile(heap, this.#directory);
+      return this.vacuumed;
+    }
+    // SQLite is opening a temporary file or a journal. Neither needs to be kept.
+    return new TemporaryFile(heap, this.#directory);
+  }
+
+  remove(): void {}
+}

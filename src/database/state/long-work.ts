@@ -1,0 +1,118 @@
+import type { Settle } from '../../base/pure/settle.ts';
+import type { TransactionState } from '../../replication/replica/machine.ts';
+import type { Unfinished, ConnectionWork } from '../../sqlite/execute/work.ts';
+import type { State } from '../../sqlite/pages/readers.ts';
+import type { BackupContent } from '../../sqlite/request/backup.ts';
+import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
+import { formatFromNumber } from '../../sqlite/result/format.ts';
+import type { PackedBody } from './entry.ts';
+
+/** A read that runs on a worker thread because it is too slow or unsuitable for the main thread. */
+export interface LongRead {
+  readonly kind: 'read';
+  /**
+   * The snapshot to read, which the main thread keeps alive. Null reads the latest committed data.
+   */
+  readonly at: State | null;
+  readonly work: ConnectionWork;
+  readonly from: Unfinished | null;
+  /** Time limit of each statement, in milliseconds. */
+  readonly statementMs: number;
+  readonly settings: number;
+  /** Channel for streaming rows (piece-channel.ts), or null to return them all at once. */
+  readonly channel: SharedArrayBuffer | null;
+}
+
+/**
+ * A write for a worker thread. It sees all earlier changes, committed or not. The main thread
+ * executes no other writes until it has finished.
+ */
+export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
+  readonly kind: 'write';
+  readonly version: number;
+  readonly pageCount: number;
+  /**
+   * A counter that grows each time this node loses leadership. When it changes, the worker discards
+   * its cached pages, which may hold changes that were never committed.
+   */
+  readonly term: number;
+  /** A lower bound for 'now' in SQL date functions. It keeps the time from running backward. */
+  readonly clockMs: number;
+  /** Maximum size of the database; 0 means no limit. */
+  readonly maxBytes: number;
+  /** Whether this write continues the transaction that the previous write left open. */
+  readonly continues: boolean;
+  /** Whether to record the changed rows. */
+  readonly recordsRows: boolean;
+}
+
+/** A backup job for a worker thread. The main thread keeps the snapshot `at` alive meanwhile. */
+export interface LongBackup {
+  readonly kind: 'backup';
+  readonly at: State;
+  readonly content: BackupContent;
+  /** The channel that receives the whole backup (piece-channel.ts). */
+  readonly channel: SharedArrayBuffer;
+}
+
+/** The outcome of a write. */
+export interface Written {
+  readonly results: Uint8Array;
+  /** The new PRAGMA values, encoded by `packSettings`, or null if the request changed none. */
+  readonly settings: number | null;
+  /** The page changes, split into one item per log entry. Empty if nothing changed. */
+  readonly bodies: readonly PackedBody[];
+  /** The changed rows, in order, or null if they were not recorded. */
+  readonly rows: readonly PackedBody[] | null;
+  /** Where to resume the request after applying these changes, or null if it is finished. */
+  readonly rest: Unfinished | null;
+  /** Whether a transaction is still open. If so, its changes stay on the worker thread for now. */
+  readonly transaction: TransactionState;
+}
+
+/** Runs long jobs on worker threads, or on the main thread in the simulator. */
+export interface LongWork {
+  /** Starts a read. Returns a function that cancels it, which makes it fail with an error. */
+  read(job: LongRead, timeoutMs: number, settle: Settle<Uint8Array>): () => void;
+  /** Starts a write. Returns a function that cancels it, which makes it fail with an error. */
+  write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void;
+  /**
+   * Starts a backup, and returns a function that cancels it. The data is sent through
+   * `job.channel`. `settle` is notified when the backup has finished or failed.
+   */
+  backup(job: LongBackup, settle: Settle<Uint8Array>): () => void;
+  close(): Promise<void>;
+}
+
+/** Builds the outcome of a write that a worker could not finish: the remaining statements fail. */
+export function failedWrite(job: LongWrite, { message }: Error): Written {
+  const { work, from, continues } = job;
+  const writer = createRowsWriter(formatFromNumber(work.format));
+  if (from !== null) writer.resume(from.results);
+  const count = work.transaction ? 1 : work.statements.length - (from?.place.text ?? 0);
+  for (let at = 0; at < count; at++) writer.error({ message, code: null }, false);
+  const results = writer.finish();
+  const transaction = continues || leavesOpen(job) ? 'lost' : 'none';
+  return { results, settings: null, bodies: [], rows: null, rest: null, transaction };
+}
+
+const BEGINS = /^\s*BEGIN\b/i;
+const ENDS = /\b(?:COMMIT|END|ROLLBACK)\b/i;
+
+/**
+ * Returns true if the whole request runs inside one transaction and leaves that transaction open.
+ * Only keywords in the SQL text are checked, so false negatives are possible.
+ */
+export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'continues'>): boolean {
+  const { statements } = work;
+  const isInside = continues || BEGINS.test(statements[0]?.sql ?? '');
+  return isInside && !statements.some(({ sql }) => ENDS.test(sql));
+}
+
+/** Whether the request may consist of several statements that commit separately. */
+export function mayCommitParts({
+  statements,
+  transaction,
+}: Pick<ConnectionWork, 'statements' | 'transaction'>): boolean {
+  return !transaction && (statements.length > 1 || /;\s*\S/.test(statements[0]?.sql ?? ''));
+}

@@ -1,0 +1,432 @@
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import type { Caller } from '../../base/pure/caller.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Settle } from '../../base/pure/settle.ts';
+import type { Entry, Index } from '../../replication/raft/entry.ts';
+import type { Finished, Machine, SnapshotOutcome } from '../../replication/replica/machine.ts';
+import type { ConnectionWork } from '../../sqlite/execute/work.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { MainFile } from '../../sqlite/pages/main-file.ts';
+import type { KeptState } from '../../sqlite/pages/readers.ts';
+import { PageVersions } from '../../sqlite/pages/versions.ts';
+import type { Statement, Work } from '../../sqlite/request/command.ts';
+import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
+import type { RequestKey } from '../../sqlite/request/request-key.ts';
+import type { TableRights } from '../../sqlite/request/table-rights.ts';
+import { KeptChanges } from '../changes/kept-changes.ts';
+import { type BegunBackup, Copies } from './copies.ts';
+import { NO_BODY, NO_REPLIES, type PackedBody, packBody, unpackBody } from './entry.ts';
+import { failureOf } from './failure.ts';
+import { LocalSqlite } from './local-sqlite.ts';
+import { LongCommands } from './long-commands.ts';
+import {
+  leavesOpen,
+  type LongBackup,
+  type LongWork,
+  mayCommitParts,
+  type Written,
+} from './long-work.ts';
+import { factsOf, stateOf } from './metadata.ts';
+import { moved } from './moved.ts';
+import { Queries, type Query } from './queries.ts';
+import { Replies } from './replies.ts';
+import { type Fields, Sequence } from './sequence.ts';
+import { closedBy, packSettings, withCloser } from './settings.ts';
+import type { SharedSqlite, SqliteFacts } from './shared-sqlite.ts';
+import { TimeLimitedBase } from './time-limited-base.ts';
+
+/** Options of `DatabaseMachine`. */
+export interface DatabaseMachineOptions {
+  /** The database file, which must already be open. `DatabaseMachine.close` closes it. */
+  readonly main: MainFile;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly sqlite: SharedSqlite;
+  /** A temporary file for page versions that do not fit in memory. */
+  readonly spillPath: string;
+  /** The memory limit for cached and changed database pages. */
+  readonly memoryBytes: number;
+  readonly spillBytesMax: number;
+  /** Time limit of one write request; other writes wait while it runs. */
+  readonly writeTimeoutMs: number;
+  /** Returns the current limits of this database. */
+  readonly limits: () => DatabaseLimits;
+  readonly makeLongWork: (versions: PageVersions) => LongWork;
+}
+
+/** Options for executing one command. */
+export interface ExecutionOptions {
+  /** Whether the command may leave a transaction open. */
+  readonly mayStayOpen: boolean;
+  /** The idempotency key. If null, every retry is executed again. */
+  readonly key: RequestKey | null;
+  /** The client. If it disconnects before the response, its open transaction is rolled back. */
+  readonly caller?: Caller | undefined;
+}
+
+const DEFAULT_TERMS: ExecutionOptions = { mayStayOpen: false, key: null };
+
+/**
+ * The replicated state machine of a SQLite database. It executes requests on the leader, applies
+ * their changes on every node, and answers reads from the committed state.
+ */
+export class DatabaseMachine implements Machine {
+  onFatal: (error: Error) => void = () => {};
+  onDamaged: () => void = () => {};
+  /** The history of recently changed rows. */
+  readonly changes: KeptChanges;
+  readonly #options: DatabaseMachineOptions;
+  readonly #versions: PageVersions;
+  readonly #sqlite: LocalSqlite;
+  readonly #longWork: LongWork;
+  readonly #long: LongCommands;
+  readonly #queries: Queries;
+  readonly #copies: Copies;
+  #sequence: Sequence;
+  #replies: Replies;
+  #applied: Index;
+  /** Page changes made by a worker thread and not applied yet. Each item is for one log entry. */
+  #bodies: PackedBody[] = [];
+  #holdsNext = false;
+  /** If true, no checkpoint is written, because the database has failed or is being replaced. */
+  #isBroken = false;
+  /** Settings such as PRAGMA values, packed into one number. They may not be committed yet. */
+  #settings: number;
+
+  constructor(options: DatabaseMachineOptions) {
+    const { main, clock, spillPath, memoryBytes, spillBytesMax, sqlite } = options;
+    const { start, replies } = stateOf(main.mark);
+    const now = (): number => clock.now();
+    const base = new TimeLimitedBase(main, now);
+    const committed = start.index;
+    this.#options = options;
+    this.#versions = new PageVersions({ base, committed, spillPath, memoryBytes, spillBytesMax });
+    this.#sequence = new Sequence(start);
+    this.#replies = new Replies(replies);
+    this.#applied = start.index;
+    this.#settings = start.settings;
+    this.changes = new KeptChanges(main, clock, options.limits);
+    main.beforeCheckpoint = () => this.changes.save();
+    this.#longWork = options.makeLongWork(this.#versions);
+    this.#copies = new Copies({
+      ...options,
+      versions: this.#versions,
+      longWork: this.#longWork,
+      facts: () => factsOf(this.#sequence.complete, this.#replies.kept),
+      isBroken: () => this.#isBroken,
+      fail: (error) => this.#fail(error),
+      isDamage: (error) => this.#isDamage(error),
+    });
+    this.#long = new LongCommands({
+      ...options,
+      longWork: this.#longWork,
+      versions: this.#versions,
+      onFailure: (error) => void this.#isDamage(error),
+    });
+    this.#sqlite = new LocalSqlite({
+      versions: this.#versions,
+      base,
+      calendar: () => this.#calendar(),
+      now,
+      limits: options.limits,
+      sqlite,
+    });
+    this.#queries = new Queries({
+      sqlite: this.#sqlite,
+      longWork: this.#longWork,
+      limits: options.limits,
+      onFailure: (error) => void this.#isDamage(error),
+    });
+  }
+
+  get applied(): Index {
+    return this.#applied;
+  }
+
+  /** The log index of the database version that readers currently see. */
+  get changedIndex(): Index {
+    return this.#versions.committed;
+  }
+
+  get digest(): string {
+    return this.#sequence.digestAt(this.#applied) ?? '';
+  }
+
+  /** Returns the hash of the state as of log index `index`, or null if that index is too old. */
+  digestAt(index: Index): string | null {
+    return this.#sequence.digestAt(index);
+  }
+
+  get sqlite(): SqliteFacts {
+    return this.#options.sqlite.facts;
+  }
+
+  /** The size of the database in bytes, not counting uncommitted changes. */
+  get bytes(): number {
+    return this.#versions.pageCount * PAGE_BYTES;
+  }
+
+  // Methods used only on the leader.
+
+  /**
+   * Executes a command and returns its results. Returns null if the command needs a worker thread;
+   * the caller must then call `finish`. Returns an error if the idempotency key is rejected, or if
+   * the database is being replaced.
+   */
+  execute(
+    work: Work,
+    deadline: number,
+    { key, mayStayOpen, caller }: ExecutionOptions = DEFAULT_TERMS,
+  ): Uint8Array | QuorliteError | null {
+    const known = key === null ? null : this.#replies.find(key);
+    if (known !== null) return known;
+    if (this.closedBy !== 0) return moved();
+    const request: ConnectionWork = { ...work, mode: 'write', mayStayOpen };
+    if (!this.#long.isOpen) this.#abandon();
+    // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
+    // statements could commit separately, run it on a worker thread, which commits them together.
+    const isWhole = key !== null && mayCommitParts(work);
+    const continues = this.#long.isOpen;
+    if (continues || isWhole || leavesOpen({ work: request, continues })) {
+      this.#long.give({ work: request, from: null, deadline, key, caller });
+      return null;
+    }
+    try {
+      const outcome = this.#sqlite.write(request, this.#settings);
+      if (outcome !== null && outcome.settings !== null)
+        this.#settings = packSettings(outcome.settings);
+      if (outcome?.kind === 'done') {
+        if (key !== null) this.#replies.add(key, outcome.results);
+        return outcome.results;
+      }
+      this.#long.give({ work: request, from: outcome, deadline, key, caller });
+      return null;
+    } catch (error) {
+      // This is fatal, because the failure also undid earlier commands that were not yet logged.
+      this.#fail(error);
+      return NO_BYTES;
+    }
+  }
+
+  /** The id of this database's replacement, or 0 for none. If there is one, writes are rejected. */
+  get closedBy(): GroupId {
+    return closedBy(this.#settings);
+  }
+
+  /** Sets the id of this database's replacement, or 0 for none. Returns whether the id changed. */
+  setClosedBy(by: GroupId): boolean {
+    const isChanged = by !== this.closedBy;
+    this.#settings = withCloser(this.#settings, by);
+    return isChanged;
+  }
+
+  get hasChanges(): boolean {
+    const isSet = this.#settings !== this.#sequence.tip.settings;
+    return isSet || this.#versions.hasChanges || this.#replies.hasNew;
+  }
+
+  seal(): Uint8Array {
+    this.#abandon();
+    const holds = this.#holdsNext;
+    this.#holdsNext = false;
+    let body: Uint8Array = NO_BYTES;
+    try {
+      body = this.#versions.seal();
+    } catch (error) {
+      this.#fail(error);
+    }
+    const rows = this.#sqlite.takeRows();
+    return this.#make(packBody(body), { begins: true, ends: true, holds, rows });
+  }
+
+  added(index: Index): void {
+    this.#sequence.added(index);
+    const packed = this.#bodies.shift();
+    try {
+      if (packed === undefined) this.#versions.sealed(index);
+      else this.#change(index, unpackBody(packed) as Uint8Array);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  finish(done: (outcome: Finished) => void): void {
+    const { clockMs } = this.#sequence.tip;
+    this.#long.run({ settings: this.#settings, clockMs }, (written, { key }) => {
+      const { results, rest, settings, transaction } = written;
+      if (settings !== null) this.#settings = settings;
+      const result = rest === null ? results : null;
+      // Record that the request ran, so that a retry does not repeat its writes.
+      if (key !== null && transaction === 'none') this.#replies.add(key, result);
+      done({ entries: this.#makeAll(written), result, transaction });
+    });
+  }
+
+  follow(): void {
+    this.#long.drop();
+    this.#bodies = [];
+    this.#holdsNext = false;
+    this.#sequence.follow();
+    this.#replies.drop();
+    this.#settings = this.#sequence.tip.settings;
+    this.#sqlite.dropChanges();
+    this.#versions.dropAfter(Math.max(this.#sequence.last.index, this.#versions.committed));
+  }
+
+  /** Makes each node snapshot its database as of the next log entry, to compare the copies. */
+  holdNext(): void {
+    this.#holdsNext = true;
+  }
+
+  // The methods below are used on both the leader and the followers.
+
+  apply(entries: readonly Entry[], through: Index): boolean {
+    try {
+      for (const entry of entries) this.#take(entry);
+    } catch (error) {
+      this.#isBroken = true;
+      if (!this.#isDamage(error)) this.#fail(error);
+      return false;
+    }
+    this.#applied = through;
+    return true;
+  }
+
+  persist(done: (durable: Index) => void): void {
+    this.#copies.persist(done);
+  }
+
+  snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
+    this.#copies.snapshot(path, done);
+  }
+
+  /** See `Copies.backup`. */
+  backup(job: Pick<LongBackup, 'content' | 'channel'>, settle: Settle<Uint8Array>): BegunBackup {
+    return this.#copies.backup(job, settle);
+  }
+
+  restore(path: string, done: (applied: Index) => void): void {
+    this.#isBroken = true;
+    this.#sqlite.reset();
+    this.#copies.held.clear();
+    this.#options.main.installCopy(path, this.#versions, ({ error, result: mark }) => {
+      if (error !== null) {
+        this.#fail(error);
+        return;
+      }
+      this.#sqlite.reset();
+      const { start, replies } = stateOf(mark);
+      this.#sequence = new Sequence(start);
+      this.#replies = new Replies(replies);
+      this.#applied = mark.index;
+      this.changes.begin(mark.index);
+      this.#settings = this.#sequence.tip.settings;
+      this.#isBroken = false;
+      done(mark.index);
+    });
+  }
+
+  /** Takes a snapshot of the committed data, for a read-only transaction or a backup. */
+  keep(share?: number): KeptState {
+    return this.#versions.keep(share);
+  }
+
+  /** Runs a read-only request. Returns a function that cancels it. */
+  query(query: Query, settle: Settle<Uint8Array>): () => void {
+    return this.#queries.run(query, this.#sequence.complete.settings, settle);
+  }
+
+  /** Whether all `statements` are read-only. Returns false if that cannot be determined. */
+  onlyReads(statements: readonly Statement[], rights?: TableRights): boolean {
+    return this.#sqlite.onlyReads(statements, rights);
+  }
+
+  /** See `Copies.contentHash`. */
+  contentHash(index: Index, settle: Settle<string>): void {
+    this.#copies.contentHash(index, settle);
+  }
+
+  async close(): Promise<void> {
+    const { main } = this.#options;
+    this.#long.drop();
+    await this.#longWork.close();
+    await this.#copies.finish();
+    this.#sqlite.close();
+    main.close();
+    this.#versions.close();
+    this.#copies.close();
+  }
+
+  #fail(error: unknown): void {
+    this.#isBroken = true;
+    this.onFatal(failureOf(error));
+  }
+
+  /** Returns whether `error` means that the database is damaged, and if so notifies the replica. */
+  #isDamage(error: unknown): boolean {
+    const { code, message: reason } = failureOf(error);
+    if (code !== 'corrupt') return false;
+    this.#options.logger.error?.('The database is damaged', { reason });
+    this.onDamaged();
+    return true;
+  }
+
+  /** Returns the time for SQL's 'now': the later of the wall clock and the last entry's time. */
+  #calendar(): number {
+    return Math.max(Math.floor(this.#options.clock.calendar()), this.#sequence.tip.clockMs);
+  }
+
+  /** Discards a transaction if an earlier leader logged only some of its entries. */
+  #abandon(): void {
+    if (!this.#sequence.isOpen) return;
+    this.#sqlite.closeWriter();
+    this.#versions.dropAfter(this.#versions.committed);
+    this.#versions.commit(this.#sequence.last.index);
+    this.changes.abandon(this.#sequence.last.index);
+    this.#sequence.abandon();
+  }
+
+  #make(body: PackedBody, fields: Pick<Fields, 'begins' | 'ends' | 'holds' | 'rows'>): Uint8Array {
+    const clockMs = this.#calendar();
+    // A transaction's last log entry stores its replies, so a retried request gets the same reply.
+    const replies = fields.ends ? this.#replies.take() : NO_REPLIES;
+    return this.#sequence.make(body, { ...fields, clockMs, settings: this.#settings, replies });
+  }
+
+  /** Yields the log entries for a command that a worker thread has executed. */
+  *#makeAll(written: Pick<Written, 'bodies' | 'rows'>): Iterable<Uint8Array> {
+    // Reverse the lists, so that `pop` returns their items in the original order.
+    const bodies = written.bodies.toReversed();
+    const pieces = written.rows?.toReversed() ?? [];
+    const length = Math.max(bodies.length, pieces.length, this.hasChanges ? 1 : 0);
+    for (let at = 0; at < length; at++) {
+      const body = bodies.pop() ?? NO_BODY;
+      this.#bodies.push(body);
+      const rows = written.rows === null ? null : (pieces.pop() ?? NO_BODY);
+      yield this.#make(body, { begins: at === 0, ends: at === length - 1, holds: false, rows });
+    }
+  }
+
+  /** Applies an entry's page changes. Closes the write connection, whose cache becomes stale. */
+  #change(index: Index, body: Uint8Array): void {
+    if (body.length === 0) return;
+    this.#sqlite.closeWriter();
+    this.#versions.apply(index, body);
+  }
+
+  #take(entry: Entry): void {
+    const { index } = entry;
+    const step = this.#sequence.take(entry);
+    const { body, drops, ends, holds, replies } = step;
+    if (drops) this.#versions.dropAfter(this.#versions.committed);
+    if (body !== null) this.#change(index, body);
+    if (ends) this.#versions.commit(index);
+    this.#replies.commit(index, replies);
+    this.changes.take(index, step);
+    if (holds) this.#copies.held.hold(index);
+    if (body !== null) this.#settings = this.#sequence.tip.settings;
+  }
+}

@@ -1,0 +1,40 @@
+import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
+import type { CheckpointInfo, StateMark } from '../../sqlite/pages/state-record.ts';
+import { KeptReplies } from './kept-replies.ts';
+import { FIRST_STATE, type State } from './sequence.ts';
+import { closedBy, settingsByte, withCloser } from './settings.ts';
+
+/*
+ * The metadata of a checkpoint consists of these fields, in order:
+ *
+ * - The database's clock, in milliseconds (53-bit integer).
+ * - One byte of settings flags. The flag with value 4 means that the database is being replaced.
+ * - Only if that flag is set: the replication group id of the new database (53-bit integer).
+ * - The stored replies, which are used to answer retried requests (see kept-replies.ts).
+ */
+
+/** Encodes the digest and metadata to store with a checkpoint. */
+export function factsOf(
+  { digest, clockMs, settings }: State,
+  replies: KeptReplies,
+): CheckpointInfo {
+  const kept = replies.encode();
+  const writer = new ByteWriter(kept.length + 24).u53(clockMs).u8(settingsByte(settings));
+  if (closedBy(settings) > 0) writer.u53(closedBy(settings));
+  return { digest: Buffer.from(digest, 'hex'), metadata: writer.raw(kept).view() };
+}
+
+/** Decodes the state stored with a checkpoint. Returns the initial state if `mark` is null. */
+export function stateOf(mark: StateMark | null): {
+  readonly start: State;
+  readonly replies: KeptReplies;
+} {
+  if (mark === null) return { start: FIRST_STATE, replies: new KeptReplies() };
+  const reader = new ByteReader(mark.metadata);
+  const clockMs = reader.u53();
+  const digest = Buffer.from(mark.digest).toString('hex');
+  const byte = reader.u8();
+  const settings = withCloser(byte, closedBy(byte) === 0 ? 0 : reader.u53());
+  const start = { index: mark.index, digest, clockMs, settings, ends: true };
+  return { start, replies: KeptReplies.decode(reader) };
+}

@@ -1,0 +1,71 @@
+import type { Disk } from '../../base/disk/disk.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { MainFile } from '../../sqlite/pages/main-file.ts';
+import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
+import { DatabaseMachine } from './machine.ts';
+import type { SharedSqlite } from './shared-sqlite.ts';
+import type { ThreadSlots } from './thread-slots.ts';
+import { ThreadedWork } from './threaded-work.ts';
+
+/** Memory limit for cached pages and for pages that changed since the last checkpoint. */
+const PAGE_MEMORY_BYTES = 67_108_864;
+
+/**
+ * Maximum disk space for old page versions that long-running reads still need. If it runs out, the
+ * oldest read fails.
+ */
+const SPILL_BYTES_MAX = 4_294_967_296;
+
+/** Options of `openDatabase`. */
+export interface OpenDatabaseOptions {
+  /** An existing directory used only by this database. */
+  readonly directory: string;
+  /** Whether this process closed the database cleanly earlier, so crash cleanup can be skipped. */
+  readonly isSettled: boolean;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Maximum number of worker threads for long reads. Long writes use a separate thread. */
+  readonly readWorkers: number;
+  readonly writeTimeoutMs: number;
+  readonly limits: () => DatabaseLimits;
+  readonly sqlite: SharedSqlite;
+  readonly slots: ThreadSlots;
+}
+
+/**
+ * Opens the database in a directory, or creates one there.
+ *
+ * @throws {QuorliteError} `wrong-version`, `disk`
+ */
+export async function openDatabase(options: OpenDatabaseOptions): Promise<DatabaseMachine> {
+  const { directory, isSettled, disk, clock, logger, writeTimeoutMs, sqlite } = options;
+  const { readWorkers, slots, limits } = options;
+  const main = await new Promise<MainFile>((resolve, reject) => {
+    MainFile.open({ disk, clock, path: directory, isSettled }, ({ error, result }) => {
+      if (error === null) resolve(result);
+      else reject(error);
+    });
+  });
+  if (main.problem !== null) {
+    const text = 'The database is unusable until another node sends a copy of it';
+    logger.warn?.(text, { reason: main.problem });
+  }
+  return new DatabaseMachine({
+    main,
+    clock,
+    logger,
+    spillPath: `${directory}/versions.tmp`,
+    memoryBytes: PAGE_MEMORY_BYTES,
+    spillBytesMax: SPILL_BYTES_MAX,
+    writeTimeoutMs,
+    limits,
+    sqlite,
+    makeLongWork: (versions) => {
+      const functions = sqlite.functions?.url ?? null;
+      const common = { directory, functions, clock, readWorkers, slots };
+      return new ThreadedWork({ ...common, versions, main: main.share });
+    },
+  });
+}

@@ -1,0 +1,189 @@
+import { assert } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Entry, Index } from '../../replication/raft/entry.ts';
+import {
+  type DecodedEntry,
+  decodeEntry,
+  digestOf,
+  encodeEntry,
+  ENTRY_FORMAT,
+  type EntryHeader,
+  FIRST_DIGEST,
+  type PackedBody,
+} from './entry.ts';
+import { RecentDigests } from './recent-digests.ts';
+
+/** The database's metadata as of one log entry. */
+export interface State {
+  readonly index: Index;
+  readonly digest: string;
+  /**
+   * The latest entry timestamp so far. A new leader never uses an earlier time for SQL's 'now',
+   * even if its own clock is behind.
+   */
+  readonly clockMs: number;
+  readonly settings: number;
+  /** Whether the entry was the last of its transaction. */
+  readonly ends: boolean;
+}
+
+/** The header fields that the caller supplies for a new entry. */
+export type Fields = Omit<EntryHeader, 'base'>;
+
+/** An entry that this node created as leader. It gets its index when it is added to the log. */
+interface Own extends State, Pick<Fields, 'holds' | 'replies' | 'rows'> {
+  index: Index;
+  readonly isChange: boolean;
+}
+
+/** Describes how to apply a committed entry. */
+export interface Step extends Pick<Fields, 'clockMs' | 'ends' | 'holds' | 'replies' | 'rows'> {
+  /** Whether the entry changes the database. */
+  readonly isChange: boolean;
+  /** The page changes to apply, or null if this node created the entry and already has them. */
+  readonly body: Uint8Array | null;
+  /** Whether the changes of an earlier, incomplete transaction must be discarded first. */
+  readonly drops: boolean;
+}
+
+/** The state before the first entry. */
+export const FIRST_STATE: State = {
+  index: 0,
+  digest: FIRST_DIGEST,
+  clockMs: 0,
+  settings: 0,
+  ends: true,
+};
+
+/**
+ * Tracks the log entries that this node has applied, and the uncommitted entries that it created as
+ * leader. Also checks each entry's digest (a hash) to detect nodes whose databases have diverged.
+ */
+export class Sequence {
+  /** The state after the last committed entry. */
+  #last: State;
+  /** The state after the last entry that completed a transaction. */
+  #complete: State;
+  /** The state after the newest entry, committed or not. */
+  #tip: State;
+  /** The uncommitted entries that this node created as leader, oldest first. */
+  #own: Own[] = [];
+  /** How many of the entries in `#own` have been appended to the log. */
+  #addedCount = 0;
+  readonly #recent = new RecentDigests();
+
+  constructor(start: State) {
+    this.#last = start;
+    this.#complete = start;
+    this.#tip = start;
+    this.#recent.add(this.#last.index, this.#last.digest);
+  }
+
+  get last(): State {
+    return this.#last;
+  }
+
+  get complete(): State {
+    return this.#complete;
+  }
+
+  get tip(): State {
+    return this.#tip;
+  }
+
+  /** Whether the newest entry is in the middle of a transaction. */
+  get isOpen(): boolean {
+    return !this.#tip.ends;
+  }
+
+  /** Abandons the transaction that an earlier leader left incomplete. */
+  abandon(): void {
+    this.#last = { ...this.#last, ends: true };
+    this.#complete = this.#last;
+    this.#tip = this.#last;
+  }
+
+  /** Returns the hexadecimal state digest at log index `index`, or null if it is too old. */
+  digestAt(index: Index): string | null {
+    return this.#recent.at(index);
+  }
+
+  /** Encodes the next log entry. The caller must append it to the log and then call `added`. */
+  make(body: PackedBody, fields: Fields): Uint8Array {
+    const data = encodeEntry({ ...fields, base: this.#tip.digest }, body);
+    const isChange = body.bytes.length > 0;
+    const own = { ...fields, index: 0, digest: digestOf(data), isChange };
+    this.#own.push(own);
+    this.#tip = own;
+    return data;
+  }
+
+  /** Assigns `index` to the oldest entry created by `make` that has no log index yet. */
+  added(index: Index): void {
+    const own = this.#own[this.#addedCount++];
+    assert(own !== undefined, () => `Entry ${index} was added without a prior call of make()`);
+    own.index = index;
+  }
+
+  /** Discards the uncommitted entries that this node created. */
+  follow(): void {
+    this.#own = [];
+    this.#addedCount = 0;
+    this.#tip = this.#last;
+  }
+
+  /**
+   * Advances past a committed entry, and returns how to apply it.
+   *
+   * @throws {QuorliteError} `diverged` if the entry is based on a different state; `wrong-version`
+   *   if it needs a newer quorlite
+   */
+  take({ index, data }: Entry): Step {
+    const own = this.#own.shift();
+    if (own !== undefined) {
+      assert(own.index === index, () => `Entry ${index} was committed before entry ${own.index}`);
+      this.#addedCount--;
+      this.#advance(own);
+      return { ...own, body: null, drops: false };
+    }
+    const entry = decodeOrThrow(index, data);
+    const { base, body, begins, ends, clockMs, settings } = entry;
+    if (base !== this.#last.digest) throw this.#diverged(index, base);
+    const drops = begins && this.isOpen;
+    this.#advance({ index, digest: digestOf(data), clockMs, settings, ends });
+    this.#tip = this.#last;
+    return { ...entry, drops, isChange: body.length > 0 };
+  }
+
+  #advance(state: State): void {
+    this.#last = state;
+    if (state.ends) this.#complete = state;
+    this.#recent.add(state.index, state.digest);
+  }
+
+  #diverged(index: Index, base: string): QuorliteError {
+    const { digest, index: own } = this.#last;
+    return new QuorliteError(
+      'diverged',
+      `Cannot apply entry ${index}: it expects the state digest ${base}, but this node has ` +
+        `${digest} at index ${own}. This is a bug. Please report it. ` +
+        'Run `quorlite verify` to check that the other nodes have identical data. ' +
+        'Then start this node with an empty data directory',
+    );
+  }
+}
+
+function decodeOrThrow(index: Index, data: Uint8Array): DecodedEntry {
+  const entry = decodeEntry(data);
+  if (entry === 'newer') {
+    throw new QuorliteError(
+      'wrong-version',
+      `Cannot apply entry ${index}: it was written by a newer quorlite (this node supports ` +
+        `format ${ENTRY_FORMAT}). Update this node`,
+    );
+  }
+  if (entry === null) {
+    throw new QuorliteError('corrupt', `Cannot apply entry ${index}: its bytes are malformed`);
+  }
+  return entry;
+}

@@ -1,0 +1,149 @@
+import { decodeText } from '../../base/pure/bytes.ts';
+import { OverBudget } from '../../sqlite/execute/watch.ts';
+import type { FunctionsFile } from '../../sqlite/functions/declare.ts';
+import type { Connection } from '../../sqlite/wasm/connection.ts';
+import type { FileSystem, Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
+import { MemoryFiles } from '../../sqlite/wasm/memory-files.ts';
+import { loadModule } from '../../sqlite/wasm/module.ts';
+import type { OpenOptions } from '../../sqlite/wasm/open-database.ts';
+import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
+import type { ConnectionOwner, Connections } from './lazy-runner.ts';
+
+/** SQLite's heap limit on the main thread. Requests that need more continue on a worker. */
+const HEAP_BYTES_MAX = 67_108_864;
+
+/** Maximum number of open connections. Each caches up to 2 MB of pages. */
+const CONNECTIONS_MAX = 24;
+
+/** Creates the virtual file of a connection. */
+type OpenFile = (heap: Heap) => VirtualFile;
+
+/** Options of `SharedSqlite`. */
+export interface SharedSqliteOptions {
+  /** User-defined SQL functions. They run only on worker threads. */
+  readonly functions?: FunctionsFile | null;
+  /** Source of random bytes. Default: the operating system's. */
+  readonly random?: ((into: Uint8Array) => void) | undefined;
+}
+
+/** Information about the SQLite build. */
+export interface SqliteFacts {
+  readonly version: string;
+  readonly compileOptions: readonly string[];
+  /** Names of the user-defined functions. */
+  readonly functionNames: readonly string[];
+}
+
+/** The SQLite instance of the main thread, shared by all databases of the process. */
+export class SharedSqlite {
+  /**
+   * Returns the time for SQL's 'now', in milliseconds since 1970. Each database installs its own
+   * function here before it runs a request.
+   */
+  calendar: () => number = () => 0;
+  /** The user-defined functions, or null if there are none. */
+  readonly functions: FunctionsFile | null;
+  /** Counts attempts to call a user-defined function on this thread. */
+  functionCalls = 0;
+  readonly #sqlite: Sqlite;
+  readonly #files = new Map<string, OpenFile>();
+  #names = 0;
+  /** Owners of open connections, least recently used first. */
+  readonly #owners = new Set<ConnectionOwner>();
+
+  constructor({ functions = null, random }: SharedSqliteOptions = {}) {
+    // A user-defined function cannot be interrupted, so it could block the main thread. Replace
+    // each function with a stub that throws. The error moves the request to a worker thread.
+    const leave = (): never => {
+      this.functionCalls++;
+      throw new OverBudget();
+    };
+    const declarations = functions?.declarations ?? [];
+    this.functions = functions;
+    this.#sqlite = new Sqlite({
+      module: loadModule(),
+      heapBytesMax: HEAP_BYTES_MAX,
+      files: new SharedFiles(this.#files),
+      clock: () => this.calendar(),
+      functions: declarations.map((declared) => ({ ...declared, call: leave, begin: leave })),
+      ...(random === undefined ? {} : { random }),
+    });
+  }
+
+  /**
+   * Returns a factory for connections to one database file. If too many connections are open across
+   * all databases, opening another closes the least recently used one.
+   */
+  connectionsTo(openFile: OpenFile, options: OpenOptions): Connections {
+    return {
+      open: (owner) => this.#open(owner, openFile, options),
+      used: (owner) => {
+        this.#used(owner);
+      },
+      closed: (owner) => {
+        this.#owners.delete(owner);
+      },
+    };
+  }
+
+  get facts(): SqliteFacts {
+    return {
+      version: this.#ask('SELECT sqlite_version()').join(),
+      compileOptions: this.#ask('PRAGMA compile_options'),
+      functionNames: this.functions?.declarations.map(({ name }) => name) ?? [],
+    };
+  }
+
+  #open(owner: ConnectionOwner, openFile: OpenFile, options: OpenOptions): Connection {
+    this.#used(owner);
+    const [oldest] = this.#owners;
+    if (this.#owners.size > CONNECTIONS_MAX) oldest?.close();
+    const name = `database-${this.#names++}`;
+    this.#files.set(name, openFile);
+    try {
+      return this.#sqlite.open(name, options);
+    } finally {
+      this.#files.delete(name);
+    }
+  }
+
+  /** Runs `sql` on an empty database, and returns the first column of each row. */
+  #ask(sql: string): string[] {
+    const connection = this.#sqlite.open(':memory:', { readOnly: false });
+    const { statement } = connection.prepare(sql);
+    const texts: string[] = [];
+    while (statement?.step() === true) {
+      statement.locate(0);
+      const { bytes, start, length } = statement;
+      texts.push(decodeText(bytes.subarray(start, start + length)));
+    }
+    connection.close();
+    return texts;
+  }
+
+  #used(owner: ConnectionOwner): void {
+    this.#owners.delete(owner);
+    this.#owners.add(owner);
+  }
+}
+
+/**
+ * The virtual file system that SQLite uses on the main thread. It looks up database files by name
+ * in `#files`, and keeps temporary files in memory.
+ */
+class SharedFiles implements FileSystem {
+  readonly exists = null;
+  readonly #files: ReadonlyMap<string, OpenFile>;
+  readonly #temporary = new MemoryFiles();
+
+  constructor(files: ReadonlyMap<string, OpenFile>) {
+    this.#files = files;
+  }
+
+  open(name: string | null, heap: Heap): VirtualFile | null {
+    if (name === null) return this.#temporary.open(null, heap);
+    return this.#files.get(name)?.(heap) ?? null;
+  }
+
+  remove(): void {}
+}

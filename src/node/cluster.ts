@@ -1,0 +1,57 @@
+import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
+import type { UserDirectory } from '../cluster/users/directory.ts';
+import type { Database } from '../database/requests/database.ts';
+import { type Cluster, memberOf } from '../sdk/api/cluster.ts';
+import { type Databases, piecesOf } from '../sdk/api/databases.ts';
+import type { Users } from '../sdk/api/users.ts';
+
+/** Timeout for cluster management requests. */
+export const CLUSTER_MS = 30_000;
+/** How long to wait for a node to respond before reporting it as unreachable. */
+const REACH_MS = 2_000;
+
+/** Returns the public `Cluster` API for the database that `find` returns. */
+export function clusterOf(find: () => Promise<Database>): Cluster {
+  return {
+    members: async () => (await (await find()).nodes(REACH_MS)).map(memberOf),
+    leader: async () => {
+      const leader = (await find()).leader();
+      return leader === null ? null : memberOf(leader);
+    },
+    remove: async (id) => (await find()).remove(id, CLUSTER_MS),
+    transferLeadership: async (to) => (await find()).transferLeadership(to ?? null, CLUSTER_MS),
+  };
+}
+
+/** Returns the public `Databases` API of a node. */
+export function databasesOf(databases: NodeDatabases): Databases {
+  return {
+    list: () => databases.list(CLUSTER_MS),
+    create: async (name, settings) => {
+      await databases.create(name, CLUSTER_MS, settings);
+    },
+    configure: async (name, change) => {
+      await databases.configure(name, change, CLUSTER_MS);
+    },
+    rename: (name, to) => databases.rename(name, to, CLUSTER_MS),
+    fork: async (name, to) => {
+      await databases.fork(name, to);
+    },
+    load: async (name, source) => {
+      await databases.load(name, piecesOf(source));
+    },
+    drop: (name) => databases.drop(name, CLUSTER_MS),
+  };
+}
+
+/** Returns the public `Users` API of a cluster. */
+export function usersOf(users: UserDirectory): Users {
+  return {
+    list: () => users.list(CLUSTER_MS),
+    add: (name, fields = {}) => users.add(name, fields, CLUSTER_MS),
+    set: (name, change) => users.set(name, change, CLUSTER_MS),
+    remove: (name) => users.remove(name, CLUSTER_MS),
+    addToken: (name, token) => users.addToken(name, token, CLUSTER_MS),
+    removeToken: (name, token) => users.removeToken(name, token, CLUSTER_MS),
+  };
+}

@@ -1,0 +1,43 @@
+import os from 'node:os';
+
+import type { NodeOptions } from '../cluster/catalog/node-options.ts';
+
+const MEBIBYTE = 1024 * 1024;
+const READ_WORKERS_MAX = 4;
+
+/** The node options that have defaults. */
+type Tuning = Pick<
+  NodeOptions,
+  | 'role'
+  | 'zone'
+  | 'joinAs'
+  | 'joinTimeoutMs'
+  | 'reapAfterMs'
+  | 'electionTimeoutMs'
+  | 'heartbeatIntervalMs'
+  | 'readWorkers'
+  | 'writeTimeoutMs'
+  | 'transactionLimits'
+  | 'sleepAfterMs'
+  | 'compactBytes'
+  | 'persist'
+  | 'trailingBytes'
+>;
+
+/** The default node options. */
+export const NODE_DEFAULTS: Tuning = {
+  role: 'voter',
+  zone: '',
+  joinAs: null,
+  joinTimeoutMs: null,
+  reapAfterMs: { voters: null, replicas: null },
+  electionTimeoutMs: 1000,
+  heartbeatIntervalMs: 100,
+  readWorkers: Math.min(READ_WORKERS_MAX, Math.max(2, os.availableParallelism() - 1)),
+  writeTimeoutMs: 30_000,
+  transactionLimits: { idleMs: 5000, totalMs: 60_000 },
+  sleepAfterMs: 10_000,
+  compactBytes: 32 * MEBIBYTE,
+  persist: null,
+  trailingBytes: 16 * MEBIBYTE,
+};

@@ -1,0 +1,60 @@
+import timers from 'node:timers/promises';
+
+import { messageOf } from '../base/pure/errors.ts';
+import type { Logger } from '../base/pure/logger.ts';
+import type { RunningNode } from '../cluster/catalog/node-options.ts';
+import type { DiscoveredNode, Discovery } from '../cluster/discovery/discovery.ts';
+import { EMPTY_JOIN_PLAN } from '../replication/host/membership/founding.ts';
+import type { JoinPlan } from '../replication/host/membership/join-plan.ts';
+
+/** Interval between queries to the discovery service. */
+const POLL_MS = 1000;
+
+/** The settings for finding peers through service discovery. */
+export interface GuideOptions {
+  readonly node: RunningNode;
+  readonly discovery: Discovery;
+  /** The identity and addresses that this node advertises. */
+  readonly self: DiscoveredNode;
+  /** Whether this node may take part in creating a new cluster. */
+  readonly mayBootstrap: boolean;
+  /** The number of nodes that create a new cluster together. If 0, one node creates it alone. */
+  readonly expect: number;
+  readonly logger: Logger;
+}
+
+/**
+ * Polls the discovery service and tells the node which addresses to join. Stops when the node knows
+ * a leader or `signal` is aborted. Never rejects.
+ */
+export async function guide(options: GuideOptions, signal: AbortSignal): Promise<void> {
+  const { node, logger } = options;
+  let last = '';
+  while (!signal.aborted && node.database.leader() === null) {
+    try {
+      const plan = await discoverJoinPlan(options, signal);
+      // The list of nodes may still be changing. Create a new cluster only after two consecutive
+      // queries have returned the same list.
+      const isSteady = plan.founders === last;
+      last = plan.founders;
+      node.setJoinPlan(isSteady ? plan : { ...plan, founders: '' });
+    } catch (error) {
+      const reason = messageOf(error);
+      if (!signal.aborted) logger.warn?.('Cannot find other nodes yet', { reason });
+    }
+    await timers.setTimeout(POLL_MS, undefined, { signal }).catch(() => {});
+  }
+}
+
+async function discoverJoinPlan(
+  { node, discovery, self, mayBootstrap, expect }: GuideOptions,
+  signal: AbortSignal,
+): Promise<JoinPlan> {
+  const isNew = node.database.status().clusterId === '';
+  if (isNew && mayBootstrap && expect === 0 && (await discovery.claim(self, signal)))
+    return { ...EMPTY_JOIN_PLAN, isAlone: true };
+  const { addresses, hasSelf } = await discovery.find(signal);
+  const isComplete = expect > 0 && addresses.length === expect && hasSelf;
+  const founders = isNew && mayBootstrap && isComplete ? addresses.join(',') : '';
+  return { join: addresses, founders, isAlone: false };
+}

@@ -1,0 +1,54 @@
+import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
+import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
+import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
+import type { HistoryPart } from '../database/changes/history-files.ts';
+import type { Exposition } from '../server/metrics/exposition.ts';
+import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+
+/** An application that runs inside a node, and adds to what the node shows. */
+export interface NodeExtension {
+  /** Returns further sections of `/status`. */
+  sections(): Readonly<Record<string, unknown>>;
+  writeMetrics(out: Exposition): void;
+  /** Rewrites the changes that subscribers and sinks get. */
+  showChanges(part: HistoryPart): Promise<HistoryPart>;
+  /** Runs until `signal` is aborted. A rejection stops the node. */
+  run(node: RunningNode, signal: AbortSignal): Promise<void>;
+}
+
+/** The settings of a node and its servers. If `http` is null, no HTTP server is started. */
+export interface NodeSettings extends Omit<
+  NodeOptions,
+  | 'clientAddress'
+  | 'grpcAddress'
+  | 'initialFile'
+  | 'peerTls'
+  | 'usesDiscovery'
+  | 'mayJoin'
+  | 'keepsChanges'
+  | 'showChanges'
+> {
+  readonly http: HttpSettings | null;
+  /** If omitted, gRPC is off and its packages are not loaded. */
+  readonly grpc?: GrpcSettings | undefined;
+  /** Path of this node's local users file, in rqlite's format, or null. */
+  readonly auth: string | null;
+  /** TLS for connections between nodes; null for no encryption. */
+  readonly tls: PeerTlsSettings | null;
+  /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */
+  readonly leavesOnStop: boolean;
+  /** Path of the configuration file for automatic backups, or null to disable them. */
+  readonly autoBackup: string | null;
+  /** Path of the configuration file for restoring a backup into a new cluster, or null. */
+  readonly autoRestore: string | null;
+  /**
+   * Where to send the row changes of the database `main`: a URL, `stdout`, or the path of a
+   * configuration file, as in rqlite's `-cdc-config` flag. If null, the change data capture
+   * settings of that database apply.
+   */
+  readonly cdcConfig: string | null;
+  /** Service discovery settings; null to use the `join` addresses. */
+  readonly discovery: DiscoveryOptions | null;
+  /** An optional sidecar that replicates an application's SQLite file through this node. */
+  readonly sidecar?: NodeExtension;
+}

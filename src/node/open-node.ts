@@ -1,0 +1,86 @@
+import { QuorliteError } from '../base/pure/errors.ts';
+import { SystemClock, SystemRandom } from '../base/system/system.ts';
+import { DatabaseNode } from '../cluster/catalog/database-node.ts';
+import { NodeDatabases } from '../cluster/catalog/databases.ts';
+import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
+import { CatalogTable } from '../cluster/catalog/records.ts';
+import { Users } from '../cluster/users/users.ts';
+import { beginUpgrade } from './upgrade/index.ts';
+
+/**
+ * Starts a node: opens its data directory, listens for peers, and resumes or joins a cluster.
+ * Normally resolves when the databases are usable. If the node must wait for other nodes, the
+ * promise resolves early, and requests fail with `not-ready` until the node has joined.
+ *
+ * The caller can create `databases` in advance, for example to start an HTTP server first.
+ *
+ * @throws {QuorliteError} the same errors as `beginUpgrade` and `DatabaseNode.open`
+ */
+export async function openNode(
+  options: NodeOptions,
+  databases: NodeDatabases = makeDatabases({ ...options, users: new Users([]) }),
+): Promise<RunningNode> {
+  const upgrade = await beginUpgrade(options);
+  const stopping = new AbortController();
+  const entered = Promise.withResolvers<void>();
+  const ended = Promise.withResolvers<Error | null>();
+  const leave = (reason: string): void => {
+    stopping.abort();
+    databases.leave(new QuorliteError('stopping', `This node has stopped: ${reason}`));
+  };
+  const node: DatabaseNode = await DatabaseNode.open(options, {
+    onEntered: (catalog) => {
+      const enter = (): Promise<void> => {
+        databases.enter(node, catalog);
+        return entered.promise;
+      };
+      if (upgrade === null) void enter();
+      else {
+        const parts = { node, enter, main: databases.main, signal: stopping.signal };
+        void upgrade.finish({ ...parts, catalog: new CatalogTable(catalog, new SystemRandom()) });
+      }
+    },
+    onStopped: (error) => {
+      leave(error.message);
+      ended.resolve(error);
+    },
+  });
+  databases.main.whenReady(entered.resolve);
+  databases.main.wait(() => node.status(null));
+  if (node.start() && (upgrade?.isAlone ?? true))
+    await Promise.race([entered.promise, ended.promise]);
+  return {
+    databases,
+    database: databases.main,
+    id: node.id,
+    peerAddress: node.peerAddress,
+    entered: entered.promise,
+    stopped: ended.promise,
+    grpcAddressOf: (id) => node.grpcAddressOf(id),
+    setJoinPlan: (plan) => {
+      node.setJoinPlan(plan);
+    },
+    leaveCluster: () => node.leaveCluster(),
+    stop: async () => {
+      await node.stop();
+      leave('shutdown was requested');
+      ended.resolve(null);
+    },
+  };
+}
+
+/**
+ * Creates the object that manages a node's databases. Call this before opening the node. The object
+ * updates `users` whenever the cluster's user accounts change.
+ */
+export function makeDatabases({
+  logger,
+  users,
+}: Pick<NodeOptions, 'logger'> & { readonly users: Users }): NodeDatabases {
+  return new NodeDatabases({
+    logger,
+    users,
+    random: new SystemRandom(),
+    clock: new SystemClock(),
+  });
+}

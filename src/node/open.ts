@@ -1,0 +1,264 @@
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+
+import {
+  completeTls,
+  type PeerTlsSettings,
+  type ServerTlsSettings,
+  type TlsOptions,
+} from '../base/net/tls-settings.ts';
+import { ignoreNotInChain } from '../base/pure/chain-policy.ts';
+import { QuorliteError } from '../base/pure/errors.ts';
+import type { Address } from '../base/pure/ids.ts';
+import { type Logger, silentLogger } from '../base/pure/logger.ts';
+import type { Role } from '../base/pure/role.ts';
+import { abortable } from '../base/system/abortable.ts';
+import { MAIN } from '../cluster/catalog/names.ts';
+import type { DiscoveryMode } from '../cluster/discovery/discovery.ts';
+import type { TransportFactory, TransportName } from '../replication/peer/transports.ts';
+import { DEFAULTS, type Defaults } from '../sdk/api/options.ts';
+import { Quorlite } from '../sdk/api/quorlite.ts';
+import { traced } from '../sdk/api/traced-port.ts';
+import { DEFAULT_HTTP_LIMITS, DEFAULT_WRITE_QUEUE } from '../server/server.ts';
+import { checkSettings, type OptionNames } from './check.ts';
+import { NODE_DEFAULTS } from './defaults.ts';
+import { NodePort } from './node-port.ts';
+import type { NodeSettings } from './node-settings.ts';
+import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+import { type StartedNode, startNode } from './start-node.ts';
+
+/** Options of `open`. Addresses are `host:port`; times are in milliseconds. */
+export interface OpenOptions extends Partial<Defaults> {
+  /** The data directory, created if missing. Only one process can use it at a time. */
+  readonly directory: string;
+
+  /** The address to listen on for other nodes. Omit it for a single-node database. */
+  readonly listen?: Address;
+  /** The address at which other nodes reach this one. Default: `listen`. */
+  readonly advertise?: Address;
+  /**
+   * Addresses of the cluster's initial members. Give every node the same list. It may include the
+   * node's own address.
+   */
+  readonly peers?: readonly Address[];
+  /** Addresses of members of an existing cluster to join. An alternative to `peers`. */
+  readonly join?: readonly Address[];
+  /**
+   * Finds the other nodes through a service such as DNS, etcd or Consul. An alternative to `peers`
+   * and `join`. See docs/discovery.md.
+   */
+  readonly discovery?: {
+    readonly mode: DiscoveryMode;
+    /** The name under which the cluster is registered in the discovery service. */
+    readonly key: string;
+    /** The settings of the discovery service: a JSON object, or the path of a JSON file. */
+    readonly config?: string;
+  };
+  /**
+   * The node's role; `voter` by default. A `replica` serves reads but does not vote. A `standby` is
+   * promoted to voter when a voter becomes unreachable. A `witness` votes but stores no data.
+   */
+  readonly role?: Role;
+  /**
+   * The node's failure domain, such as a rack. When the cluster promotes a standby node to voter,
+   * it tries to spread the voters across zones.
+   */
+  readonly zone?: string;
+  /** The secret shared by all nodes. Required when they are on different machines. */
+  readonly secret?: string;
+  /**
+   * Certificates for connections between nodes. Set them on all nodes or on none. If omitted,
+   * connections are not encrypted. See docs/tls.md.
+   */
+  readonly tls?: TlsOptions<PeerTlsSettings>;
+  /**
+   * The protocol between nodes: `tcp` (default), `websocket`, `grpc`, or a function that creates a
+   * custom transport. All nodes must use the same one. See docs/transports.md.
+   */
+  readonly transport?: TransportName | TransportFactory;
+  /** The permanent name of this node. Default: its advertised address. */
+  readonly id?: string;
+
+  /**
+   * Serves the database over HTTP. Off by default. To listen on a non-loopback address, you must
+   * either set `auth` or permit unauthenticated clients with `allowAnonymous`.
+   */
+  readonly http?: {
+    readonly listen: Address;
+    /** The certificate settings that enable HTTPS. */
+    readonly tls?: TlsOptions<ServerTlsSettings>;
+  } & Partial<Omit<HttpSettings, 'tls'>>;
+
+  /**
+   * Serves the database over gRPC, with or without `http`. Settings other than the addresses
+   * default to those of `http`. See docs/grpc.md.
+   */
+  readonly grpc?: {
+    readonly listen: Address;
+    readonly tls?: TlsOptions<ServerTlsSettings>;
+  } & Partial<Omit<GrpcSettings, 'tls'>>;
+
+  /**
+   * Path of a file, in rqlite's format, that lists the users who may connect over HTTP and gRPC.
+   * See docs/security.md.
+   */
+  readonly auth?: string;
+
+  /**
+   * Path or file URL of a JavaScript module that exports user-defined SQL functions. Use the same
+   * module on all nodes. See docs/functions.md.
+   */
+  readonly functions?: string | URL;
+  /** Configuration file of automatic backups, in rqlite's format: see docs/backups.md. */
+  readonly autoBackup?: string;
+  /** Path of a configuration file that says which backup to restore when a cluster is created. */
+  readonly autoRestore?: string;
+
+  /**
+   * Whether a follower forwards requests that need the leader. If false, such requests fail on a
+   * follower. Default true.
+   */
+  readonly forward?: boolean;
+  /** Aborts the wait for other nodes. By default, `open` waits indefinitely. */
+  readonly signal?: AbortSignal;
+  /** Receives the node's log messages. Default: no logging. */
+  readonly logger?: Logger;
+
+  /** Time without a heartbeat before an election starts. Default 1,000. */
+  readonly electionTimeoutMs?: number;
+  /** Interval between the leader's heartbeats. Default 100. */
+  readonly heartbeatIntervalMs?: number;
+  /**
+   * Number of worker threads for long reads. Default: the number of CPUs minus one, but at least 2
+   * and at most 4.
+   */
+  readonly readWorkers?: number;
+  /** Time limit of one write request. Default 30,000. */
+  readonly writeTimeoutMs?: number;
+  /** A transaction's maximum idle time (up to 50 s) and total duration. Default 5 s and 60 s. */
+  readonly transactionLimits?: { readonly idleMs: number; readonly totalMs: number };
+}
+
+/** Timeout of one attempt to catch up with the leader. */
+const CATCH_UP_MS = 10_000;
+
+const NAMES: OptionNames = {
+  httpAdvertise: 'http.advertise',
+  peerAdvertise: 'advertise',
+  clusterSecret: 'secret',
+  heartbeat: 'heartbeatIntervalMs',
+  electionTimeout: 'electionTimeoutMs',
+  auth: 'auth',
+  allowAnonymous: 'http.allowAnonymous',
+  httpVerifyClient: 'http.tls.verifyClient',
+  peerVerifyClient: 'tls.verifyClient',
+  grpc: {
+    httpAdvertise: 'grpc.advertise',
+    allowAnonymous: 'grpc.allowAnonymous',
+    httpVerifyClient: 'grpc.tls.verifyClient',
+  },
+};
+
+/**
+ * Opens the database in this process: alone, or as one node of a cluster. Resolves when it can be
+ * used. Call `close` at the end, or let `await using` do it.
+ *
+ * @throws {QuorliteError} `configuration`, `locked`, `address`, `no-leader`, and others; the
+ *   message says what to do
+ *
+ * @example
+ * await using db = await open({ directory: './data' });
+ * await db.execute`CREATE TABLE IF NOT EXISTS city (id INTEGER PRIMARY KEY, name TEXT)`;
+ * await db.execute`INSERT INTO city (name) VALUES (${'Oslo'})`;
+ * const cities = await db.query<{ id: number; name: string }>`SELECT * FROM city`;
+ */
+export async function open(given: OpenOptions): Promise<Quorlite> {
+  // Drop undefined options (such as unset environment variables), so that defaults apply.
+  const defined = Object.entries(given).filter(([, value]) => value !== undefined);
+  const options = Object.fromEntries(defined) as unknown as OpenOptions;
+  const settings = settingsOf(options);
+  checkSettings(settings, NAMES);
+  const node = await startNode(settings);
+  const { forward = true, signal = null } = options;
+  try {
+    await abortable(() => ready(node), signal);
+  } catch (error) {
+    await node.stop();
+    throw error;
+  }
+  const port = new NodePort(node.databases, {
+    name: MAIN,
+    forward,
+    users: node.users,
+    stop: () => node.stop(),
+  });
+  const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
+  return new Quorlite(traced(port, MAIN), { timeoutMs, integers, level });
+}
+
+/** Resolves when `node` has a leader and has caught up with it. */
+async function ready(node: StartedNode): Promise<void> {
+  const stopped = node.stopped.then((reason) => {
+    throw reason ?? new QuorliteError('stopping', 'Cannot open the database: the node has stopped');
+  });
+  await Promise.race([node.entered, stopped]);
+  for (;;) {
+    try {
+      await Promise.race([node.database.caughtUp(CATCH_UP_MS).catch(ignoreNotInChain), stopped]);
+      return;
+    } catch (error) {
+      if (!(error instanceof QuorliteError && error.code === 'timeout')) throw error;
+    }
+  }
+}
+
+function settingsOf(options: OpenOptions): NodeSettings {
+  const { directory, listen = null, peers = [], join = [], http, grpc } = options;
+  const self = options.advertise ?? listen;
+  if (self === null && peers.length + join.length > 0) {
+    const text =
+      'Cannot join a cluster without an address that other nodes can reach: set the listen option';
+    throw new QuorliteError('configuration', text);
+  }
+  return {
+    ...NODE_DEFAULTS,
+    ...options,
+    directory: path.resolve(directory),
+    id: options.id ?? null,
+    peerAddress: listen,
+    peerAdvertise: options.advertise ?? null,
+    join: peers.length === 0 ? join : peers,
+    bootstrapExpect: peers.length === 0 ? 0 : new Set([...peers, self]).size,
+    clusterSecret: options.secret ?? null,
+    auth: options.auth ?? null,
+    tls: options.tls === undefined ? null : completeTls(options.tls),
+    functions: options.functions === undefined ? null : toFileUrl(options.functions),
+    autoBackup: options.autoBackup ?? null,
+    autoRestore: options.autoRestore ?? null,
+    cdcConfig: null,
+    discovery: options.discovery === undefined ? null : { config: null, ...options.discovery },
+    leavesOnStop: false,
+    syncDelayMs: 0,
+    logger: options.logger ?? silentLogger,
+    http: http === undefined ? null : completeServer(http),
+    grpc: grpc && completeServer({ ...http, advertise: null, ...grpc }),
+  };
+}
+
+function completeServer(server: NonNullable<OpenOptions['http']>): HttpSettings {
+  return {
+    advertise: null,
+    allowHosts: [],
+    allowOrigin: null,
+    allowAnonymous: false,
+    writeQueue: DEFAULT_WRITE_QUEUE,
+    bodyBytesMax: DEFAULT_HTTP_LIMITS.bodyBytesMax,
+    ...server,
+    tls: server.tls === undefined ? null : completeTls(server.tls),
+  };
+}
+
+function toFileUrl(file: string | URL): string {
+  const isUrl = file instanceof URL || file.startsWith('file:');
+  return isUrl ? String(file) : pathToFileURL(file).href;
+}

@@ -1,0 +1,232 @@
+import { PeerTls } from '../base/net/tls-peers.ts';
+import { clientUrl } from '../base/pure/address.ts';
+import { messageOf, QuorliteError } from '../base/pure/errors.ts';
+import type { Address } from '../base/pure/ids.ts';
+import { checkPackageFiles } from '../base/system/package-files.ts';
+import { Archive } from '../cluster/backups/archive.ts';
+import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
+import type { Discovery } from '../cluster/discovery/discovery.ts';
+import { parseDiscovery } from '../cluster/discovery/parse.ts';
+import { keepReporting } from '../cluster/discovery/reporting.ts';
+import { readCdcConfig } from '../cluster/sinks/cdc-config.ts';
+import { Sinks } from '../cluster/sinks/sinks.ts';
+import { readAuthFile } from '../cluster/users/auth-file.ts';
+import type { UserDirectory } from '../cluster/users/directory.ts';
+import { isHashed } from '../cluster/users/password.ts';
+import { Users } from '../cluster/users/users.ts';
+import type { BackupCounts } from '../database/requests/report.ts';
+import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
+import { authenticatesPeers } from './check.ts';
+import { guide } from './guide.ts';
+import { guardOf } from './join-guard.ts';
+import type { NodeSettings } from './node-settings.ts';
+import { makeDatabases, openNode } from './open-node.ts';
+import { type Servers, startServers } from './servers.ts';
+
+/** Time allowed for running requests to finish at shutdown. */
+const GRACE_MS = 10_000;
+/** Time allowed for transferring leadership at shutdown. */
+const HAND_OVER_MS = 2000;
+
+/** A running node with its servers. */
+export interface StartedNode extends RunningNode {
+  /** The URL for clients, or null without an HTTP server. */
+  readonly httpUrl: string | null;
+  /** The users of the cluster. */
+  readonly users: UserDirectory;
+}
+
+/**
+ * Starts a node and its servers. The servers listen first, and answer `not-ready` until the node
+ * has joined a cluster.
+ *
+ * @throws {QuorliteError} any error of `openNode`, or `configuration` if a certificate is invalid
+ */
+export async function startNode(settings: NodeSettings): Promise<StartedNode> {
+  checkPackageFiles('open the database');
+  const { logger, auth, sidecar } = settings;
+  const users = new Users(auth === null ? [] : readAuthFile(auth));
+  const archive = new Archive(settings, process.env);
+  const { cdcConfig, directory } = settings;
+  const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);
+  const sinks = new Sinks({ directory, own, logger });
+  const databases = makeDatabases({ logger, users });
+  const discovery = discoveryOf(settings);
+  const sections = (): Readonly<Record<string, unknown>> => ({
+    ...(archive.status === null ? {} : { auto_backups: archive.status }),
+    ...(discovery === null ? {} : { disco: discovery.status() }),
+    ...(sinks.status === null ? {} : { sinks: sinks.status }),
+    ...sidecar?.sections(),
+  });
+  const backupCounts = (): BackupCounts | null => archive.counts;
+  const parts = {
+    databases,
+    users,
+    logger,
+    sections,
+    backupCounts,
+    writeMetrics: sidecar?.writeMetrics.bind(sidecar),
+  };
+  const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
+  let node: RunningNode;
+  // The callback is only called once a leader is known, so `node` is assigned by then.
+  const server = await startServers(settings, parts, (id) => node.grpcAddressOf(id));
+  const { httpUrl, clientAddress, grpcAddress } = server;
+  try {
+    const { initialFile } = archive;
+    const joinAs = credentialsOf(settings.joinAs, users);
+    const mayJoin = authenticatesPeers(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
+    const given = {
+      ...settings,
+      grpcAddress,
+      joinAs,
+      mayJoin,
+      usesDiscovery: discovery !== null,
+      keepsChanges: own !== null || sidecar !== undefined,
+      showChanges: sidecar?.showChanges.bind(sidecar),
+    };
+    node = await openNode({ ...given, initialFile, clientAddress, peerTls }, databases);
+  } catch (error) {
+    await server.stop(0);
+    throw error;
+  }
+  const services = { server, archive, sinks, discovery, clientAddress };
+  return { ...node, httpUrl, users: databases.users, ...runServices(node, services, settings) };
+}
+
+/** The services that run alongside a node. */
+interface Services {
+  readonly server: Servers;
+  readonly archive: Archive;
+  readonly sinks: Sinks;
+  readonly discovery: Discovery | null;
+  readonly clientAddress: Address;
+}
+
+function runServices(
+  node: RunningNode,
+  { server, archive, sinks, discovery, clientAddress }: Services,
+  settings: NodeSettings,
+): Pick<RunningNode, 'stop' | 'stopped'> {
+  const { logger, sidecar } = settings;
+  let failure: Error | null = null;
+  const stopped = node.stopped.then(async (reason) => {
+    await server.stop(0);
+    // `not-member` means that the cluster has already removed this node, for example because the
+    // node was unreachable for too long. `leaveCluster` is still needed to record that on disk.
+    const isRemoved = reason instanceof QuorliteError && reason.code === 'not-member';
+    if (isRemoved && settings.leavesOnStop) await leaveCluster(node, logger);
+    return reason ?? failure;
+  });
+  const archived = archive.run(node);
+  const ending = new AbortController();
+  const delivered = sinks.run(node, ending.signal);
+  const replicated = sidecar?.run(node, ending.signal).catch(async (error: unknown) => {
+    failure = QuorliteError.from(error, 'disk');
+    await node.stop();
+  });
+  void stopped.then(() => {
+    ending.abort();
+  });
+  const found =
+    discovery === null
+      ? Promise.resolve()
+      : useDiscovery(node, { discovery, clientAddress }, settings);
+  let stopping: Promise<void> | null = null;
+  const stop = (): Promise<void> => {
+    ending.abort();
+    stopping ??= Promise.all([delivered, replicated])
+      .then(() => shutDown(node, server, settings))
+      .then(() => archived)
+      .then(() => found);
+    return stopping;
+  };
+  return { stopped, stop };
+}
+
+/**
+ * Creates the client for the node's discovery service. Returns null if none is configured.
+ *
+ * @throws {QuorliteError} `configuration` if the discovery settings are invalid
+ */
+export function discoveryOf({
+  discovery,
+  peerAddress,
+  peerAdvertise,
+}: NodeSettings): Discovery | null {
+  if (discovery === null) return null;
+  const self = peerAdvertise ?? peerAddress ?? '';
+  return parseDiscovery(discovery, { self, environment: process.env });
+}
+
+/**
+ * Finds peers through `discovery`, and registers this node there while it is the leader. Resolves
+ * after the node stops; never rejects.
+ */
+async function useDiscovery(
+  node: RunningNode,
+  { discovery, clientAddress }: { readonly discovery: Discovery; readonly clientAddress: Address },
+  { role, peerAdvertise, bootstrapExpect: expect, clusterSecret, logger }: NodeSettings,
+): Promise<void> {
+  const { id, database, stopped } = node;
+  const ending = new AbortController();
+  void stopped.then(() => ending.abort());
+  const self = {
+    id,
+    incarnation: database.status().incarnation,
+    peerAddress: peerAdvertise ?? node.peerAddress,
+    clientUrl: clientAddress === '' ? '' : clientUrl(clientAddress),
+  };
+  discovery.listen?.({ address: node.peerAddress, secret: clusterSecret ?? '' }, ending.signal);
+  const mayBootstrap = role === 'voter';
+  await guide({ node, discovery, self, mayBootstrap, expect, logger }, ending.signal);
+  const leader = () => (database.leader()?.id === id ? self : null);
+  await keepReporting({ discovery, leader, logger }, ending.signal);
+}
+
+/** Expands a bare user name to `user:password`, using this node's users file. */
+function credentialsOf(joinAs: string | null, users: Users): string | null {
+  if (joinAs === null || joinAs.includes(':')) return joinAs;
+  const password = users.find(joinAs)?.password ?? null;
+  if (password !== null && !isHashed(password)) return `${joinAs}:${password}`;
+  const reason =
+    password === null
+      ? 'the --auth file has no password for this user'
+      : 'the --auth file has only a hash of the password';
+  throw new QuorliteError(
+    'configuration',
+    `Cannot join as ${joinAs}: ${reason}. Specify the user as name:password`,
+  );
+}
+
+/**
+ * Shuts down gracefully. Makes `/readyz` report "not ready", stops accepting connections, transfers
+ * leadership, waits for running requests, and then closes the node.
+ */
+async function shutDown(
+  node: RunningNode,
+  server: Servers,
+  { leavesOnStop, logger }: NodeSettings,
+): Promise<void> {
+  const drained = server.stop(GRACE_MS);
+  try {
+    const { role } = node.database.status();
+    if (role === 'leader') await node.database.transferLeadership(null, HAND_OVER_MS);
+  } catch (error) {
+    // No follower could take over. Any remaining nodes will elect a leader themselves.
+    logger.info?.('Stopping without transferring leadership', { reason: messageOf(error) });
+  }
+  await drained;
+  if (leavesOnStop) await leaveCluster(node, logger);
+  await node.stop();
+}
+
+async function leaveCluster(node: RunningNode, logger: NodeOptions['logger']): Promise<void> {
+  try {
+    await node.leaveCluster();
+  } catch (error) {
+    logger.error?.('Cannot leave the cluster. This node may still be a member', {
+      reason: messageOf(error),
+    });
+  }
+}

@@ -1,0 +1,373 @@
+import { assert, must } from '../../../base/pure/assert.ts';
+import { NO_BYTES } from '../../../base/pure/bytes.ts';
+import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
+import type { Calls } from '../../peer/calls.ts';
+import type { Packet } from '../../peer/transport.ts';
+import type { Member } from '../../raft/config.ts';
+import type { Write } from '../../raft/effects.ts';
+import type { Index } from '../../raft/entry.ts';
+import type { Machine } from '../../replica/machine.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { TOPIC } from '../../replica/topics.ts';
+import { foundedGroup, foundingWrite } from '../membership/founding.ts';
+import type { RestoredGroup } from '../node-ports.ts';
+import { Alignment } from './alignment.ts';
+import type { Group } from './group.ts';
+import {
+  durableAfterClose,
+  type GroupPlan,
+  type HostedGroup,
+  isJoining,
+  isOutdated,
+  logStartOf,
+  settledMembersOf,
+} from './hosted-group.ts';
+import { IdleGroups } from './idle-groups.ts';
+import { LateMachine, type OpenMachine } from './late-machine.ts';
+import { endOf, logOf } from './sleep.ts';
+import { Usage } from './usage.ts';
+import { WitnessMachine } from './witness-machine.ts';
+
+/** The node services that `Groups` uses. */
+export interface GroupsPort {
+  readonly clock: Clock;
+  readonly calls: Calls;
+  /** The unique id of this node's data directory. */
+  readonly incarnation: Incarnation;
+  /**
+   * The id of a replication group that is always open. Nodes use it to exchange the messages in
+   * which they agree to unload idle groups from memory.
+   */
+  readonly channel: GroupId;
+  /** Whether this node is a witness, which stores logs but no databases. */
+  readonly isWitness: boolean;
+  /** Idle time after which a group sleeps (is unloaded from memory). */
+  readonly sleepAfterMs: number;
+  /** Returns a group's log as read from disk at startup, or null if the group had no log. */
+  restored(group: GroupId): RestoredGroup | null;
+  /** Writes the first log entry of a new replication group to disk. */
+  found(group: GroupId, write: Write): void;
+  openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
+  /** Closes a state machine; calls `done` once its files can be reopened. */
+  closeMachine(machine: Machine, done: () => void): void;
+  /** Creates and starts a group. */
+  open(group: GroupId, machine: Machine, log: RestoredGroup | null): Group;
+  /** Deletes a group's log and files. The group must not be open. */
+  remove(group: GroupId): void;
+  /** Stops a group. The caller must then close the group's state machine. */
+  close(group: Group): void;
+  /** Passes a queued network packet to the node's packet handler again. */
+  deliver(from: NodeId, packet: Packet): void;
+  /** Called when a group becomes available to clients. */
+  onAwake(group: Group): void;
+  /** Called when a group is unloaded from memory and stops serving clients. */
+  onAsleep(group: GroupId): void;
+  fatal(error: Error): void;
+}
+
+/** Interval between checks for groups whose members differ from the cluster's. */
+const ALIGN_MS = 100;
+
+/** Timeout of a wake-up ping, with which a non-voter asks voters to load a group into memory. */
+const WAKE_MS = 5000;
+
+/** Maximum number of packets queued for a group that is being opened. The rest are dropped. */
+const WAITING_MAX = 256;
+
+/**
+ * Manages a node's replication groups, except the one that defines the cluster's members. An idle
+ * group "sleeps": it is closed, and only the tail of its log stays in memory. It wakes when a
+ * client or another member needs it.
+ *
+ * A group goes to sleep only when all members have stored every log entry (`sleep.ts`). Their logs
+ * are then equal, so whichever member wakes first can win an election.
+ */
+export class Groups {
+  /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
+  knowsGroupsOf: (id: NodeId) => boolean = () => true;
+  readonly #port: GroupsPort;
+  readonly #idle: IdleGroups;
+  readonly #alignment = new Alignment();
+  readonly #groups = new Map<GroupId, HostedGroup>();
+  /** The members of the cluster, which every group should also have. Empty if not known yet. */
+  #members: readonly Member[] = [];
+  #alignTimer: Timer | null = null;
+  #closed = false;
+
+  constructor(port: GroupsPort) {
+    this.#port = port;
+    this.#idle = new IdleGroups(this.#groups, {
+      ...port,
+      use: (hosted) => this.#use(hosted),
+      sleep: (hosted) => this.#sleep(hosted),
+    });
+  }
+
+  get count(): number {
+    return this.#groups.size;
+  }
+
+  /** The number of groups in memory. */
+  get awake(): number {
+    return [...this.#groups.values()].filter(({ stage }) => stage !== 'asleep').length;
+  }
+
+  /** Registers a group. Returns the tracker in which callers record client activity. */
+  add(plan: GroupPlan): Usage {
+    const { group } = plan;
+    const log = this.#port.restored(group);
+    const hosted: HostedGroup = {
+      plan,
+      usage: new Usage(this.#port.clock),
+      staysAwake: plan.staysAwake,
+      stage: 'asleep',
+      log,
+      open: null,
+      durable: null,
+      waiting: [],
+      isWanted: false,
+      isUsed: false,
+      isReady: false,
+      isOffered: false,
+      isRemoved: false,
+    };
+    this.#groups.set(group, hosted);
+    // If this node may have lost log entries, open the group so that the leader can resend them.
+    if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
+    else if (this.#members.length > 0 && isOutdated(hosted, this.#members)) {
+      // Update the group's member list now. An outdated list blocks nodes that join or leave.
+      this.#alignTimer?.cancel();
+      this.#alignTimer = this.#port.clock.after(0, () => this.#align());
+    }
+    return hosted.usage;
+  }
+
+  /** Loads the group into memory and keeps it there, even when it is idle. */
+  keepAwake(group: GroupId): void {
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined || hosted.staysAwake) return;
+    hosted.staysAwake = true;
+    this.#wake(hosted);
+  }
+
+  /** Sets a new group's initial log. @throws {QuorliteError} `moved` if the group was removed */
+  founded(group: GroupId, log: RestoredGroup): void {
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined) {
+      this.#port.remove(group);
+      const text = 'the database creation was aborted while this node was unreachable: try again';
+      throw new QuorliteError('moved', text);
+    }
+    assert(hosted.stage === 'asleep' && hosted.log === null, () => `Group ${group} is in use`);
+    hosted.log = log;
+  }
+
+  /** Returns the last log index of a group that is not open, or 0 if this node has no log. */
+  closedLastIndex(group: GroupId): Index {
+    return endOf(this.#groups.get(group)?.log ?? null).index;
+  }
+
+  /** Returns the group's replica, or null if the group is not in memory. */
+  replica(group: GroupId): Replica | null {
+    return this.#groups.get(group)?.open?.group.replica ?? null;
+  }
+
+  /** Removes a group from this node, with its data. */
+  remove(group: GroupId): void {
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined || hosted.stage === 'asleep') this.#forget(group);
+    else if (!hosted.isRemoved) {
+      hosted.isRemoved = true;
+      if (hosted.stage === 'awake') this.#sleep(hosted);
+    }
+  }
+
+  #forget(group: GroupId): void {
+    const hosted = this.#groups.get(group);
+    this.#groups.delete(group);
+    this.#port.remove(group);
+    // Process the queued requests. The group is gone, so their senders get an error response.
+    if (hosted !== undefined) this.#deliver(hosted);
+  }
+
+  /** Makes a group available to local clients, then calls `onAwake`. No-op if already available. */
+  wake(group: GroupId): void {
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined) return;
+    if (hosted.stage === 'awake') {
+      this.#use(hosted);
+      return;
+    }
+    hosted.isWanted = true;
+    this.#wake(hosted);
+  }
+
+  /** Queues a packet for a group that is not ready. Returns false if the caller must handle it. */
+  onPacket(from: NodeId, packet: Packet): boolean {
+    if (!('group' in packet)) return false;
+    const hosted = this.#groups.get(packet.group);
+    if (hosted === undefined || hosted.isReady) return false;
+    const isAwake = hosted.stage === 'awake';
+    if (isAwake && packet.kind !== 'call') return false;
+    // Drop late replies to requests that were sent before the group was unloaded.
+    if (packet.kind === 'raft' && packet.message.kind.endsWith('-reply')) return true;
+    if (hosted.waiting.length < WAITING_MAX) hosted.waiting.push({ from, packet });
+    if (isAwake) this.#use(hosted);
+    else this.#wake(hosted);
+    return true;
+  }
+
+  /** Drops the queued packets from a disconnected peer. */
+  onDisconnected(peer: NodeId): void {
+    for (const { waiting } of this.#groups.values()) {
+      const others = waiting.filter(({ from }) => from !== peer);
+      waiting.splice(0, waiting.length, ...others);
+    }
+  }
+
+  /** Opens the state machine of a group that this node now leads. */
+  onLeader(group: GroupId): void {
+    const hosted = this.#groups.get(group);
+    if (hosted !== undefined) this.#use(hosted);
+  }
+
+  /** Records the cluster's members, and starts changing every group to have the same members. */
+  follow(members: readonly Member[]): void {
+    this.#members = members;
+    for (const { open } of this.#groups.values()) open?.group.membership.follow(members);
+    this.#alignTimer?.cancel();
+    this.#align();
+  }
+
+  /** Whether node `id` is in the committed configuration of any group known to this node. */
+  hasMember(id: NodeId): boolean {
+    return [...this.#groups.values()].flatMap(settledMembersOf).some((one) => one.id === id);
+  }
+
+  /** Whether this node is still waiting for the log entry that makes it a member of `group`. */
+  isJoining(group: GroupId): boolean {
+    const hosted = this.#groups.get(group);
+    return hosted === undefined || isJoining(hosted, this.#port.incarnation);
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#idle.close();
+    this.#alignTimer?.cancel();
+  }
+
+  /** Opens groups with outdated member lists, a few at a time, so that the lists get updated. */
+  #align(): void {
+    const now = this.#port.clock.now();
+    const chosen = this.#alignment.choose(this.#groups.values(), this.#members, now);
+    if (chosen.length === 0 || this.#closed) return;
+    for (const hosted of chosen) this.#wake(hosted);
+    this.#alignTimer = this.#port.clock.after(ALIGN_MS, () => this.#align());
+  }
+
+  #wake(hosted: HostedGroup): void {
+    if (hosted.stage !== 'asleep' || this.#closed) return;
+    const { durable, log, plan } = hosted;
+    const { group } = plan;
+    if (durable !== null) {
+      const open: OpenMachine = (done) => {
+        this.#openMachine(hosted, durable, done);
+      };
+      this.#open(hosted, new LateMachine(durable, open));
+      return;
+    }
+    hosted.stage = 'waking';
+    this.#openMachine(hosted, log?.mark?.index ?? 0, (machine) => {
+      if (hosted.isRemoved) this.#port.closeMachine(machine, () => this.#forget(group));
+      else this.#open(hosted, LateMachine.of(machine));
+    });
+  }
+
+  /** Opens a group's state machine, or a stub if this node is a witness (stores only logs). */
+  #openMachine(hosted: HostedGroup, index: Index, done: (machine: Machine) => void): void {
+    if (this.#port.isWitness) {
+      done(new WitnessMachine(index, this.#port.clock, () => logStartOf(hosted)));
+      return;
+    }
+    this.#port.openMachine(hosted.plan.group, (error, machine) => {
+      if (machine === null) this.#port.fatal(must(error, () => 'Opening the state machine failed'));
+      else if (this.#closed) this.#port.closeMachine(machine, () => {});
+      else done(machine);
+    });
+  }
+
+  #open(hosted: HostedGroup, machine: LateMachine): void {
+    const { group: id, founders } = hosted.plan;
+    const isFounder = founders.some(({ incarnation }) => incarnation === this.#port.incarnation);
+    if (hosted.log === null && isFounder) {
+      // All initial members write the same first entry, so any of them can become leader.
+      const write = foundingWrite(founders);
+      this.#port.found(id, write);
+      hosted.log = foundedGroup(write);
+    }
+    const group = this.#port.open(id, machine, hosted.log);
+    const isHeld = machine.machine === null;
+    hosted.open = { group, machine, isHeld };
+    hosted.log = null;
+    hosted.stage = 'awake';
+    const { core } = group.replica;
+    if (core.protocol === 'chain') hosted.staysAwake = true;
+    else if (hosted.isWanted) this.#lead(group);
+    else if (hosted.waiting.every(({ packet }) => packet.kind === 'call')) core.campaignSoon();
+    group.membership.follow(this.#members);
+    if (isHeld) group.replica.repair.hold();
+    if (!isHeld || hosted.isWanted) this.#use(hosted);
+    hosted.isWanted = false;
+    this.#deliver(hosted);
+    this.#idle.lookSoon();
+  }
+
+  /** Starts an election. A non-voter instead pings the voters, so that they open the group. */
+  #lead({ id: group, replica: { raft } }: Group): void {
+    raft.campaignNow();
+    if (raft.role !== 'learner') return;
+    const question = { group, topic: TOPIC.ping, body: NO_BYTES, timeoutMs: WAKE_MS };
+    for (const voter of raft.config.voters) this.#port.calls.call(voter, question, () => {});
+  }
+
+  /** Delivers a group's queued packets. Packets that the group is not ready for are requeued. */
+  #deliver({ waiting }: HostedGroup): void {
+    for (const { from, packet } of waiting.splice(0)) this.#port.deliver(from, packet);
+  }
+
+  /** Opens the group's state machine and calls `onAwake`, unless that was already done. */
+  #use(hosted: HostedGroup): void {
+    const { open } = hosted;
+    if (open === null || hosted.isUsed) return;
+    hosted.isUsed = true;
+    open.machine.open(() => {
+      if (hosted.open !== open) return;
+      if (open.isHeld) open.group.replica.repair.release();
+      hosted.isReady = true;
+      this.#port.onAwake(open.group);
+      this.#deliver(hosted);
+    });
+  }
+
+  #sleep(hosted: HostedGroup): void {
+    const { group, machine } = must(hosted.open, () => 'The Raft group is not loaded in memory');
+    hosted.stage = 'leaving';
+    hosted.open = null;
+    hosted.log = hosted.isRemoved ? null : logOf(group.replica);
+    hosted.durable = durableAfterClose(hosted.log, machine);
+    const { isUsed } = hosted;
+    if (isUsed) this.#port.onAsleep(group.id);
+    hosted.isUsed = false;
+    hosted.isReady = false;
+    this.#port.close(group);
+    const end = (): void => {
+      hosted.stage = 'asleep';
+      if (hosted.isRemoved) this.#forget(group.id);
+      else if (hosted.isWanted || hosted.waiting.length > 0) this.#wake(hosted);
+    };
+    if (!isUsed) end();
+    else machine.open((opened) => this.#port.closeMachine(opened, end));
+  }
+}

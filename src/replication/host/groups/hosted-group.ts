@@ -1,0 +1,136 @@
+import { must } from '../../../base/pure/assert.ts';
+import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
+import type { Packet } from '../../peer/transport.ts';
+import { decodeConfig } from '../../raft/config-codec.ts';
+import type { Member } from '../../raft/config.ts';
+import type { Index } from '../../raft/entry.ts';
+import type { RestoredGroup } from '../node-ports.ts';
+import type { Group } from './group.ts';
+import type { LateMachine } from './late-machine.ts';
+import { hasCommands } from './sleep.ts';
+import type { Usage } from './usage.ts';
+
+/** The settings with which a group is registered. */
+export interface GroupPlan {
+  readonly group: GroupId;
+  /**
+   * The nodes that create the group together. They must all be given the same list, because each of
+   * them writes the list as its first log entry. The list is empty if one node creates the group
+   * alone and replicates it to the others.
+   */
+  readonly founders: readonly Member[];
+  /** Whether the group stays in memory when idle. */
+  readonly staysAwake: boolean;
+}
+
+/** A replication group that is registered on this node, whether it is open or not. */
+export interface HostedGroup {
+  readonly plan: GroupPlan;
+  readonly usage: Usage;
+  staysAwake: boolean;
+  stage: 'asleep' | 'waking' | 'awake' | 'leaving';
+  /** The group's log, kept here while `stage` is 'asleep'. Null if this node has no log yet. */
+  log: RestoredGroup | null;
+  open: {
+    readonly group: Group;
+    readonly machine: LateMachine;
+    /** Whether applying entries is paused until the group is first used. */
+    readonly isHeld: boolean;
+  } | null;
+  /**
+   * The last log index saved in the database file when this process closed the database. Null if
+   * this process has not closed it yet, or does not know the index.
+   */
+  durable: Index | null;
+  /** Packets that arrived before the group was ready. */
+  readonly waiting: { readonly from: NodeId; readonly packet: Packet }[];
+  /** Whether a client on this node is waiting for the group to be loaded into memory. */
+  isWanted: boolean;
+  /** Whether the state machine is open or being opened. */
+  isUsed: boolean;
+  /** Whether the group can answer calls from other nodes. */
+  isReady: boolean;
+  /** Whether this node is asking the other members to agree to unload the idle group. */
+  isOffered: boolean;
+  /** Whether the group is being removed from this node. */
+  isRemoved: boolean;
+}
+
+/** Whether the group has unapplied commands because its state machine is not open yet. */
+export function isBehind({ open, isUsed }: HostedGroup): boolean {
+  const replica = open?.group.replica;
+  return !isUsed && replica !== undefined && hasCommands(replica, replica.applied);
+}
+
+/**
+ * Returns the log index up to which a state machine will be saved on disk once it is closed.
+ * Returns null if `log` has commands that are not in a checkpoint yet, because closing may or may
+ * not save them.
+ */
+export function durableAfterClose(
+  log: RestoredGroup | null,
+  { durable }: LateMachine,
+): Index | null {
+  const lastCommand = log?.entries.findLast(({ kind }) => kind === 'normal')?.index ?? 0;
+  return durable !== null && durable >= lastCommand ? durable : null;
+}
+
+/** Returns the index just before the first log entry. The group must be open. */
+export function logStartOf({ open }: HostedGroup): Index {
+  return must(open, () => 'The Raft group is not open').group.replica.core.first - 1;
+}
+
+/**
+ * Returns the members of a Raft group, as far as this node knows them. Returns an empty list for an
+ * open group that uses chain replication. The members of such a group are stored in the cluster's
+ * catalog of databases instead.
+ */
+function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
+  const core = open?.group.replica.core;
+  if (core !== undefined) return core.protocol === 'raft' ? core.config.members : [];
+  return log === null ? plan.founders : membersIn(log);
+}
+
+/**
+ * Returns the committed member list of a Raft group. If the group is not open or has no such list,
+ * returns the newest list that this node knows.
+ */
+export function settledMembersOf(hosted: HostedGroup): readonly Member[] {
+  const core = hosted.open?.group.replica.core;
+  const settled = core?.protocol === 'raft' ? core.settledConfig?.members : undefined;
+  return settled ?? membersOf(hosted);
+}
+
+/**
+ * Whether this node, `self`, is still waiting for the log entry that adds it to a Raft group.
+ *
+ * Returns false if this node has lost the group's log, because the wait might never end. After
+ * `quorlite recover` has reduced the cluster to this node, no other node can resend the log.
+ */
+export function isJoining(hosted: HostedGroup, self: Incarnation): boolean {
+  if (hosted.open?.group.replica.core.status().recovering === true) return false;
+  return settledMembersOf(hosted).every(({ incarnation }) => incarnation !== self);
+}
+
+/** Whether this node knows a group's members, and they differ from `members`. */
+export function isOutdated(hosted: HostedGroup, members: readonly Member[]): boolean {
+  const own = membersOf(hosted);
+  return own.length > 0 && !isEqual(own, members);
+}
+
+/** Returns the members listed in the newest configuration in `log`. */
+export function membersIn(log: RestoredGroup | null): readonly Member[] {
+  const newest = log?.entries.findLast(({ kind }) => kind === 'config');
+  const config = newest === undefined ? log?.mark?.config : decodeConfig(newest.data);
+  return config?.members ?? [];
+}
+
+/**
+ * Whether both lists have the same members in the same roles. A member is identified by its
+ * `incarnation`, the unique id of its data directory.
+ */
+function isEqual(left: readonly Member[], right: readonly Member[]): boolean {
+  if (left.length !== right.length) return false;
+  const roles = new Map(left.map(({ incarnation, role }) => [incarnation, role]));
+  return right.every(({ incarnation, role }) => roles.get(incarnation) === role);
+}

@@ -1,0 +1,173 @@
+import { must } from '../../../base/pure/assert.ts';
+import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
+import type { Calls } from '../../peer/calls.ts';
+import type { Position } from '../../raft/entry.ts';
+import { type HostedGroup, isBehind } from './hosted-group.ts';
+import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
+
+/** Interval between checks for idle groups. */
+const CHECK_INTERVAL_MS = 1000;
+
+/** Polling interval while waiting for a group's data to become durable. */
+const SETTLE_LOOK_MS = 10;
+const SETTLE_LOOKS = 100;
+
+/**
+ * Maximum number of groups that one periodic check processes. For each group, the check applies
+ * pending log entries or tries to unload the group. Each group can block the thread for 1 ms.
+ */
+const KEPT_UP_PER_LOOK = 128;
+
+/** What `IdleGroups` needs from the owner of the groups. */
+export interface IdleGroupsPort {
+  readonly clock: Clock;
+  readonly calls: Calls;
+  /** A group that is always open, on which the nodes agree to unload other groups. */
+  readonly channel: GroupId;
+  /** Idle time after which a group sleeps. */
+  readonly sleepAfterMs: number;
+  /** Opens the group's state machine, unless it is open. */
+  use(hosted: HostedGroup): void;
+  /** Unloads the group from memory. */
+  sleep(hosted: HostedGroup): void;
+}
+
+/** Finds the groups that no client uses, saves them, and agrees with their members on sleep. */
+export class IdleGroups {
+  readonly #groups: Map<GroupId, HostedGroup>;
+  readonly #port: IdleGroupsPort;
+  readonly #agreement: SleepAgreement;
+  #timer: Timer | null = null;
+  #closed = false;
+
+  /** `groups` is the owner's map. This class changes only its order. */
+  constructor(groups: Map<GroupId, HostedGroup>, port: IdleGroupsPort) {
+    this.#groups = groups;
+    this.#port = port;
+    this.#agreement = new SleepAgreement(port.calls, port.channel, {
+      settle: (group, done) => this.#settleFor(group, done),
+      sleep: (sleeping) => this.#sleepAt(sleeping),
+    });
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#timer?.cancel();
+  }
+
+  /** Starts the periodic checks, which go on while any group is in memory that may sleep. */
+  lookSoon(): void {
+    if (this.#closed) return;
+    this.#timer ??= this.#port.clock.after(CHECK_INTERVAL_MS, () => {
+      this.#timer = null;
+      const groups = [...this.#groups.values()];
+      const awake = groups.filter((one) => one.stage === 'awake' && !one.staysAwake);
+      if (awake.length > 0) this.lookSoon();
+      const due = [...awake.filter(isBehind), ...awake.filter((one) => this.#mayOffer(one))];
+      for (const [at, hosted] of due.slice(0, KEPT_UP_PER_LOOK).entries())
+        this.#port.clock.after((at * CHECK_INTERVAL_MS) / KEPT_UP_PER_LOOK, () =>
+          this.#keepUp(hosted),
+        );
+    });
+  }
+
+  #keepUp(hosted: HostedGroup): void {
+    if (this.#closed) return;
+    // Apply replicated writes in the background, even if no local client needs them.
+    if (isBehind(hosted)) this.#port.use(hosted);
+    if (this.#mayOffer(hosted)) this.#offer(hosted);
+  }
+
+  #isUnused({ usage, staysAwake }: HostedGroup): boolean {
+    return !staysAwake && usage.idleMs >= this.#port.sleepAfterMs;
+  }
+
+  /** Whether this node may propose to unload the group. Only the leader of an idle group may. */
+  #mayOffer(hosted: HostedGroup): boolean {
+    const replica = hosted.open?.group.replica;
+    if (replica?.isReady !== true || hosted.isOffered || !this.#isUnused(hosted)) return false;
+    // Closing a group compacts its log, so wait until every follower has all the log entries.
+    const { progress, last } = replica.raft.status();
+    return progress.every(({ match }) => match >= last);
+  }
+
+  /** Unloads a group from memory if all its members agree that it is idle. */
+  #offer(hosted: HostedGroup): void {
+    const { replica } = must(hosted.open, () => 'The Raft group is not loaded in memory').group;
+    hosted.isOffered = true;
+    const { group } = hosted.plan;
+    // Move the group to the end of the map, so that other idle groups get their turn to unload.
+    this.#groups.delete(group);
+    this.#groups.set(group, hosted);
+    const end = (): void => {
+      hosted.isOffered = false;
+    };
+    this.#settle(hosted, (at) => {
+      if (at === null) {
+        end();
+        return;
+      }
+      const { members } = replica.raft.config;
+      const others = members.map(({ id }) => id).filter((id) => id !== replica.raft.leader);
+      this.#agreement.offer(others, { group, at }, (agreed) => {
+        end();
+        if (!agreed || !this.#canSleepAt(hosted, at)) return;
+        this.#agreement.tell(others, { group, at });
+        this.#port.sleep(hosted);
+      });
+    });
+  }
+
+  /** Handles the leader's request to save an idle group to disk before the group is unloaded. */
+  #settleFor(group: GroupId, done: (at: Position | null) => void): void {
+    const hosted = this.#groups.get(group);
+    if (hosted?.stage === 'asleep') {
+      done(hosted.log === null ? null : endOf(hosted.log));
+    } else if (hosted?.stage === 'awake' && this.#isUnused(hosted)) {
+      this.#settle(hosted, done);
+    } else done(null);
+  }
+
+  /** Saves a Raft group's state. `done` gets the log's end, or null if the group is busy. */
+  #settle(hosted: HostedGroup, done: (at: Position | null) => void): void {
+    const { open } = hosted;
+    const { clock } = this.#port;
+    if (open === null) {
+      done(null);
+      return;
+    }
+    const look = (left: number): void => {
+      const at = hosted.open === open ? this.#sleepPosition(hosted) : null;
+      if (at !== null || left === 0 || this.#closed) done(at);
+      else clock.after(SETTLE_LOOK_MS, () => look(left - 1));
+    };
+    const { replica } = open.group;
+    if (!hosted.isUsed && !isBehind(hosted)) {
+      look(SETTLE_LOOKS);
+      return;
+    }
+    this.#port.use(hosted);
+    open.machine.open(() => {
+      replica.whenApplied(replica.raft.commit, () => {
+        replica.compact(0, () => look(SETTLE_LOOKS));
+      });
+    });
+  }
+
+  #sleepPosition({ open, isUsed }: HostedGroup): Position | null {
+    return open === null ? null : sleepPosition(open.group.replica, isUsed);
+  }
+
+  #sleepAt({ group, at }: Sleeping): void {
+    const hosted = this.#groups.get(group);
+    if (hosted !== undefined && this.#canSleepAt(hosted, at)) this.#port.sleep(hosted);
+  }
+
+  #canSleepAt(hosted: HostedGroup, at: Position): boolean {
+    if (hosted.stage !== 'awake' || hosted.open === null || this.#closed) return false;
+    if (!this.#isUnused(hosted)) return false;
+    const now = this.#sleepPosition(hosted);
+    return now?.index === at.index && now.term === at.term;
+  }
+}

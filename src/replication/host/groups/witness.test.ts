@@ -1,0 +1,156 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NodeId } from '../../../base/pure/ids.ts';
+import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from '../cluster.suite.ts';
+import { CLUSTER_GROUP } from '../node-ports.ts';
+
+/**
+ * Starts a cluster in which nodes `a` and `b` store data, and `c` is a witness, which votes but has
+ * no database. Also opens a second Raft group, `SECOND`, with `a` as its leader.
+ */
+function withWitness(trailingBytes = 1e6): TestCluster {
+  const cluster = new TestCluster('witness', trailingBytes);
+  const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
+  for (const node of cluster.all()) node.open(SECOND, members, false);
+  cluster.node('a').host.groups.wake(SECOND);
+  leads(cluster, 'a');
+  return cluster;
+}
+
+/** Waits until node `id` is the leader of the Raft group `SECOND`, and returns that node. */
+function leads(cluster: TestCluster, id: NodeId): TestNode {
+  const node = cluster.node(id);
+  cluster.until(() => node.replicas.get(SECOND)?.isReady === true);
+  return node;
+}
+
+/** Compacts the second group's log on a node as far as possible. */
+function compact(cluster: TestCluster, id: NodeId): void {
+  cluster
+    .node(id)
+    .replica(SECOND)
+    .compact(0, () => {});
+  cluster.clock.settle();
+}
+
+test('a witness votes for every database, and stores its log but not its data', () => {
+  const cluster = withWitness();
+  const leader = leads(cluster, 'a');
+  assert.equal(leader.count(SECOND, 'x'), '1');
+  cluster.clock.advance(100);
+  const witness = cluster.node('c');
+  const { config, commit, first } = witness.replica(SECOND).raft;
+  assert.ok(config.voters.includes('c'));
+  assert.deepEqual([first, commit], [1, leader.replica(SECOND).raft.commit]);
+  assert.equal(witness.machines.has(SECOND), false);
+  assert.equal(witness.machines.has(CLUSTER_GROUP), true);
+});
+
+test('two data nodes and a witness survive the loss of one data node, but not of both', () => {
+  const cluster = withWitness();
+  cluster.network.partition(['a', 'c']);
+  cluster.clock.advance(3000);
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
+  cluster.network.partition();
+  const witness = cluster.node('c').replica(SECOND);
+  const outcomes: string[] = [];
+  for (let round = 0; round < 20; round++) {
+    const deadline = cluster.clock.now() + 500;
+    witness.read(deadline, ({ kind }) => outcomes.push(kind));
+    const run = (): never => assert.fail('a witness must not execute commands');
+    witness.propose({ run, deadline, done: ({ kind }) => outcomes.push(kind) });
+    cluster.clock.advance(1000);
+  }
+  assert.deepEqual(new Set(outcomes), new Set(['refused', 'timeout']));
+});
+
+test('a lagging data node gets the missing entries from the witness, then becomes leader', () => {
+  const cluster = withWitness();
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
+  cluster.network.partition(['a', 'c']);
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '2');
+  cluster.clock.advance(100);
+  cluster.network.heal();
+  cluster.network.partition(['b', 'c']);
+  assert.equal(leads(cluster, 'b').count(SECOND, 'x'), '3');
+  cluster.network.heal();
+  assert.deepEqual(cluster.settled(SECOND), { x: 3 });
+});
+
+test('a witness keeps entries that a data node lacks, even if the group is idle', () => {
+  const cluster = withWitness();
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
+  cluster.network.partition(['a', 'c']);
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '2');
+  cluster.clock.advance(10 * SLEEP_AFTER_MS);
+  cluster.network.heal();
+  cluster.network.partition(['b', 'c']);
+  assert.equal(leads(cluster, 'b').count(SECOND, 'x'), '3');
+});
+
+test('if a witness has compacted needed entries, the group waits for a node that has them', () => {
+  const cluster = withWitness();
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
+  cluster.network.partition(['a', 'c']);
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '2');
+  cluster.clock.advance(100);
+  compact(cluster, 'c');
+  cluster.network.heal();
+  cluster.network.partition(['b', 'c']);
+  cluster.clock.advance(60_000);
+  assert.equal(cluster.node('b').replicas.get(SECOND)?.isReady, false);
+  cluster.network.heal();
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '3');
+  assert.deepEqual(cluster.settled(SECOND), { x: 3 });
+});
+
+test("a returning witness needs only the log's start position, not a snapshot", () => {
+  const cluster = withWitness();
+  cluster.network.partition(['a', 'b']);
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
+  cluster.clock.advance(100);
+  compact(cluster, 'a');
+  const { first } = cluster.node('a').replica(SECOND).raft;
+  assert.ok(first > 2);
+  cluster.network.heal();
+  const witness = cluster.node('c');
+  cluster.until(() => witness.replica(SECOND).raft.first === first);
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '2');
+  assert.equal(cluster.node('a').host.measures.snapshotsSent, 0);
+  // Cut off b, so that a write succeeds only if the witness acknowledges it.
+  cluster.network.partition(['a', 'c']);
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '3');
+});
+
+test('a witness gets a copy of the catalog like every node', () => {
+  const cluster = withWitness();
+  cluster.network.partition(['a', 'b']);
+  const leader = cluster.leaderOf(CLUSTER_GROUP);
+  assert.equal(leader.count(CLUSTER_GROUP, 'x'), '1');
+  cluster.clock.advance(100);
+  leader.replica(CLUSTER_GROUP).compact(0, () => {});
+  cluster.clock.settle();
+  cluster.network.heal();
+  const { machines } = cluster.node('c');
+  cluster.until(() => machines.get(CLUSTER_GROUP)?.counts['x'] === 1);
+});
+
+test('a restarted witness keeps its log, and can wake a sleeping group', () => {
+  const cluster = withWitness();
+  assert.equal(leads(cluster, 'a').count(SECOND, 'x'), '1');
+  cluster.until(() => cluster.all().every(({ replicas }) => !replicas.has(SECOND)));
+  const before = cluster.node('c');
+  before.stop();
+  const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
+  const how = { join: [], bootstrapExpect: 0, role: 'witness', trailingBytes: 1e6 } as const;
+  const witness = cluster.start('c', how, before.disk);
+  witness.open(SECOND, members, false);
+  for (let round = 2; round < 4; round++) {
+    witness.host.groups.wake(SECOND);
+    const since = cluster.clock.now();
+    assert.equal(cluster.leaderOf(SECOND).count(SECOND, 'x'), String(round));
+    assert.ok(cluster.clock.now() - since < 500, 'a client need not wait for an election');
+    cluster.until(() => cluster.all().every(({ replicas }) => !replicas.has(SECOND)));
+  }
+});

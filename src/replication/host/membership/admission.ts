@@ -1,0 +1,52 @@
+import type { ClusterId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
+import type { Hello } from '../../peer/transport.ts';
+import type { Config } from '../../raft/config.ts';
+
+/** The local state against which the handshake of a connecting node is checked. */
+export interface AdmissionView {
+  readonly id: NodeId;
+  readonly cluster: ClusterId | null;
+  /** The current cluster configuration on this node, or null if it has none yet. */
+  readonly config: Config | null;
+  /** The data directory ids of the nodes that are known to have been removed from the cluster. */
+  readonly removed: ReadonlySet<Incarnation>;
+}
+
+/** Returns the error message for a node that was removed from the cluster. */
+export function removedText(id: NodeId): string {
+  return (
+    `Node ${id} was removed from the cluster. ` +
+    'To add it again, let it join with an empty data directory'
+  );
+}
+
+/**
+ * Returns null if a peer may connect. Otherwise returns the reason for refusing it, which the peer
+ * shows to its user. A node is refused if it uses its old id with a new data directory. It has lost
+ * its votes and log entries, so admitting it could lose acknowledged writes (etcd #16220 and
+ * others).
+ */
+export function admit(view: AdmissionView, peer: Hello): string | null {
+  if (peer.cluster !== null && view.cluster !== null && peer.cluster !== view.cluster) {
+    return (
+      `wrong-cluster: Cannot join: node ${peer.id} belongs to cluster ${peer.cluster}, ` +
+      `but node ${view.id} belongs to cluster ${view.cluster}. Check the join addresses of ` +
+      `${peer.id}. If the old cluster of ${peer.id} no longer exists and you want to move the ` +
+      'node, start it with an empty data directory'
+    );
+  }
+  const member = view.config?.members.find(({ id }) => id === peer.id);
+  if (member?.incarnation === peer.incarnation) return null;
+  if (view.removed.has(peer.incarnation) && peer.cluster !== null) {
+    return `not-member: ${removedText(peer.id)}`;
+  }
+  if (member !== undefined) {
+    return (
+      `wrong-incarnation: Cannot join as ${peer.id}: a member with this id already joined with ` +
+      `another data directory. The new directory lacks that member's votes and log entries. ` +
+      `Remove the member from the cluster (DELETE /remove with {"id":"${peer.id}"}) and start ` +
+      `this node again, or restore the old data directory`
+    );
+  }
+  return null;
+}

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NodeId } from '../../../base/pure/ids.ts';
+import { SECOND, TestCluster, type TestNode } from '../cluster.suite.ts';
+import { CLUSTER_GROUP } from '../node-ports.ts';
+import { leaveCluster } from './leaving.ts';
+
+/** Asks a node to remove members, and returns the results. */
+function remove(node: TestNode, ...ids: readonly NodeId[]): readonly (string | null)[] {
+  const outcomes: (string | null)[] = [];
+  for (const id of ids) node.host.requests.remove(id, 10_000, (outcome) => outcomes.push(outcome));
+  return outcomes;
+}
+
+/** Stops a node without warning its peers, and starts it again from the same disk. */
+function restart(cluster: TestCluster, id: NodeId): TestNode {
+  const before = cluster.node(id);
+  const { members } = before.replica(SECOND).raft.config;
+  before.stop();
+  const after = cluster.start(id, { join: [], bootstrapExpect: 0 }, before.disk);
+  after.open(SECOND, members);
+  return after;
+}
+
+function membersOf(node: TestNode): string {
+  return node.host.config.members.map(({ id }) => id).join('');
+}
+
+test('M14: no database is lost when a node crashes while leaving a cluster of two', () => {
+  const cluster = new TestCluster();
+  cluster.openSecond('c').count(SECOND, 'x');
+  const [staying, leaving] = ['b', 'c'].map((id) => cluster.node(id)) as [TestNode, TestNode];
+  const first = remove(staying, 'a');
+  cluster.until(() => first.length === 1);
+  assert.deepEqual([...first, membersOf(staying)], [null, 'bc']);
+  cluster.node('a').stop();
+  remove(staying, 'c');
+  cluster.until(() => staying.host.config.members[1]?.role === 'leaving');
+  const again = restart(cluster, leaving.host.self.id);
+  cluster.until(() => membersOf(staying) === 'b' && staying.replica(SECOND).isReady);
+  assert.equal(staying.count(SECOND, 'x'), '2');
+  cluster.until(() => again.stopped.length === 1);
+  assert.match(String(again.stopped), /was removed from the cluster/);
+});
+
+test('if all nodes leave at once, the last one stays and keeps all data', () => {
+  const cluster = new TestCluster();
+  cluster.openSecond('b').count(SECOND, 'x');
+  const left: NodeId[] = [];
+  let ended = 0;
+  for (const { host } of cluster.all())
+    leaveCluster(host, cluster.clock, {
+      onLeft: () => left.push(host.self.id),
+      onEnd: (error) => {
+        assert.equal(error, null);
+        ended++;
+      },
+    });
+  cluster.until(() => ended === 3);
+  assert.equal(left.length, 2);
+  const last = cluster.all().find(({ host }) => !left.includes(host.self.id)) ?? assert.fail();
+  cluster.until(() => last.replica(SECOND).isReady && last.replica(CLUSTER_GROUP).isReady);
+  assert.equal(membersOf(last), last.host.self.id);
+  assert.equal(last.count(SECOND, 'x'), '2');
+});
+
+test('a leader that is removed transfers leadership first', () => {
+  const cluster = new TestCluster();
+  const leader = cluster.leaderOf(CLUSTER_GROUP);
+  cluster.openSecond(leader.host.self.id);
+  const outcomes = remove(leader, leader.host.self.id);
+  cluster.until(() => outcomes.length === 1);
+  assert.deepEqual(outcomes, [null]);
+  assert(leader.host.wasRemoved);
+  for (const group of [CLUSTER_GROUP, SECOND]) assert.notEqual(cluster.leaderOf(group), leader);
+});

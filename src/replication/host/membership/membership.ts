@@ -1,0 +1,427 @@
+import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { NodeId } from '../../../base/pure/ids.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import type { Config, ConfigChange, ConfigStep, Member } from '../../raft/config.ts';
+import type { Index } from '../../raft/entry.ts';
+import { isJoint } from '../../raft/quorum.ts';
+import type { ProposalOutcome } from '../../replica/outcome.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Absence } from './absence.ts';
+import { hasVote, type MemberView, hasPendingChanges, nextSteps, removal } from './duties.ts';
+import { isSame, isUnchanged, memberOf } from './member.ts';
+
+/** Interval at which the leader checks whether a learner has caught up. */
+const CHECK_INTERVAL_MS = 25;
+
+/** Interval at which the leader checks for lost or returning members. */
+const WATCH_MS = 1000;
+
+/** How long a voter must be unreachable before a standby node is promoted in its place. */
+const LOST_MS = 10_000;
+
+/** Timeout for automatic membership changes. */
+const CHANGE_MS = 5000;
+
+/**
+ * A learner catches up in rounds, each of which sends it the entries that it still lacks (Raft
+ * thesis, 4.2.1). A warning is logged each time this many rounds have not been enough.
+ */
+const ROUNDS_MAX = 10;
+
+/** The result of a membership change: null on success, otherwise `code: message`. */
+export type MembershipOutcome = string | null;
+
+/** One catch-up round of a learner, which ends when the learner reaches index `goal`. */
+interface Round {
+  readonly startedAt: number;
+  readonly goal: Index;
+  readonly rounds: number;
+}
+
+/**
+ * Manages a group's membership on its leader: adds nodes as learners, promotes them once they have
+ * caught up, removes them, and updates their addresses.
+ */
+export class Membership {
+  readonly #replica: Replica;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #electionTimeoutMs: number;
+  readonly #absence: Absence;
+  readonly #isNeeded: (id: NodeId) => boolean;
+  readonly #clusterReplica: () => Replica | undefined;
+  readonly #rounds = new Map<NodeId, Round>();
+  #timer: Timer | null = null;
+  #closed = false;
+  /** The time of the last configuration change or leader change. */
+  #changedAt = 0;
+  /** The members that this group should have, or null if no such list has been set. */
+  #wanted: readonly Member[] | null = null;
+  /** Whether a member is being added, updated or removed to make the group match `#wanted`. */
+  #isFollowing = false;
+
+  constructor(options: {
+    readonly replica: Replica;
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly electionTimeoutMs: number;
+    readonly absence: Absence;
+    /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
+    readonly isNeeded: (id: NodeId) => boolean;
+    /** Returns this node's replica of the group that defines the cluster's members. */
+    readonly clusterReplica: () => Replica | undefined;
+  }) {
+    this.#replica = options.replica;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#electionTimeoutMs = options.electionTimeoutMs;
+    this.#absence = options.absence;
+    this.#isNeeded = options.isNeeded;
+    this.#clusterReplica = options.clusterReplica;
+  }
+
+  get config(): Config {
+    return this.#replica.raft.config;
+  }
+
+  /**
+   * Whether a node is in the committed configuration. The node is identified by `incarnation`, the
+   * unique id of its data directory. The node id is not enough, because a removed node may return
+   * with the same node id and a new directory.
+   */
+  isMember({ incarnation }: Member): boolean {
+    const { settledConfig } = this.#replica.raft;
+    return settledConfig?.members.some((member) => member.incarnation === incarnation) ?? false;
+  }
+
+  /** Adds `member` as a learner, or updates its addresses. Leader only. */
+  join(member: Member, deadline: number, done: (outcome: MembershipOutcome) => void): void {
+    const known = this.config.members.find(({ id }) => id === member.id);
+    if (known !== undefined && isSame(known, member) && isUnchanged(known, member)) {
+      this.#settle(deadline, done, () => {
+        this.join(member, deadline, done);
+      });
+      return;
+    }
+    const kind = known === undefined ? 'add-learner' : 'update';
+    this.#change({ steps: [{ kind, member }] }, deadline, done);
+  }
+
+  /**
+   * Removes node `id` from the cluster. Each database has its own list of members, and must first
+   * remove the node from that list. A database may need the node's vote to do so. The node
+   * therefore stays in the cluster until all databases have removed it.
+   *
+   * Call this only on the leader. An unknown id is not an error.
+   */
+  remove(id: NodeId, deadline: number, done: (outcome: MembershipOutcome) => void): void {
+    const { members } = this.config;
+    const known = members.find((member) => member.id === id);
+    // Wait until any earlier membership change is committed. Only then is it certain which members
+    // would remain after this removal.
+    if (known === undefined || this.#isPending) {
+      this.#settle(deadline, done, () => {
+        this.remove(id, deadline, done);
+      });
+      return;
+    }
+    const wait = (outcome: MembershipOutcome): void => {
+      if (outcome === null) this.#whenGone(known, deadline, done);
+      else done(outcome);
+    };
+    if (known.role === 'leaving') wait(null);
+    else if (!members.some((one) => one !== known && canVote(one)))
+      done(`membership: Cannot remove ${id}: no other node would be left to vote`);
+    else {
+      const member = { ...known, role: 'leaving' } as const;
+      this.#change({ steps: [{ kind: 'update', member }] }, deadline, wait);
+    }
+  }
+
+  /**
+   * Updates a member's details, such as its addresses and role, to those that it sent in its
+   * connection handshake (`hello`). Called when a member connects and when the leader changes.
+   */
+  onHello(hello: Member): void {
+    const known = this.config.members.find(({ id }) => id === hello.id);
+    if (!this.#replica.isLeader || known === undefined || !isSame(known, hello)) return;
+    const role = known.role === 'leaving' ? known.role : hello.role;
+    const member = { ...memberOf(hello), role };
+    if (isUnchanged(known, member)) return;
+    this.#change({ steps: [{ kind: 'update', member }] }, this.#clock.now() + CHANGE_MS, () => {});
+  }
+
+  /**
+   * Sets the members that this group should have. The leader then adds, updates or removes members
+   * one at a time. If a node has a new data directory, the node is removed and then added again. An
+   * empty list is ignored, because it means that this node does not know the cluster's members yet.
+   */
+  follow(members: readonly Member[]): void {
+    if (this.#replica.isChain || members.length === 0) return;
+    this.#wanted = members;
+    this.#follow();
+  }
+
+  /** Checks for members to promote or demote after a configuration or leader change. */
+  onChange(): void {
+    this.#changedAt = this.#clock.now();
+    this.#follow();
+    this.#yield();
+    this.#watch();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#timer?.cancel();
+  }
+
+  #watch(): void {
+    const { learners } = this.config;
+    for (const id of this.#rounds.keys()) {
+      if (!learners.includes(id) || !this.#replica.isLeader) this.#rounds.delete(id);
+    }
+    if (this.#closed || !this.#replica.isLeader || !hasPendingChanges(this.config)) return;
+    this.#timer?.cancel();
+    this.#timer = this.#clock.after(this.#isWaiting() ? CHECK_INTERVAL_MS : WATCH_MS, () => {
+      this.#timer = null;
+      this.#care();
+      this.#watch();
+    });
+  }
+
+  /**
+   * Adds, updates or removes one member, to bring the group closer to the members in `#wanted`.
+   * Removals normally come first, because a new member may reuse the id of an old one. But removing
+   * the only voter fails until another member has joined. So after each failure, the retry switches
+   * between removing first and adding first (`joinsFirst`).
+   */
+  #follow(joinsFirst = false): void {
+    const wanted = this.#wanted;
+    if (wanted === null || this.#isFollowing || this.#closed || !this.#replica.isLeader) return;
+    const { members } = this.config;
+    const old = members.find((known) => !wanted.some((member) => isSame(known, member)));
+    const next = wanted.find((member) => {
+      return !members.some((known) => isSame(known, member) && isUnchanged(known, member));
+    });
+    if (old === undefined && next === undefined) return;
+    this.#isFollowing = true;
+    const done = (outcome: MembershipOutcome): void => {
+      this.#isFollowing = false;
+      if (outcome === null) this.#follow();
+      else this.#clock.after(CHECK_INTERVAL_MS, () => this.#follow(!joinsFirst));
+    };
+    if (old !== undefined && (next === undefined || !joinsFirst)) {
+      this.#confirmLeaving(old, (isConfirmed) => {
+        // The leader or the members may have changed during the wait.
+        const isPresent = this.config.members.some((known) => isSame(known, old));
+        if (isConfirmed && isPresent && !this.#closed && this.#replica.isLeader)
+          this.#perform(removal(this.config, old.id, this.#view), done);
+        else done(`membership: Cannot confirm that ${old.id} must be removed`);
+      });
+    } else if (next !== undefined) this.join(next, this.#clock.now() + CHANGE_MS, done);
+  }
+
+  /**
+   * Checks with a linearizable read that `member` is leaving the cluster or has left it. This
+   * node's list of cluster members may be outdated. Without the check, a member that has just
+   * joined could be missing from that list and be removed by mistake.
+   */
+  #confirmLeaving(member: Member, done: (isConfirmed: boolean) => void): void {
+    const cluster = this.#clusterReplica();
+    if (cluster === undefined) {
+      done(false);
+      return;
+    }
+    cluster.read(this.#clock.now() + CHANGE_MS, ({ kind }) => {
+      const members = cluster.raft.settledConfig?.members;
+      const stays = members?.some((known) => isSame(known, member) && known.role !== 'leaving');
+      done(kind === 'ready' && stays === false);
+    });
+  }
+
+  /** Whether a connected learner is waiting to be promoted. */
+  #isWaiting(): boolean {
+    const { members, learners, voters } = this.config;
+    // Use `filter`, not `some`, so that `#isLost` is called for every voter. `#isLost` measures how
+    // long a node has been unreachable. The measurement resets if the node is not checked often.
+    const lost = voters.filter((id) => this.#isLost(id));
+    const isPlaceFree = lost.length > 0 || voters.length % 2 === 0;
+    return members.some(({ id, role }) => {
+      const isCandidate = hasVote(role) || (role === 'standby' && isPlaceFree);
+      return isCandidate && learners.includes(id) && this.#absence.of(id) === 0;
+    });
+  }
+
+  #isLost(id: NodeId): boolean {
+    return this.#absence.of(id) >= LOST_MS;
+  }
+
+  get #view(): MemberView {
+    const settledMs = this.#clock.now() - this.#changedAt;
+    return {
+      isCurrent: (id) => this.#absence.of(id) === 0 && this.#isClose(id),
+      isLost: (id) => this.#isLost(id),
+      // Wait a moment after a configuration or leader change before removing node `id`. That node
+      // may be a member of a new database that the leader has not heard of yet.
+      isFree: (id) => settledMs >= WATCH_MS && !this.#isNeeded(id),
+    };
+  }
+
+  #care(): void {
+    const { config } = this;
+    if (!this.#replica.isLeader || isJoint(config) || this.#yield()) return;
+    const steps = nextSteps(config, this.#view);
+    if (steps.length === 0) return;
+    for (const id of config.learners) this.#rounds.delete(id);
+    this.#perform(steps, (outcome) => {
+      if (outcome === null) this.#logger.info?.('Changed the Raft membership', { steps });
+    });
+  }
+
+  /**
+   * If this leader is leaving the cluster, transfers leadership to a voter that stays. Returns
+   * whether a transfer was started.
+   *
+   * Before it removes a node, the leader must check that no database still uses that node. A leader
+   * that is leaving cannot make this check, because it stops receiving updates from the databases.
+   */
+  #yield(): boolean {
+    const { members, voters } = this.config;
+    const { leader } = this.#replica.raft;
+    const isLeaving = members.some(({ id, role }) => id === leader && role === 'leaving');
+    const successor = members.find(
+      ({ id, role }) => voters.includes(id) && role !== 'leaving' && this.#absence.of(id) === 0,
+    );
+    if (!this.#replica.isLeader || !isLeaving || successor === undefined) return false;
+    return this.#replica.transferLeadership(successor.id).ok;
+  }
+
+  /**
+   * Makes an automatic membership change. If the change would remove or demote this leader, it
+   * tries to transfer leadership instead, and leaves the change to the next leader.
+   */
+  #perform(steps: readonly ConfigStep[], done: (outcome: MembershipOutcome) => void): void {
+    const { leader } = this.#replica.raft;
+    const isOwn = steps.some(
+      (step) => (step.kind === 'remove' || step.kind === 'demote') && step.id === leader,
+    );
+    if (isOwn && this.#replica.transferLeadership(null).ok)
+      done('not-leader: Leadership is being transferred');
+    else this.#change({ steps }, this.#clock.now() + CHANGE_MS, done);
+  }
+
+  /**
+   * Whether a learner has caught up with the leader. Progress is measured in rounds. A round ends
+   * when the learner has all entries that the leader had when the round began. The learner has
+   * caught up if it completes a round within one election timeout.
+   */
+  #isClose(id: NodeId): boolean {
+    const now = this.#clock.now();
+    const { last, progress } = this.#replica.raft.status();
+    const match = progress.find((peer) => peer.id === id)?.match ?? 0;
+    const round = this.#rounds.get(id) ?? { startedAt: now, goal: last, rounds: 0 };
+    if (match === 0 || match < round.goal) {
+      this.#rounds.set(id, round);
+      return false;
+    }
+    if (now - round.startedAt <= this.#electionTimeoutMs) return true;
+    const rounds = round.rounds + 1;
+    if (rounds % ROUNDS_MAX === 0) {
+      this.#logger.warn?.('A new node cannot keep up with the writes', { node: id, rounds });
+    }
+    this.#rounds.set(id, { startedAt: now, goal: last, rounds });
+    return false;
+  }
+
+  /** Whether the current configuration is uncommitted and could still be rolled back. */
+  get #isPending(): boolean {
+    const { commit, configIndex } = this.#replica.raft.status();
+    return configIndex > commit;
+  }
+
+  /**
+   * Calls `done` if the current configuration is committed. Otherwise calls `again` after a short
+   * delay, or fails if the deadline has passed.
+   */
+  #settle(deadline: number, done: (outcome: MembershipOutcome) => void, again: () => void): void {
+    if (!this.#replica.isLeader) done('not-leader: This node is not the leader');
+    else if (!this.#isPending) done(null);
+    else if (this.#clock.now() < deadline) this.#later(done, again);
+    else done(explain({ kind: 'unknown', reason: 'no majority confirmed the change in time' }, ''));
+  }
+
+  #whenGone(member: Member, deadline: number, done: (outcome: MembershipOutcome) => void): void {
+    if (!this.isMember(member)) done(null);
+    else if (this.#clock.now() < deadline) {
+      this.#later(done, () => {
+        this.#whenGone(member, deadline, done);
+      });
+    } else {
+      done(`timeout: Node ${member.id} is not removed yet. It will leave once no database uses it`);
+    }
+  }
+
+  #later(done: (outcome: MembershipOutcome) => void, again: () => void): void {
+    this.#clock.after(CHECK_INTERVAL_MS, () => {
+      if (this.#closed) done('stopping: The node is stopping');
+      else again();
+    });
+  }
+
+  #change(
+    change: ConfigChange,
+    deadline: number,
+    done: (outcome: MembershipOutcome) => void,
+  ): void {
+    this.#replica.changeConfig(change, deadline, (outcome, detail) => {
+      if (this.#mayRetry(outcome, deadline)) {
+        this.#later(done, () => {
+          this.#change(change, deadline, done);
+        });
+        return;
+      }
+      done(explain(outcome, detail));
+    });
+  }
+
+  /**
+   * Whether a refused membership change should be retried. The deadline must not have passed, and
+   * the cause must be temporary: another change is pending, or the leader is not ready yet.
+   */
+  #mayRetry(outcome: ProposalOutcome, deadline: number): boolean {
+    if (outcome.kind !== 'refused') return false;
+    const passing = outcome.reason === 'pending' || outcome.reason === 'not-ready';
+    return passing && this.#clock.now() < deadline;
+  }
+}
+
+/** Whether a member's role lets it both store data and vote, now or after a promotion. */
+function canVote({ role }: Member): boolean {
+  return role === 'voter' || role === 'standby';
+}
+
+const REFUSALS: Readonly<Partial<Record<string, string>>> = {
+  pending: 'another membership change is in progress',
+  'not-ready': 'the new leader has not committed a log entry yet',
+  transferring: 'leadership is being transferred',
+  overloaded: 'the leader is overloaded',
+  removed: 'this node has been removed or is being removed',
+};
+
+function describe(reason: string, detail: string): string {
+  return detail === '' ? (REFUSALS[reason] ?? reason) : detail;
+}
+
+function explain(outcome: ProposalOutcome, detail: string): MembershipOutcome {
+  switch (outcome.kind) {
+    case 'applied':
+      return null;
+    case 'refused':
+      if (outcome.reason === 'not-leader') return 'not-leader: This node is not the leader';
+      return `membership: Cannot change the membership: ${describe(outcome.reason, detail)}`;
+    case 'superseded':
+      return 'superseded: Another leader took over before the change was stored';
+    case 'unknown':
+      return `unknown-outcome: Cannot tell whether the membership changed: ${outcome.reason}`;
+  }
+}

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NodeId } from '../../../base/pure/ids.ts';
+import { silentLogger } from '../../../base/pure/logger.ts';
+import { ManualClock } from '../../../base/pure/manual-clock.ts';
+import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
+import { Absence } from './absence.ts';
+import { Reaper } from './reaper.ts';
+
+const LIMIT_MS = 60_000;
+
+/**
+ * Creates a `Reaper`, which removes members that stay unreachable for too long. It runs on node
+ * `a`, the leader of a three-node cluster. The removals are recorded in `removed`.
+ */
+function setup() {
+  const clock = new ManualClock();
+  const away = new Set<NodeId>();
+  const removed: NodeId[] = [];
+  const ends: (() => void)[] = [];
+  const state = { isLeader: true };
+  const members = ['a', 'b', 'c'].map((id) => ({
+    id,
+    incarnation: id,
+    peerAddress: '',
+    clientAddress: '',
+    role: 'voter' as const,
+    zone: '',
+  }));
+  const reaper = new Reaper({
+    clock,
+    logger: silentLogger,
+    absence: new Absence(clock, (id) => !away.has(id)),
+    limits: { voters: LIMIT_MS, replicas: null },
+    led: () => (state.isLeader ? { ...EMPTY_CONFIG, voters: ['a', 'b', 'c'], members } : null),
+    remove: (id, _timeoutMs, done) => {
+      removed.push(id);
+      ends.push(() => done(null));
+    },
+  });
+  return { clock, away, removed, ends, state, reaper };
+}
+
+test('Reaper removes members that stay unreachable, one at a time', () => {
+  const { clock, away, removed, ends, reaper } = setup();
+  away.add('b').add('c');
+  clock.advance(LIMIT_MS);
+  assert.deepEqual(removed, []);
+  clock.advance(2000);
+  assert.deepEqual(removed, ['b']);
+  clock.advance(10_000);
+  assert.deepEqual(removed, ['b']);
+  away.delete('b');
+  for (const end of ends) end();
+  clock.advance(1000);
+  assert.deepEqual(removed, ['b', 'c'], 'downtime of c kept counting while b was being removed');
+  reaper.close();
+});
+
+test('Reaper does not count downtime from periods when this node was not the leader', () => {
+  const { clock, away, removed, state, reaper } = setup();
+  away.add('b');
+  clock.advance(2000);
+  state.isLeader = false;
+  clock.advance(1000);
+  away.delete('b');
+  clock.advance(LIMIT_MS);
+  // Node `b` becomes unreachable again just as this node regains the leadership.
+  away.add('b');
+  state.isLeader = true;
+  clock.advance(2000);
+  assert.deepEqual(removed, []);
+  reaper.close();
+});
+
+test('Absence does not count the time in which its own process was suspended', () => {
+  const { clock, reaper } = setup();
+  reaper.close();
+  const absence = new Absence(clock, () => false);
+  for (const expected of [0, 1000, 2000]) {
+    assert.equal(absence.of('b'), expected);
+    clock.advance(1000);
+  }
+  clock.advance(3_600_000);
+  assert.equal(absence.of('b'), 0);
+});

@@ -1,0 +1,130 @@
+import { NO_BYTES } from '../../../base/pure/bytes.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
+import type { ClusterId, GroupId, NodeId } from '../../../base/pure/ids.ts';
+import type { Answer, Calls } from '../../peer/calls.ts';
+import type { Member } from '../../raft/config.ts';
+import type { Measures } from '../../replica/measures.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { TOPIC } from '../../replica/topics.ts';
+import { atLeader, type LeaderRequest, requestOf } from './at-leader.ts';
+import { encodeJoinAnswer, type Fields, joiningIn, parseFields } from './join.ts';
+import type { Membership } from './membership.ts';
+import type { JoinGuard } from './participation.ts';
+
+/** The state that a cluster member needs to handle join and remove requests. */
+export interface MemberContext {
+  readonly cluster: ClusterId;
+  /** This node's replica of the Raft group that manages cluster membership. */
+  readonly replica: Replica;
+  readonly membership: Membership;
+}
+
+/** The node operations that `ClusterRequests` uses. */
+export interface RequestsPort {
+  /** Returns the cluster state, or null if this node is not a member yet. */
+  inside(): MemberContext | null;
+  /** Returns the reason to reject a joining node, or null to accept it. */
+  refusal(member: Member): string | null;
+  /** Checks the credentials of a join request. */
+  readonly mayJoin: JoinGuard;
+  schedule(): void;
+}
+
+/**
+ * Handles join and remove requests. Any node accepts them, from peers or local clients, and
+ * forwards them to the leader.
+ */
+export class ClusterRequests {
+  readonly #ports: { readonly calls: Calls; readonly clock: Clock };
+  readonly #port: RequestsPort;
+  readonly #measures: Measures;
+
+  constructor(options: {
+    readonly group: GroupId;
+    readonly calls: Calls;
+    readonly clock: Clock;
+    readonly port: RequestsPort;
+    readonly measures: Measures;
+  }) {
+    this.#ports = options;
+    this.#port = options.port;
+    this.#measures = options.measures;
+    for (const topic of [TOPIC.join, TOPIC.remove]) {
+      options.calls.handle(options.group, topic, (_from, body, answer) => {
+        this.#take(topic, parseFields(body), answer);
+      });
+    }
+  }
+
+  /**
+   * Removes node `id` from the cluster. The removal waits until no database depends on that node.
+   * Calls `done` with null on success, or with an error of the form `code: message`.
+   */
+  remove(id: NodeId, timeoutMs: number, done: (error: string | null) => void): void {
+    this.#take(TOPIC.remove, { id, timeoutMs }, done);
+  }
+
+  #take(topic: number, fields: Fields, answer: Answer): void {
+    const inside = this.#port.inside();
+    if (inside === null) {
+      answer('not-ready: The contacted node is not part of a cluster yet', NO_BYTES);
+      return;
+    }
+    const request = requestOf({ topic, fields, answer }, this.#ports.clock);
+    if (topic === TOPIC.join) this.#join(inside, request);
+    else this.#remove(inside, request);
+  }
+
+  #join(inside: MemberContext, request: LeaderRequest): void {
+    this.#measures.joins++;
+    const { fields, deadline, answer } = request;
+    const joining = joiningIn(fields);
+    if (joining === null) {
+      answer('invalid-request: Malformed join request', NO_BYTES);
+      return;
+    }
+    const { member } = joining;
+    const refusal = this.#port.refusal(member);
+    if (refusal !== null) {
+      answer(refusal, NO_BYTES);
+      return;
+    }
+    const { cluster, replica, membership } = inside;
+    const accept = (): void => {
+      answer(null, encodeJoinAnswer({ cluster, members: membership.config.members }));
+    };
+    if (membership.isMember(member)) {
+      // The joining node is already a member. This typically happens while the nodes of a new
+      // cluster are starting and have no leader yet. The request shows that one more member is
+      // running, so an election may now reach a majority. Start one soon.
+      replica.raft.campaignSoon();
+      this.#port.schedule();
+      accept();
+      return;
+    }
+    this.#port.mayJoin(joining, (objection) => {
+      if (objection !== null) {
+        answer(objection, NO_BYTES);
+        return;
+      }
+      atLeader(replica, request, this.#ports, () => {
+        membership.join(member, deadline, (outcome) => {
+          if (outcome === null) accept();
+          else answer(outcome, NO_BYTES);
+        });
+      });
+    });
+  }
+
+  #remove({ replica, membership }: MemberContext, request: LeaderRequest): void {
+    const { fields, deadline, answer } = request;
+    const { id } = fields;
+    if (typeof id !== 'string') {
+      answer('invalid-request: Cannot remove a node: the request has no node id', NO_BYTES);
+      return;
+    }
+    atLeader(replica, request, this.#ports, () => {
+      membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
+    });
+  }
+}

@@ -1,0 +1,406 @@
+import type { Timer } from '../../base/pure/clock.ts';
+import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
+import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Hello, Packet, TransportEvents } from '../peer/transport.ts';
+import { EMPTY_CONFIG } from '../raft/config-codec.ts';
+import type { Config, Member } from '../raft/config.ts';
+import type { Machine } from '../replica/machine.ts';
+import { Measures } from '../replica/measures.ts';
+import { Chains } from './chains/chains.ts';
+import { foundingWriteOnCopy, type WriteCopy } from './groups/found-on-copy.ts';
+import { Group } from './groups/group.ts';
+import { Groups } from './groups/groups.ts';
+import { membersIn } from './groups/hosted-group.ts';
+import { Host } from './host.ts';
+import { admit, removedText } from './membership/admission.ts';
+import { Contacts } from './membership/contacts.ts';
+import { Entrance, newClusterId } from './membership/entrance.ts';
+import { foundedGroup, foundersOfCopy } from './membership/founding.ts';
+import type { JoinPlan } from './membership/join-plan.ts';
+import { memberOf } from './membership/member.ts';
+import { Reaper } from './membership/reaper.ts';
+import { type MemberContext, ClusterRequests } from './membership/requests.ts';
+import { Roster } from './membership/roster.ts';
+import { handOver } from './membership/transfers.ts';
+import type { NodeHostEvents } from './node-events.ts';
+import {
+  CLUSTER_GROUP,
+  FIRST_GROUP,
+  type NodeHostOptions,
+  type NodePorts,
+  type RestoredGroup,
+} from './node-ports.ts';
+
+/** How long a removed node stays connected, so that all nodes learn of the removal. */
+const REMOVAL_GRACE_MS = 1000;
+
+const REFUSAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
+
+/** Runs one cluster node: joins or bootstraps the cluster, runs its groups, and admits peers. */
+export class NodeHost implements TransportEvents {
+  /** All replication groups, except the one that defines the cluster's members. */
+  readonly groups: Groups;
+  /** Manages the groups that use chain replication, including their node order and leases. */
+  readonly chains: Chains;
+  /** Handles requests to add a node to the cluster or to remove one. */
+  readonly requests: ClusterRequests;
+  readonly measures: Measures = new Measures();
+  readonly #options: NodeHostOptions;
+  readonly #ports: NodePorts;
+  readonly #events: NodeHostEvents;
+  readonly #host: Host;
+  readonly #contacts: Contacts;
+  readonly #entrance: Entrance;
+  readonly #reaper: Reaper;
+  /** All groups that are in memory. */
+  readonly #awake = new Map<GroupId, Group>();
+  readonly #roster: Roster;
+  #removalTimer: Timer | null = null;
+  #cluster: ClusterId | null;
+  #peerAddress: Address = '';
+  #refusesWrites = false;
+  /** Callbacks waiting for the first cluster configuration. */
+  readonly #unconfigured: (() => void)[] = [];
+  #stopped = false;
+
+  constructor(options: NodeHostOptions, ports: NodePorts, events: NodeHostEvents) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#events = events;
+    this.#cluster = options.cluster;
+    this.#roster = new Roster(options.incarnation);
+    const { id: self, plan } = options;
+    this.#contacts = new Contacts(ports, { self, plan, measures: this.measures });
+    this.#entrance = new Entrance({
+      options,
+      ports,
+      contacts: this.#contacts,
+      self: () => this.self,
+      belongTo: (cluster) => this.#belongTo(cluster),
+      enter: (log) => this.#enter(log),
+      fail: (error) => this.fail(error),
+    });
+    this.#host = new Host(ports);
+    this.chains = new Chains(options, ports, this.#host);
+    this.groups = this.#makeGroups();
+    this.requests = new ClusterRequests({
+      group: CLUSTER_GROUP,
+      calls: ports.calls,
+      clock: ports.clock,
+      measures: this.measures,
+      port: {
+        inside: () => this.#inside(),
+        refusal: (member) => this.admit({ ...this.#hello(), ...member, cluster: null }),
+        mayJoin: options.mayJoin,
+        schedule: () => this.#host.schedule(CLUSTER_GROUP),
+      },
+    });
+    this.#reaper = new Reaper({
+      ...ports,
+      absence: this.#contacts.absence,
+      limits: options.reapAfterMs,
+      led: () => (this.isLeader ? this.config : null),
+      remove: (id, timeoutMs, done) => this.requests.remove(id, timeoutMs, done),
+    });
+  }
+
+  get self(): Member {
+    return memberOf({ ...this.#options, peerAddress: this.#peerAddress });
+  }
+
+  get cluster(): ClusterId | null {
+    return this.#cluster;
+  }
+
+  get isLeader(): boolean {
+    return this.#awake.get(CLUSTER_GROUP)?.replica.isLeader === true;
+  }
+
+  /** Calls `done` as soon as this node has a cluster configuration. */
+  whenConfigured(done: () => void): void {
+    if (this.config.members.length > 0) done();
+    else this.#unconfigured.push(done);
+  }
+
+  /** The cluster's initial members; empty once the first log entry has been compacted. */
+  get founders(): readonly Member[] {
+    return this.#awake.get(CLUSTER_GROUP)?.replica.raft.configAt(1)?.members ?? [];
+  }
+
+  /** Whether this node was removed from the cluster. */
+  get wasRemoved(): boolean {
+    return this.#newRoster().isOut;
+  }
+
+  /** The cluster configuration; empty until this node has joined. */
+  get config(): Config {
+    return this.#awake.get(CLUSTER_GROUP)?.replica.raft.config ?? EMPTY_CONFIG;
+  }
+
+  /**
+   * Starts the node. If it has no cluster yet, it begins to join or create one. The transport must
+   * already be reachable at `peerAddress`. Returns false if startup has to wait for other nodes or
+   * for the cluster's initial data.
+   */
+  start(peerAddress: Address): boolean {
+    this.#peerAddress = peerAddress;
+    const restored = this.#ports.restored(CLUSTER_GROUP);
+    this.#ports.transport.setHello(this.#hello());
+    if (restored !== null && membersIn(restored).length > 0) {
+      // The cluster id is missing if this node crashed while creating the cluster. An id is saved
+      // before it is sent to other nodes, so no node knows the lost id and a new one is safe.
+      if (this.#cluster === null) this.#belongTo(newClusterId(this.#ports.random));
+      this.#enter(restored);
+      return true;
+    }
+    if (this.#cluster !== null) {
+      // The node joined earlier but has no log yet. The leader will send it.
+      this.#enter(restored);
+      return true;
+    }
+    this.#entrance.forgetFirst();
+    this.#connect();
+    this.#entrance.start();
+    return this.#contacts.plan.isAlone && this.#options.initialData === null;
+  }
+
+  /** Replaces the join settings, for example with addresses from service discovery. */
+  setJoinPlan(plan: JoinPlan): void {
+    if (this.#stopped) return;
+    const { founders } = this.#contacts.plan;
+    this.#contacts.setJoinPlan(plan);
+    this.#entrance.setJoinPlan(plan);
+    if (this.#cluster === null && plan.founders !== founders)
+      this.#contacts.greetAgain(this.#hello());
+    this.#connect();
+  }
+
+  /** Gives a new group its initial data. The `write` callback writes that data to a file. */
+  async found(group: GroupId, write: WriteCopy): Promise<void> {
+    const { snapshots, journal } = this.#ports;
+    const founders = foundersOfCopy(this.config, this.self, this.chains.has(group));
+    const first = await foundingWriteOnCopy(group, founders, snapshots, write);
+    await new Promise<void>((resolve) => {
+      journal.append(group, first, resolve);
+      journal.flush();
+    });
+    if (group === FIRST_GROUP) this.#entrance.firstLog = foundedGroup(first);
+    else this.groups.founded(group, foundedGroup(first));
+  }
+
+  /** Sets whether all groups reject new writes because the disk is full. */
+  refuseWrites(refuse: boolean): void {
+    this.#refusesWrites = refuse;
+    for (const { replica } of this.#awake.values()) replica.refuseWrites(refuse);
+  }
+
+  /** Takes this node out of replication chains, tries to transfer leadership, then calls `done`. */
+  handOver(timeoutMs: number, done: () => void): void {
+    const replicas = [...this.#awake.values()].map(({ replica }) => replica);
+    this.chains.leave(() => handOver(replicas, { clock: this.#ports.clock, timeoutMs }, done));
+  }
+
+  /** Stops all groups and timers. The caller must close the transport and the journal. */
+  close(): void {
+    this.#stopped = true;
+    this.#entrance.stop();
+    this.#reaper.close();
+    this.#removalTimer?.cancel();
+    this.chains.close();
+    this.groups.close();
+    for (const group of this.#awake.values()) group.close();
+    this.#host.close();
+  }
+
+  onPacket(from: NodeId, packet: Packet): void {
+    if (this.#stopped || this.groups.onPacket(from, packet)) return;
+    if (packet.kind === 'raft') this.#host.onMessage(packet.group, packet.message);
+    else if (!this.chains.onPacket(from, packet)) this.#ports.calls.onPacket(from, packet);
+  }
+
+  onConnected(peer: Hello): void {
+    if (this.#stopped) return;
+    this.#host.onConnected(peer);
+    this.#contacts.onConnected(peer);
+    this.#awake.get(CLUSTER_GROUP)?.membership.onHello(peer);
+  }
+
+  onDisconnected(peer: NodeId): void {
+    if (this.#stopped) return;
+    const member = this.config.members.find(({ id }) => id === peer);
+    if (member !== undefined) this.#contacts.onDisconnected(member);
+    this.groups.onDisconnected(peer);
+    this.#ports.calls.onDisconnected(peer);
+    this.#host.onDisconnected(peer);
+    this.chains.onDisconnected(peer);
+  }
+
+  admit(peer: Hello): string | null {
+    const { removed } = this.#newRoster();
+    const { id } = this.#options;
+    return admit({ id, cluster: this.#cluster, config: this.config, removed }, peer);
+  }
+
+  onRefused(address: Address, reason: string): void {
+    this.#ports.logger.error?.('A peer rejected this node', { address, reason });
+    const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
+    if (code === undefined) return;
+    if (code === 'not-member') this.#roster.onRefused();
+    // A peer rejected this node, so stop. The exception is `wrong-cluster` if this cluster has
+    // other members: the peer may just be an unrelated node that took over a member's address.
+    const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
+    if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
+  }
+
+  #inside(): MemberContext | null {
+    const group = this.#awake.get(CLUSTER_GROUP);
+    const cluster = this.#cluster;
+    if (group === undefined || cluster === null) return null;
+    return { cluster, replica: group.replica, membership: group.membership };
+  }
+
+  #hello(): Hello {
+    const { version, entryFormat } = this.#options;
+    const { plan } = this.#contacts;
+    const founders = this.#cluster === null ? plan.founders : '';
+    const recovering = [...this.#awake.values()]
+      .filter(({ replica }) => replica.core.status().recovering)
+      .map(({ id }) => id);
+    const restored = this.#ports.restored(CLUSTER_GROUP);
+    if (!this.#awake.has(CLUSTER_GROUP) && (restored?.recovering ?? null) !== null) {
+      recovering.push(CLUSTER_GROUP);
+    }
+    return { ...this.self, cluster: this.#cluster, version, entryFormat, founders, recovering };
+  }
+
+  #belongTo(cluster: ClusterId): void {
+    this.#ports.rememberCluster(cluster);
+    this.#cluster = cluster;
+    this.#ports.transport.setHello(this.#hello());
+  }
+
+  #enter(restored: RestoredGroup | null): void {
+    this.#ports.openMachine(CLUSTER_GROUP, (error, machine) => {
+      if (this.#stopped) return;
+      if (machine === null) {
+        this.fail(error ?? new Error('Opening the state machine failed'));
+        return;
+      }
+      const group = this.#open(CLUSTER_GROUP, machine, restored);
+      this.#onMembers();
+      this.#connect();
+      this.#events.onEntered(group);
+    });
+  }
+
+  #makeGroups(): Groups {
+    const { clock, calls, journal, restored } = this.#ports;
+    return new Groups({
+      clock,
+      calls,
+      incarnation: this.#options.incarnation,
+      channel: CLUSTER_GROUP,
+      isWitness: this.#options.role === 'witness',
+      sleepAfterMs: this.#options.sleepAfterMs,
+      restored: (group) => (group === FIRST_GROUP ? this.#entrance.firstLog : restored(group)),
+      found: (group, write) => {
+        journal.append(group, write, () => {});
+        journal.flush();
+      },
+      openMachine: (group, done) => this.#ports.openMachine(group, done),
+      closeMachine: (machine, done) => this.#ports.closeMachine(machine, done),
+      open: (group, machine, log) => this.#open(group, machine, log),
+      remove: (group) => this.#ports.removeGroup(group),
+      close: (group) => {
+        group.close();
+        this.#host.remove(group.replica);
+        calls.forget(group.id);
+        this.#awake.delete(group.id);
+      },
+      deliver: (from, packet) => this.onPacket(from, packet),
+      onAwake: (group) => this.#events.onAwake(group),
+      onAsleep: (group) => this.#events.onAsleep(group),
+      fatal: (error) => this.fail(error),
+    });
+  }
+
+  #open(group: GroupId, machine: Machine, restored: RestoredGroup | null): Group {
+    const isCluster = group === CLUSTER_GROUP;
+    const opened = new Group({
+      group,
+      machine,
+      restored,
+      options: this.#options,
+      ports: this.#ports,
+      host: this.#host,
+      chains: this.chains,
+      absence: this.#contacts.absence,
+      isNeeded: (id) =>
+        (isCluster && !this.groups.knowsGroupsOf(id)) ||
+        this.groups.hasMember(id) ||
+        this.chains.hasMember(id),
+      clusterReplica: () => this.#awake.get(CLUSTER_GROUP)?.replica,
+      measures: this.measures,
+      events: {
+        fatal: (error) => this.fail(error),
+        onConfig: () => {
+          if (!isCluster) return;
+          for (const done of this.#unconfigured.splice(0)) done();
+          this.#connect();
+          const { configIndex } = opened.replica.raft.status();
+          opened.replica.whenApplied(configIndex, () => this.#onMembers());
+        },
+        onLeadership: ({ role, leader }) => {
+          if (isCluster) this.#onLeader(opened, leader);
+          else if (role === 'leader') this.groups.onLeader(group);
+        },
+        onRecovering: () => {
+          this.#ports.transport.setHello(this.#hello());
+        },
+      },
+    });
+    this.#awake.set(group, opened);
+    if (this.#refusesWrites) opened.replica.refuseWrites(true);
+    if (opened.replica.core.status().recovering) this.#ports.transport.setHello(this.#hello());
+    return opened;
+  }
+
+  /**
+   * Handles a leader change. If this node is the new leader, it updates any outdated member
+   * addresses in the cluster configuration.
+   */
+  #onLeader({ membership }: Group, leader: NodeId | null): void {
+    for (const hello of [this.self, ...this.#ports.transport.connected()])
+      membership.onHello(hello);
+    this.chains.onLeader();
+    if (leader !== null && this.#contacts.onLeader()) this.#connect();
+  }
+
+  /** Updates every group to have the same members as the cluster, minus nodes that are leaving. */
+  #onMembers(): void {
+    const { members } = this.#newRoster();
+    this.groups.follow(members.filter(({ role }) => role !== 'leaving'));
+    this.#removalTimer?.cancel();
+    this.#removalTimer = this.#ports.clock.after(REMOVAL_GRACE_MS, () => {
+      this.#roster.forget();
+      if (this.wasRemoved) this.fail(new QuorliteError('not-member', removedText(this.self.id)));
+      else this.#connect();
+    });
+  }
+
+  #newRoster(): Roster {
+    this.#roster.note(this.#awake.get(CLUSTER_GROUP)?.replica.raft.settledConfig ?? null);
+    return this.#roster;
+  }
+
+  #connect(): void {
+    this.#contacts.connect([...this.config.members, ...this.#newRoster().all]);
+  }
+
+  /** Stops the node, including its heartbeats, after a fatal error. */
+  fail(error: Error): void {
+    if (this.#stopped) return;
+    this.close();
+    this.#events.onStopped(error);
+  }
+}

@@ -1,0 +1,102 @@
+import type { Clock } from '../../base/pure/clock.ts';
+import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import type { SnapshotStore } from '../journal/snapshots.ts';
+import type { Calls } from '../peer/calls.ts';
+import type { Transport } from '../peer/transport.ts';
+import type { Member } from '../raft/config.ts';
+import type { SnapshotMark, Write } from '../raft/effects.ts';
+import type { Entry, HardState, Index } from '../raft/entry.ts';
+import type { PersistOptions } from '../replica/compaction.ts';
+import type { Machine } from '../replica/machine.ts';
+import type { InitialData } from './groups/found-on-copy.ts';
+import type { JoinPlan } from './membership/join-plan.ts';
+import type { Participation } from './membership/participation.ts';
+
+/**
+ * The replication group that manages cluster membership. Its database, called the catalog, holds
+ * the cluster's metadata.
+ */
+export const CLUSTER_GROUP: GroupId = 0;
+
+/** The group of the first database, which is created together with the cluster. */
+export const FIRST_GROUP: GroupId = 1;
+
+/** A group's log as recovered from the journal. */
+export interface RestoredGroup {
+  readonly hardState: HardState;
+  readonly mark: SnapshotMark | null;
+  readonly entries: readonly Entry[];
+  readonly commit: Index;
+  /** The reason why acknowledged entries may be missing, or null if the log is complete. */
+  readonly recovering: string | null;
+}
+
+/** The journal operations that a node needs. */
+export interface NodeJournal {
+  append(group: GroupId, write: Write, done: () => void): void;
+  flush(): void;
+  /** Records durably that the group's log may lack acknowledged entries. */
+  damaged(group: GroupId, reason: string, done: () => void): void;
+  /** Records durably that the group's log is complete again. */
+  healed(group: GroupId, done: () => void): void;
+  /** Discards the group's log. */
+  forget(group: GroupId, done: () => void): void;
+}
+
+/** The I/O dependencies of a node. The simulator supplies its own implementations. */
+export interface NodePorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly transport: Transport;
+  readonly calls: Calls;
+  readonly journal: NodeJournal;
+  /** Returns a group's log as recovered from the journal at startup; null if it had none. */
+  readonly restored: (group: GroupId) => RestoredGroup | null;
+  openMachine(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void;
+  /** Closes a state machine; calls `done` once its files can be reopened. */
+  closeMachine(machine: Machine, done: () => void): void;
+  /** Deletes a group's log and files. The group must not be open. */
+  removeGroup(group: GroupId): void;
+  readonly snapshots: SnapshotStore;
+  /** Remembers, durably, which cluster this data directory belongs to. */
+  readonly rememberCluster: (cluster: ClusterId) => void;
+}
+
+/** The identity and settings of a node. */
+export interface NodeHostOptions extends Participation {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  readonly cluster: ClusterId | null;
+  readonly version: string;
+  readonly entryFormat: number;
+  readonly clientAddress: Address;
+  readonly plan: JoinPlan;
+  /** Initial content for a new cluster's first database; null for an empty database. */
+  readonly initialData: InitialData | null;
+  readonly electionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly compactBytes: number;
+  /** When to sync the state machine to disk; null for the default. */
+  readonly persist: PersistOptions | null;
+  readonly trailingBytes: number;
+  /**
+   * Whether a leader may serve reads under a time-based lease, without contacting a majority. This
+   * is safe only if the nodes' clocks run at nearly the same rate.
+   */
+  readonly leases: boolean;
+  /** Chunk size for snapshot transfers, in bytes. */
+  readonly snapshotPieceBytes: number;
+  /** Idle time after which a group is unloaded from memory. */
+  readonly sleepAfterMs: number;
+}
+
+/**
+ * Whether a node stores only the log of `group`, and not its database. A node with the role
+ * `witness` does this for every group except `CLUSTER_GROUP`, which holds the cluster's metadata.
+ */
+export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boolean {
+  return role === 'witness' && group !== CLUSTER_GROUP;
+}

@@ -1,0 +1,413 @@
+import type { Disk } from '../../base/disk/disk.ts';
+import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { DirectoryLock } from '../../base/disk/lock.ts';
+import { NodeDisk } from '../../base/disk/node-disk.ts';
+import type { PeerTls } from '../../base/net/tls-peers.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import { Undo } from '../../base/pure/undo.ts';
+import { SystemClock, SystemRandom } from '../../base/system/system.ts';
+import type { DataDirectory } from '../journal/directory.ts';
+import { SnapshotStore } from '../journal/snapshots.ts';
+import { Calls } from '../peer/calls.ts';
+import type { Hello, Transport } from '../peer/transport.ts';
+import { loadTransport, type TransportFactory, type TransportName } from '../peer/transports.ts';
+import type { PersistOptions } from '../replica/compaction.ts';
+import type { Machine } from '../replica/machine.ts';
+import { DelayedDisk } from './delayed-disk.ts';
+import type { InitialData } from './groups/found-on-copy.ts';
+import { membersIn } from './groups/hosted-group.ts';
+import { Machines } from './groups/machines.ts';
+import { EMPTY_JOIN_PLAN, planJoin } from './membership/founding.ts';
+import type { JoinPlan } from './membership/join-plan.ts';
+import { leaveCluster } from './membership/leaving.ts';
+import type { Participation } from './membership/participation.ts';
+import type { NodeHostEvents } from './node-events.ts';
+import { NodeHost } from './node-host.ts';
+import { CLUSTER_GROUP } from './node-ports.ts';
+import { type NodeStorage, openStorage } from './open-storage.ts';
+import { SpaceWatch } from './space-watch.ts';
+
+/** Replacements for the system's clock, random numbers, file system and network. */
+export interface SystemPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  /**
+   * A custom file system. The data directory is not locked when this is set, so the caller must
+   * ensure that only one node uses it.
+   */
+  readonly disk: Disk;
+  readonly transport: TransportFactory;
+}
+
+/** How long a leader that is shutting down waits for another node to take over. */
+const HAND_OVER_MS = 2000;
+
+/** Snapshots are sent in chunks of this size. Larger chunks would delay other messages. */
+const SNAPSHOT_PIECE_BYTES = 1024 * 1024;
+
+/** Fixed settings that operators cannot change. */
+const CHOICES = {
+  leases: false,
+  snapshotPieceBytes: SNAPSHOT_PIECE_BYTES,
+} as const;
+
+/** The default id of a node that has no peer address. */
+const LONELY_ID = 'local';
+
+/** Options of `openNode`. */
+export interface OpenNodeOptions extends Participation {
+  readonly directory: string;
+  readonly id: NodeId | null;
+  readonly peerAddress: Address | null;
+  readonly peerAdvertise: Address | null;
+  readonly clientAddress: Address;
+  readonly join: readonly Address[];
+  readonly bootstrapExpect: number;
+  /** Whether the join addresses are supplied later, by service discovery. */
+  readonly usesDiscovery: boolean;
+  readonly initialData: InitialData | null;
+  readonly clusterSecret: string | null;
+  readonly peerTls: PeerTls | null;
+  /** The transport between nodes. Default: `tcp`. */
+  readonly transport?: TransportName | TransportFactory;
+  readonly electionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly sleepAfterMs: number;
+  readonly compactBytes: number;
+  /** When to sync the state machine to disk; null for the default. */
+  readonly persist: PersistOptions | null;
+  readonly trailingBytes: number;
+  readonly syncDelayMs: number;
+  readonly logger: Logger;
+  readonly version: string;
+  /** The newest log entry format that the state machine understands. */
+  readonly entryFormat: number;
+  /** Opens the database of a replication group. The database's directory already exists. */
+  readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
+  readonly events: NodeHostEvents;
+  readonly ports?: Partial<SystemPorts>;
+}
+
+/** What is needed to open a database: its directory, the file system and a clock. */
+export interface MachinePlace {
+  readonly directory: string;
+  /** True if this process closed the database cleanly earlier. No crash recovery is needed then. */
+  readonly isSettled: boolean;
+  readonly disk: Disk;
+  readonly clock: Clock;
+}
+
+/** An open node with its storage, transport and other system resources. */
+export interface OpenedNode {
+  readonly host: NodeHost;
+  readonly calls: Calls;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly transport: Transport;
+  readonly storage: NodeStorage;
+  readonly space: SpaceWatch;
+  /** Returns the replication groups that have files on this node, including unused groups. */
+  groupsStored(): readonly GroupId[];
+  /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
+  checkFreeSpace(bytes: number): void;
+  /**
+   * Starts the node. Returns false if the node must wait for other nodes before it can become a
+   * cluster member. The `events.onEntered` callback runs when the node has become a member.
+   */
+  start(): boolean;
+  /**
+   * Removes this node from the cluster. Does nothing if the cluster has no other member. Call
+   * `stop` afterwards. A removed node deletes its data at its next start.
+   *
+   * Returns null on success. Otherwise returns an error as `code: message`, and the node may still
+   * be a member.
+   */
+  leaveCluster(): Promise<string | null>;
+  stop(): Promise<void>;
+}
+
+/**
+ * Opens and recovers the data directory, and listens for other nodes. If any step fails, everything
+ * that was opened is closed again.
+ */
+export function openNode(options: OpenNodeOptions): Promise<OpenedNode> {
+  return Undo.onFailure((undo) => open(options, undo));
+}
+
+async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
+  const { clock = new SystemClock(), random = new SystemRandom() } = options.ports ?? {};
+  const time = { clock, random };
+  const disk = options.ports?.disk ?? openDisk(options.syncDelayMs);
+  const late: Late = { host: null, failure: null };
+  const space = watchSpace(options, { ...time, disk, late, undo });
+  const storage = openLockedStorage(options, {
+    ...time,
+    disk,
+    undo,
+    onFatal: (error) => failLate(late, error),
+    onSpace: (low) => space.onJournal(low),
+  });
+  space.start();
+  const { directory, journal } = storage;
+  const plan = joinPlanOf(options, storage);
+  const snapshots = SnapshotStore.open({ disk, clock, directory: directory.snapshotsPath });
+  undo.defer(() => snapshots.close());
+  const machines = makeMachines(options, { directory, disk, clock });
+  undo.defer(() => machines.closeAll());
+  const transport = await makeTransport(options, storage, { ...time, founders: plan.founders });
+  undo.defer(() => transport.close());
+  const calls = new Calls({ transport, ...time });
+  undo.defer(() => calls.close());
+  const host = new NodeHost(
+    {
+      ...options,
+      ...identityOf(storage),
+      ...CHOICES,
+      plan,
+    },
+    {
+      ...time,
+      logger: options.logger,
+      transport,
+      calls,
+      journal,
+      restored: (group) => storage.restored(group),
+      openMachine: (group, done) => machines.open(group, done),
+      closeMachine: (machine, done) => void machines.close(machine).then(done),
+      removeGroup: (group) => removeGroup(storage, snapshots, group),
+      snapshots,
+      rememberCluster: (joined) => rememberCluster(storage, joined),
+    },
+    options.events,
+  );
+  // Disk space may have run low before `host` existed. If so, make `host` refuse writes now.
+  host.refuseWrites(space.low);
+  late.host = host;
+  undo.defer(() => host.close());
+  await transport.start(host);
+  if (late.failure !== null) throw late.failure;
+  return {
+    host,
+    calls,
+    disk,
+    ...time,
+    transport,
+    storage,
+    space,
+    groupsStored: () => [...storage.groups, ...directory.groups, ...snapshots.groups],
+    checkFreeSpace: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
+    start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
+    leaveCluster: () => leave(host, { directory, clock }),
+    stop: async () => {
+      await handOver(host);
+      await undo.run();
+    },
+  };
+}
+
+function makeMachines(
+  { openMachine }: OpenNodeOptions,
+  parts: { readonly directory: DataDirectory; readonly disk: Disk; readonly clock: Clock },
+): Machines {
+  return new Machines(async (group, isSettled) => {
+    return openMachine(group, {
+      ...parts,
+      directory: parts.directory.claimDatabase(group),
+      isSettled,
+    });
+  });
+}
+
+/**
+ * Lets a disk error be reported while the node is still being opened. Until the `NodeHost` is
+ * created, `host` is null and the first error is saved in `failure`.
+ */
+interface Late {
+  host: NodeHost | null;
+  failure: Error | null;
+}
+
+/** Handles a disk failure: stops a running node, or makes `openNode` fail. */
+function failLate(late: Late, error: Error): void {
+  if (late.host === null) late.failure ??= error;
+  else late.host.fail(error);
+}
+
+function watchSpace(
+  { logger, directory: path }: OpenNodeOptions,
+  parts: {
+    readonly disk: Disk;
+    readonly clock: Clock;
+    readonly late: Late;
+    readonly undo: Undo;
+  },
+): SpaceWatch {
+  const { disk, clock, late, undo } = parts;
+  const space = new SpaceWatch({
+    disk,
+    clock,
+    logger,
+    path,
+    onChange: (low) => late.host?.refuseWrites(low),
+    onFatal: (error) => failLate(late, error),
+  });
+  undo.defer(() => space.stop());
+  return space;
+}
+
+function leave(
+  host: NodeHost,
+  { directory, clock }: { readonly directory: DataDirectory; readonly clock: Clock },
+): Promise<string | null> {
+  return new Promise((resolve) => {
+    const onLeft = (others: readonly Address[]): void => directory.leaveCluster(others);
+    leaveCluster(host, clock, { onLeft, onEnd: resolve });
+  });
+}
+
+function handOver(host: NodeHost): Promise<void> {
+  return new Promise((resolve) => {
+    host.handOver(HAND_OVER_MS, resolve);
+  });
+}
+
+function identityOf({ directory }: NodeStorage): Pick<Hello, 'id' | 'incarnation' | 'cluster'> {
+  const { node, incarnation, cluster } = directory;
+  return { id: node, incarnation, cluster };
+}
+
+/** Returns the join settings. An existing member ignores its bootstrap options. */
+function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
+  keepRole(options, storage);
+  const { join, bootstrapExpect: expect, usesDiscovery } = options;
+  const isMember = storage.directory.cluster !== null || storage.restored(CLUSTER_GROUP) !== null;
+  if (usesDiscovery || isMember) return { ...EMPTY_JOIN_PLAN, join };
+  const self = ownAddress(options);
+  const plan = planJoin({ self, join, expect });
+  const { rejoin } = storage.directory;
+  // If this node has left a cluster, `rejoin` holds the addresses of that cluster's members. Join
+  // them again if the options would otherwise make this node create a second, empty cluster.
+  const isAlone = plan.isAlone || plan.founders === self;
+  if (isAlone && rejoin.length > 0) return { ...EMPTY_JOIN_PLAN, join: rejoin };
+  if (!plan.isAlone || options.role !== 'witness') return plan;
+  const text = 'a witness stores no data. Specify the addresses of other nodes to join';
+  throw new QuorliteError('configuration', `Cannot create a cluster as witness: ${text}`);
+}
+
+/**
+ * Checks that the node has not switched to or from the witness role since it joined. A witness
+ * votes but stores no data, and the other members must know which nodes have the data.
+ *
+ * @throws {QuorliteError} `configuration` if the node would become a witness, or cease to be one
+ */
+function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
+  const { incarnation } = storage.directory;
+  const members = membersIn(storage.restored(CLUSTER_GROUP));
+  const before = members.find((member) => member.incarnation === incarnation)?.role ?? role;
+  if (before === 'leaving' || (before === 'witness') === (role === 'witness')) return;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot start as ${role}: this node joined as ${before}. Start it as ${before}, or ` +
+      'remove it from the cluster and let it join with an empty data directory',
+  );
+}
+
+/** Returns the configured address at which other nodes reach this node, or '' if there is none. */
+function ownAddress({ peerAdvertise, peerAddress }: OpenNodeOptions): Address {
+  return peerAdvertise ?? peerAddress ?? '';
+}
+
+function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId): void {
+  directory.setCluster(cluster);
+  journal.setCluster(cluster);
+}
+
+/**
+ * Removes a replication group from disk. Its directory is deleted last, because an interrupted
+ * removal is retried as long as the directory exists.
+ */
+function removeGroup({ directory, journal }: NodeStorage, store: SnapshotStore, group: GroupId) {
+  journal.forget(group, () => {
+    store.forget(group);
+    directory.removeDatabase(group);
+  });
+  journal.flush();
+}
+
+function openDisk(syncDelayMs: number): Disk {
+  const disk = new NodeDisk();
+  return syncDelayMs > 0 ? new DelayedDisk(disk, syncDelayMs) : disk;
+}
+
+/** Locks the data directory and recovers it. */
+function openLockedStorage(
+  options: OpenNodeOptions,
+  parts: {
+    readonly clock: Clock;
+    readonly random: Random;
+    readonly disk: Disk;
+    readonly undo: Undo;
+    readonly onFatal: (error: Error) => void;
+    readonly onSpace: (low: boolean) => void;
+  },
+): NodeStorage {
+  const { clock, random, disk, undo } = parts;
+  const { logger } = options;
+  disk.makeDirectory(options.directory);
+  if (options.ports?.disk === undefined) {
+    const lock = DirectoryLock.acquire(`${options.directory}/lock`);
+    undo.defer(() => lock.close());
+  }
+  const storage = openStorage({
+    disk,
+    clock,
+    random,
+    logger,
+    journal: {},
+    path: options.directory,
+    id: options.id,
+    defaultId: ownAddress(options) || LONELY_ID,
+    version: options.version,
+    onFatal: parts.onFatal,
+    onSpace: parts.onSpace,
+  });
+  undo.defer(() => {
+    storage.journal.close();
+  });
+  return storage;
+}
+
+async function makeTransport(
+  options: OpenNodeOptions,
+  storage: NodeStorage,
+  parts: { readonly clock: Clock; readonly random: Random; readonly founders: string },
+): Promise<ReturnType<TransportFactory>> {
+  const { clientAddress, version, entryFormat, role, zone } = options;
+  const wanted = options.ports?.transport ?? options.transport ?? 'tcp';
+  const make = typeof wanted === 'function' ? wanted : await loadTransport(wanted);
+  return make({
+    ...parts,
+    listen: options.peerAddress,
+    secret: options.clusterSecret,
+    tls: options.peerTls,
+    logger: options.logger,
+    hello: {
+      ...identityOf(storage),
+      clientAddress,
+      role,
+      zone,
+      version,
+      entryFormat,
+      // The handshake tells each peer the cluster's initial members. `host.start()` also sets them,
+      // but that is too late for a peer that has already connected.
+      founders: parts.founders,
+      recovering: [],
+      peerAddress: ownAddress(options),
+    },
+  });
+}

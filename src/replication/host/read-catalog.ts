@@ -1,0 +1,67 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { SnapshotStore } from '../journal/snapshots.ts';
+import type { Machine } from '../replica/machine.ts';
+import { reconcile } from './groups/make-replica.ts';
+import { CLUSTER_GROUP } from './node-ports.ts';
+import type { NodeStorage } from './open-storage.ts';
+
+/** The opened data directory of a stopped node. */
+export interface StoredNode {
+  readonly storage: NodeStorage;
+  readonly snapshots: SnapshotStore;
+}
+
+/**
+ * Reads a stopped node's catalog (its list of databases). All entries in the catalog's Raft log are
+ * applied first. Some entries may not be committed, so this is done on a temporary copy.
+ *
+ * @throws {QuorliteError} `corrupt` if this node's catalog is damaged or incomplete
+ */
+export async function readCatalog<M extends Machine, T>(
+  stored: StoredNode,
+  openMachine: (directory: string) => Promise<M>,
+  read: (catalog: M) => Promise<T>,
+): Promise<T> {
+  const copy = mkdtempSync(path.join(tmpdir(), 'quorlite-catalog-'));
+  try {
+    const { directory } = stored.storage;
+    cpSync(directory.databasePath(CLUSTER_GROUP), copy, { recursive: true });
+    const machine = await openMachine(copy);
+    try {
+      await catchUp(machine, stored);
+      return await read(machine);
+    } finally {
+      await machine.close();
+    }
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
+
+async function catchUp(machine: Machine, { storage, snapshots }: StoredNode): Promise<void> {
+  const log = storage.restored(CLUSTER_GROUP);
+  const start = reconcile(log, machine.applied, snapshots.list(CLUSTER_GROUP));
+  const { restored, unfinished, lost } = start;
+  if (lost !== null) throw incomplete(lost);
+  if (unfinished !== null) {
+    await new Promise((resolve) => {
+      machine.restore(unfinished.path, resolve);
+    });
+  }
+  const entries = restored.entries.filter(({ index }) => index > machine.applied);
+  const through = entries.at(-1)?.index ?? machine.applied;
+  const normal = entries.filter(({ kind }) => kind === 'normal');
+  if (!machine.apply(normal, through)) throw incomplete('a page of the database file is damaged');
+}
+
+function incomplete(reason: string): QuorliteError {
+  return new QuorliteError(
+    'corrupt',
+    'Cannot recover this node: its list of databases is incomplete ' +
+      `(${reason}). Run the recovery on another node instead`,
+  );
+}

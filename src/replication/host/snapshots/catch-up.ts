@@ -1,0 +1,184 @@
+import type { Clock } from '../../../base/pure/clock.ts';
+import { messageOf } from '../../../base/pure/errors.ts';
+import type { NodeId } from '../../../base/pure/ids.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import type { Snapshot } from '../../journal/snapshot-file.ts';
+import type { SnapshotReader } from '../../journal/snapshots.ts';
+import type { SnapshotRequest } from '../../raft/effects.ts';
+import type { Index } from '../../raft/entry.ts';
+import { decodeAnswer, encodePiece, type SnapshotAnswer } from './snapshot-wire.ts';
+
+/** Timeout for sending one snapshot chunk, including the time to write and sync it remotely. */
+const PIECE_TIMEOUT_MS = 20_000;
+
+/** Delay before retrying after a chunk got no response. */
+const RETRY_MS = 200;
+
+/** The transfer is aborted after this many consecutive chunks got no response. */
+const LOST_MAX = 3;
+
+/** The operations that `CatchUp` needs to send a snapshot. */
+export interface CatchUpPort {
+  /** Provides a snapshot at index `minimum` or later, reusing an existing one if possible. */
+  provide(
+    minimum: Index,
+    done: (outcome: { readonly snapshot: Snapshot } | { readonly error: string }) => void,
+  ): void;
+  /** Opens a snapshot. It stays readable until closed, even if it is deleted meanwhile. */
+  open(snapshot: Snapshot): SnapshotReader;
+  /** Checks a stored snapshot against its hash, and deletes the snapshot if it is damaged. */
+  verify(snapshot: Snapshot, done: (error: Error | null) => void): void;
+  ask(
+    to: NodeId,
+    body: Uint8Array,
+    timeoutMs: number,
+    done: (answer: { readonly body: Uint8Array } | { readonly error: string }) => void,
+  ): void;
+  /** Keeps the log entries after `index` until `unpin`, because follower `to` will need them. */
+  pin(to: NodeId, index: Index): void;
+  unpin(to: NodeId): void;
+  /** Reports the end of a transfer. If it failed, the consensus core requests another transfer. */
+  finished(to: NodeId, ok: boolean): void;
+}
+
+/** An ongoing transfer of a snapshot to one follower. */
+interface Transfer {
+  readonly to: NodeId;
+  readonly snapshot: Snapshot;
+  readonly reader: SnapshotReader;
+  /** Whether the last chunk has been sent. Only then can the follower check the hash. */
+  isSent: boolean;
+}
+
+/** The next chunk to send, and the number of consecutive failed attempts. */
+interface Piece {
+  readonly offset: number;
+  readonly length: number;
+  readonly lost: number;
+}
+
+/** Sends snapshots to followers that need entries which were removed from the log. */
+export class CatchUp {
+  readonly #port: CatchUpPort;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #pieceBytes: number;
+  readonly #sending = new Set<NodeId>();
+  #closed = false;
+
+  constructor(options: {
+    readonly port: CatchUpPort;
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly pieceBytes: number;
+  }) {
+    this.#port = options.port;
+    this.#pieceBytes = options.pieceBytes;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+  }
+
+  /** Starts a transfer, unless one to this follower is under way. */
+  start(request: SnapshotRequest): void {
+    const { to, minimum } = request;
+    if (this.#closed || this.#sending.has(to)) return;
+    this.#sending.add(to);
+    this.#port.provide(minimum.index, (outcome) => {
+      if ('error' in outcome) this.#end(to, null, outcome.error);
+      else this.#open(to, outcome.snapshot);
+    });
+  }
+
+  close(): void {
+    this.#closed = true;
+  }
+
+  #open(to: NodeId, snapshot: Snapshot): void {
+    let reader: SnapshotReader;
+    try {
+      reader = this.#port.open(snapshot);
+    } catch (cause) {
+      this.#end(to, null, messageOf(cause));
+      return;
+    }
+    const { index } = snapshot.position;
+    this.#port.pin(to, index);
+    this.#logger.info?.('Sending a snapshot', { node: to, index, bytes: snapshot.size });
+    // Send an empty chunk first, to ask how much of this snapshot the follower already has.
+    this.#send({ to, snapshot, reader, isSent: false }, { offset: 0, length: 0, lost: 0 });
+  }
+
+  #send(transfer: Transfer, at: Piece): void {
+    const { to, snapshot, reader } = transfer;
+    if (this.#closed) {
+      reader.close();
+      return;
+    }
+    let bytes: Uint8Array;
+    try {
+      bytes = reader.read(at.offset, at.length);
+    } catch (cause) {
+      this.#end(to, reader, messageOf(cause));
+      return;
+    }
+    if (bytes.length < at.length) {
+      this.#verifyAndEnd(transfer, 'the snapshot file is truncated');
+      return;
+    }
+    const { id, position, config, size } = snapshot;
+    transfer.isSent ||= at.offset + bytes.length === size;
+    const mark = { ...position, config };
+    const body = encodePiece({ mark, hash: id, size, offset: at.offset, bytes });
+    this.#port.ask(to, body, PIECE_TIMEOUT_MS, (answer) => {
+      if ('error' in answer) this.#onLost(transfer, at.lost, answer.error);
+      else this.#onAnswer(transfer, decodeAnswer(answer.body));
+    });
+  }
+
+  #onLost(transfer: Transfer, lost: number, error: string): void {
+    if (lost + 1 >= LOST_MAX) {
+      this.#end(transfer.to, transfer.reader, error);
+      return;
+    }
+    // The chunk may have arrived even though no response did. Send an empty chunk, which asks the
+    // follower how many bytes it has received.
+    this.#clock.after(RETRY_MS, () => {
+      this.#send(transfer, { offset: 0, length: 0, lost: lost + 1 });
+    });
+  }
+
+  #onAnswer(transfer: Transfer, answer: SnapshotAnswer): void {
+    const { to, snapshot, reader } = transfer;
+    switch (answer.kind) {
+      case 'continue': {
+        const length = Math.min(this.#pieceBytes, snapshot.size - answer.offset);
+        if (length <= 0)
+          this.#end(to, reader, `offset ${answer.offset} is beyond the end of the snapshot`);
+        else this.#send(transfer, { offset: answer.offset, length, lost: 0 });
+        return;
+      }
+      case 'installed':
+        this.#end(to, reader, null);
+        return;
+      case 'refused':
+        if (transfer.isSent) this.#verifyAndEnd(transfer, answer.reason);
+        else this.#end(to, reader, answer.reason);
+    }
+  }
+
+  /** Ends a failed transfer. Deletes the snapshot if it is damaged, so that it is not resent. */
+  #verifyAndEnd({ to, snapshot, reader }: Transfer, failure: string): void {
+    reader.close();
+    this.#port.verify(snapshot, (error) => this.#end(to, null, error?.message ?? failure));
+  }
+
+  #end(to: NodeId, reader: SnapshotReader | null, failure: string | null): void {
+    reader?.close();
+    this.#sending.delete(to);
+    this.#port.unpin(to);
+    if (failure !== null) {
+      this.#logger.warn?.('Cannot send a snapshot', { node: to, reason: failure });
+    }
+    this.#port.finished(to, failure === null);
+  }
+}

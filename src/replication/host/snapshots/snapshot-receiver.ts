@@ -1,0 +1,143 @@
+import { checksum } from '../../../base/disk/crc.ts';
+import { messageOf } from '../../../base/pure/errors.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import type { PartialSnapshot } from '../../journal/partial-snapshot.ts';
+import type { Snapshot, SnapshotOffer } from '../../journal/snapshot-file.ts';
+import type { SnapshotStore } from '../../journal/snapshots.ts';
+import type { SnapshotMark } from '../../raft/effects.ts';
+import type { Index } from '../../raft/entry.ts';
+import type { SnapshotAnswer, SnapshotPiece } from './snapshot-wire.ts';
+
+/** The replica operations needed to receive a snapshot. */
+export interface IntakePort {
+  /** Returns the commit index of this node's log. */
+  commit(): Index;
+  /** Whether the local database is damaged and needs a snapshot even if the log is complete. */
+  repairing(): boolean;
+  /** Returns the index of the last applied entry that may have changed the state. */
+  applied(): Index;
+  /** Requests a newer snapshot, because the offered one is older than the local state. */
+  tooOld(): void;
+  /** Installs the snapshot; calls `done` once the state machine has loaded it. */
+  install(mark: SnapshotMark, path: string, done: (outcome: 'installed' | 'ignored') => void): void;
+}
+
+/** Receives snapshots in chunks, and resumes after a lost connection. */
+export class SnapshotReceiver {
+  readonly #group: GroupId;
+  readonly #store: SnapshotStore;
+  readonly #port: IntakePort;
+  readonly #logger: Logger;
+  readonly #isWitness: boolean;
+  #finishing = false;
+
+  constructor(options: {
+    readonly group: GroupId;
+    readonly store: SnapshotStore;
+    readonly port: IntakePort;
+    readonly logger: Logger;
+    /**
+     * Whether this node is a witness. A witness stores no snapshot data, and only restarts its log
+     * at the snapshot's position.
+     */
+    readonly isWitness: boolean;
+  }) {
+    this.#group = options.group;
+    this.#store = options.store;
+    this.#port = options.port;
+    this.#logger = options.logger;
+    this.#isWitness = options.isWitness;
+  }
+
+  /** Sets whether a snapshot is being installed. Other snapshots are rejected in the meantime. */
+  finishing(finishing: boolean): void {
+    this.#finishing = finishing;
+  }
+
+  /** Handles a snapshot chunk; `answer` is called exactly once. */
+  onPiece(piece: SnapshotPiece, answer: (answer: SnapshotAnswer) => void): void {
+    if (piece.mark.index <= this.#port.commit() && !this.#port.repairing()) {
+      // The local log already covers this snapshot, so the leader can continue with entries.
+      answer({ kind: 'installed' });
+      return;
+    }
+    if (piece.mark.index < this.#port.applied()) {
+      // Installing this older snapshot would undo changes that clients may already have read.
+      answer({ kind: 'refused', reason: 'the snapshot is older than the state it would replace' });
+      this.#port.tooOld();
+      return;
+    }
+    if (this.#finishing) {
+      answer({ kind: 'refused', reason: 'a snapshot is already being installed' });
+      return;
+    }
+    if (this.#isWitness) {
+      this.#finishing = true;
+      this.#install('', piece.mark, answer);
+      return;
+    }
+    try {
+      this.#take(piece, answer);
+    } catch (cause) {
+      answer({ kind: 'refused', reason: messageOf(cause) });
+    }
+  }
+
+  #take(piece: SnapshotPiece, answer: (answer: SnapshotAnswer) => void): void {
+    const received = this.#store.receive(this.#offer(piece));
+    if (received.have !== null) {
+      this.#verify(received.have, piece.mark, answer);
+      return;
+    }
+    const { partial } = received;
+    if (piece.bytes.length > 0) {
+      const { offset, bytes } = piece;
+      // `append` requires a checksum, but the piece carries none. Computing it here is safe,
+      // because the network layer has already checked these bytes for corruption.
+      partial.append({ offset, bytes, crc: checksum(bytes) });
+    }
+    if (partial.isFull) this.#accept(partial, piece.mark, answer);
+    else partial.whenSynced(() => answer({ kind: 'continue', offset: partial.offset }));
+  }
+
+  #offer({ mark, hash, size }: SnapshotPiece): SnapshotOffer {
+    const { index, term, config } = mark;
+    return { id: hash, group: this.#group, position: { index, term }, config, size };
+  }
+
+  /** Verifies a snapshot that is already on disk, then installs it. */
+  #verify(snapshot: Snapshot, mark: SnapshotMark, answer: (answer: SnapshotAnswer) => void): void {
+    this.#finishing = true;
+    this.#store.verify(snapshot, (error) => {
+      if (error === null) this.#install(snapshot.path, mark, answer);
+      else this.#refuse(error.message, answer);
+    });
+  }
+
+  #accept(
+    partial: PartialSnapshot,
+    mark: SnapshotMark,
+    answer: (answer: SnapshotAnswer) => void,
+  ): void {
+    this.#finishing = true;
+    this.#store.accept(partial, (error, snapshot) => {
+      if (snapshot !== null) this.#install(snapshot.path, mark, answer);
+      else this.#refuse(error?.message ?? 'the snapshot could not be stored', answer);
+    });
+  }
+
+  #refuse(reason: string, answer: (answer: SnapshotAnswer) => void): void {
+    this.#finishing = false;
+    answer({ kind: 'refused', reason });
+  }
+
+  #install(path: string, mark: SnapshotMark, answer: (answer: SnapshotAnswer) => void): void {
+    this.#port.install(mark, path, (outcome) => {
+      this.#finishing = false;
+      this.#store.discardPartials(this.#group, mark.index + 1);
+      this.#logger.info?.('Received a snapshot', { index: mark.index, outcome });
+      answer({ kind: 'installed' });
+    });
+  }
+}

@@ -1,0 +1,283 @@
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+
+import { MemoryDisk } from '../../../base/disk/memory-disk.ts';
+import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
+import { silentLogger } from '../../../base/pure/logger.ts';
+import { ManualClock } from '../../../base/pure/manual-clock.ts';
+import type { Snapshot } from '../../journal/snapshot-file.ts';
+import { SnapshotStore } from '../../journal/snapshots.ts';
+import type { CallHandler, CallResult, Calls, CallRequest } from '../../peer/calls.ts';
+import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
+import type { SnapshotMark } from '../../raft/effects.ts';
+import type { Machine, SnapshotOutcome } from '../../replica/machine.ts';
+import { Measures } from '../../replica/measures.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { TOPIC } from '../../replica/topics.ts';
+import { SnapshotTraffic } from './snapshot-traffic.ts';
+import {
+  decodeAnswer,
+  decodePiece,
+  encodeAnswer,
+  encodePiece,
+  type SnapshotAnswer,
+} from './snapshot-wire.ts';
+
+const GROUP = 2;
+const DIRECTORY = '/data/snapshots';
+const STATE = new Uint8Array(2_500_000).fill(1);
+const MARK: SnapshotMark = { index: 7, term: 2, config: EMPTY_CONFIG };
+
+/** One node with a stub replica and a stub state machine. */
+class Fixture {
+  readonly clock = new ManualClock();
+  readonly disk: MemoryDisk = new MemoryDisk({ later: (run) => this.clock.defer(run) });
+  readonly store = this.open();
+  readonly #handlers = new Map<number, CallHandler>();
+  readonly fatal: string[] = [];
+  /** The number of snapshots requested from the state machine. */
+  copies = 0;
+  failure: string | null = null;
+  /** The response of other nodes to the last chunk of a snapshot. */
+  lastAnswer: SnapshotAnswer = { kind: 'installed' };
+  /** The requests sent to other nodes. */
+  readonly questions: ({ readonly to: string } & CallRequest)[] = [];
+  /** The calls made to the stub replica, in order. */
+  readonly events: string[] = [];
+  readonly replica = {
+    group: GROUP,
+    damaged: false,
+    applied: MARK.index,
+    isLeader: true,
+    leadership: { leader: 'a' },
+    core: {
+      commit: MARK.index,
+      first: 1,
+      entries: (_after: number, through: number) => [
+        { kind: 'normal', index: MARK.index },
+        ...(through > MARK.index ? [{ kind: 'noop', index: through }] : []),
+      ],
+      config: MARK.config,
+      markAt: (index: number) => ({ ...MARK, index }),
+    },
+    install: (_mark: SnapshotMark, done: (accepted: boolean) => void) => {
+      done(false);
+    },
+    replaceState: (_path: string, done: () => void) => {
+      this.events.push('replaced');
+      this.replica.damaged = false;
+      done();
+    },
+    hold: () => this.events.push('held'),
+    pin: (key: string, index: number) => this.events.push(`pin ${key} ${index}`),
+    unpin: (key: string) => this.events.push(`unpin ${key}`),
+    snapshotStatus: (to: string, ok: boolean) => this.events.push(`${to} ${ok}`),
+  };
+  readonly traffic = new SnapshotTraffic({
+    replica: this.replica as unknown as Replica,
+    machine: {
+      snapshot: (path: string, done: (outcome: SnapshotOutcome) => void) => {
+        this.copies++;
+        if (this.failure !== null) {
+          done({ ok: false, reason: this.failure });
+          return;
+        }
+        this.disk.replace(path, STATE);
+        done({ ok: true, index: this.replica.applied, bytes: STATE.length });
+      },
+    } as unknown as Machine,
+    calls: {
+      handle: (group: number, topic: number, handler: CallHandler) => {
+        assert.equal(group, GROUP);
+        this.#handlers.set(topic, handler);
+      },
+      call: (to: string, question: CallRequest, done: (result: CallResult) => void) => {
+        this.questions.push({ to, ...question });
+        assert(this.questions.length < 100, 'the transfer does not end');
+        const piece = decodePiece(question.body);
+        if (question.topic !== TOPIC.snapshot || piece === null) return;
+        const offset = piece.offset + piece.bytes.length;
+        const isWhole = offset === piece.size;
+        const body = encodeAnswer(isWhole ? this.lastAnswer : { kind: 'continue', offset });
+        this.clock.defer(() => {
+          done({ ok: true, body });
+        });
+      },
+    } as unknown as Calls,
+    store: this.store,
+    clock: this.clock,
+    logger: silentLogger,
+    measures: new Measures(),
+    isWitness: false,
+    pieceBytes: 1_000_000,
+    onUnusable: ({ code }) => {
+      this.fatal.push(code);
+    },
+  });
+
+  open(): SnapshotStore {
+    const { disk, clock } = this;
+    return SnapshotStore.open({ disk, clock, directory: DIRECTORY });
+  }
+
+  /** Simulates a request from another node. Returns the error and body of the response. */
+  call(topic: number, body: Uint8Array): { error: string | null; body: Uint8Array } {
+    const answers: { error: string | null; body: Uint8Array }[] = [];
+    this.#handlers.get(topic)?.('b', body, (error, said) => {
+      answers.push({ error, body: said });
+    });
+    this.clock.settle();
+    assert.equal(answers.length, 1);
+    return answers[0] ?? assert.fail();
+  }
+
+  /** Simulates receiving a complete snapshot. */
+  receive(index: number): string {
+    const hash = createHash('sha256').update(STATE).digest('hex');
+    const piece = { mark: { ...MARK, index }, hash, size: STATE.length, offset: 0, bytes: STATE };
+    const { error, body } = this.call(TOPIC.snapshot, encodePiece(piece));
+    assert.equal(error, null);
+    return decodeAnswer(body).kind;
+  }
+
+  /** Writes a complete snapshot to the store and returns it. */
+  finish(): Snapshot {
+    const local = this.store.begin(GROUP);
+    this.disk.replace(local.path, STATE);
+    const { index, term, config } = MARK;
+    this.store.finish(local, { position: { index, term }, config }, () => {});
+    this.clock.settle();
+    return this.store.newest(GROUP) ?? assert.fail();
+  }
+}
+
+test('send() creates and sends a snapshot, and prevents log compaction meanwhile', () => {
+  const fixture = new Fixture();
+  const { clock, events, questions, traffic } = fixture;
+  traffic.send({ to: 'c', minimum: MARK });
+  traffic.send({ to: 'c', minimum: MARK });
+  clock.settle();
+  const sizes = questions.map(({ body }) => decodePiece(body)?.bytes.length);
+  assert.deepEqual(sizes, [0, 1_000_000, 1_000_000, 500_000]);
+  assert(questions.every(({ to, group }) => to === 'c' && group === GROUP));
+  const expected = ['pin snapshot 0', 'pin c 7', 'unpin snapshot', 'unpin c', 'c true'];
+  assert.deepEqual(events, expected);
+});
+
+test('send() reuses a snapshot while there is no gap between it and the log', () => {
+  const fixture = new Fixture();
+  const { clock, replica, traffic } = fixture;
+  traffic.send({ to: 'b', minimum: MARK });
+  clock.settle();
+  traffic.send({ to: 'c', minimum: MARK });
+  clock.settle();
+  assert.equal(fixture.copies, 1);
+  replica.core.first = MARK.index + 2;
+  replica.applied = MARK.index + 5;
+  traffic.send({ to: 'c', minimum: MARK });
+  clock.settle();
+  assert.equal(fixture.copies, 2);
+  assert.equal(fixture.events.filter((event) => event === 'c true').length, 2);
+});
+
+test('send() reports a failed snapshot, and tries again on the next call', () => {
+  const fixture = new Fixture();
+  const { clock, events, traffic } = fixture;
+  fixture.failure = 'the disk is full';
+  traffic.send({ to: 'c', minimum: MARK });
+  clock.settle();
+  assert.deepEqual(events, ['pin snapshot 0', 'unpin c', 'c false', 'unpin snapshot']);
+  assert.deepEqual(fixture.disk.list(DIRECTORY), []);
+  fixture.failure = null;
+  traffic.send({ to: 'c', minimum: MARK });
+  clock.settle();
+  assert.equal(events.at(-1), 'c true');
+});
+
+test('repair() keeps asking the leader for a recent enough snapshot until one arrives', () => {
+  const fixture = new Fixture();
+  const { clock, questions, replica, traffic } = fixture;
+  Object.assign(replica, { damaged: true, isLeader: false, leadership: { leader: null } });
+  traffic.repair();
+  clock.advance(600);
+  assert.equal(questions.length, 0, 'there is no leader to ask');
+  replica.leadership.leader = 'c';
+  clock.advance(1000);
+  assert.equal(questions.length, 2);
+  const asked = questions[0] ?? assert.fail();
+  assert.deepEqual([asked.to, asked.topic, asked.group], ['c', TOPIC.copy, GROUP]);
+  assert.equal(new ByteReader(asked.body).u53(), MARK.index);
+  // The node has applied its log up to `MARK.index`, so it refuses an older snapshot. It accepts a
+  // snapshot at exactly that index, because it needs to replace its damaged database.
+  assert.equal(fixture.receive(MARK.index - 1), 'refused');
+  assert.deepEqual([questions.length, fixture.events], [3, []]);
+  assert.equal(fixture.receive(MARK.index), 'installed');
+  assert.deepEqual(fixture.events, ['replaced']);
+  clock.advance(5000);
+  assert.equal(questions.length, 3);
+  assert.equal(fixture.receive(MARK.index), 'installed');
+  assert.deepEqual(fixture.events, ['replaced'], 'the database is not damaged any more');
+});
+
+test('a leader serves a snapshot request only if it has applied the requested index', () => {
+  const fixture = new Fixture();
+  const { events, replica } = fixture;
+  const ask = (index: number): string | null =>
+    fixture.call(TOPIC.copy, new ByteWriter(8).u53(index).copy()).error;
+  assert.match(ask(MARK.index + 1) ?? '', /^not-leader: /);
+  replica.isLeader = false;
+  assert.match(ask(MARK.index) ?? '', /^not-leader: /);
+  assert.deepEqual(events, []);
+  replica.isLeader = true;
+  assert.equal(ask(MARK.index), null);
+  assert.equal(events.at(-1), 'b true');
+});
+
+test('an interrupted installation resumes only with a verified snapshot', () => {
+  for (const damaged of [false, true]) {
+    const fixture = new Fixture();
+    const snapshot = fixture.finish();
+    if (damaged) fixture.disk.flip(snapshot.path, 1234, 4);
+    fixture.traffic.finish(snapshot);
+    fixture.clock.settle();
+    assert.deepEqual(fixture.events, damaged ? ['held'] : ['held', 'replaced']);
+    assert.deepEqual(fixture.fatal, damaged ? ['corrupt'] : []);
+    assert.equal(fixture.open().list(GROUP).length, damaged ? 0 : 1);
+  }
+});
+
+test('a node keeps only the two newest snapshots that it has received', () => {
+  const fixture = new Fixture();
+  for (const index of [8, 9, 10]) {
+    fixture.replica.damaged = true;
+    assert.equal(fixture.receive(index), 'installed');
+  }
+  const kept = fixture.store.list(GROUP).map(({ position }) => position.index);
+  assert.deepEqual(kept, [10, 9]);
+});
+
+test('send() replaces a stored snapshot after a failed transfer only if it is damaged', () => {
+  for (const damage of ['none', 'flipped', 'truncated']) {
+    const fixture = new Fixture();
+    const { path } = fixture.finish();
+    if (damage === 'flipped') fixture.disk.flip(path, 1234, 4);
+    if (damage === 'truncated') fixture.disk.replace(path, STATE.subarray(0, 1234));
+    fixture.lastAnswer = { kind: 'refused', reason: 'wrong hash' };
+    for (let attempt = 0; attempt < 2; attempt++) {
+      fixture.traffic.send({ to: 'c', minimum: MARK });
+      fixture.clock.settle();
+    }
+    assert.equal(fixture.copies, damage === 'none' ? 0 : 1, damage);
+  }
+});
+
+test('repair() accepts a snapshot of the last write if only an election has followed it', () => {
+  const fixture = new Fixture();
+  const { questions, replica, traffic } = fixture;
+  Object.assign(replica, { damaged: true, isLeader: false, applied: MARK.index + 1 });
+  replica.core.commit = replica.applied;
+  traffic.repair();
+  assert.equal(fixture.receive(MARK.index), 'installed');
+  assert.equal(new ByteReader(questions[0]?.body ?? assert.fail()).u53(), MARK.index);
+});

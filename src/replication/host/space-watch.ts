@@ -1,0 +1,115 @@
+import type { Disk } from '../../base/disk/disk.ts';
+import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+
+/**
+ * The minimum interval between free space checks. A disk with more free space takes longer to fill,
+ * so this value is multiplied by the number of free GiB. The result is capped at `LOOK_MS_MAX`.
+ */
+const CHECK_INTERVAL_MS = 250;
+const LOOK_MS_MAX = 5000;
+
+/**
+ * Writes are rejected when less than this much space is free. Free space is checked only
+ * periodically, so this reserve must hold everything written between two checks. It assumes that
+ * the journal and the database each grow by at most 64 MiB per second.
+ */
+const RESERVE_BYTES = 32 * 1024 * 1024;
+
+/** Extra free space required before writes resume, to avoid flapping. */
+const MARGIN_BYTES = 4 * 1024 * 1024;
+
+/** The settings and callbacks of `SpaceWatch`. */
+export interface SpaceWatchOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The data directory. */
+  readonly path: string;
+  /** Called when free space becomes too low for writes, or sufficient again. */
+  readonly onChange: (low: boolean) => void;
+  /** Called if free space cannot be measured. */
+  readonly onFatal: (error: Error) => void;
+}
+
+/**
+ * Monitors free disk space, so that the node can reject writes before the disk is full. Otherwise a
+ * write to a database file would fail, and the node would have to stop and could not serve reads.
+ */
+export class SpaceWatch {
+  readonly #options: SpaceWatchOptions;
+  #journalLow = false;
+  #diskLow = false;
+  #timer: Timer | null = null;
+  #freeBytes = 0;
+
+  constructor(options: SpaceWatchOptions) {
+    this.#options = options;
+  }
+
+  /** Whether disk space is so low that writes must be refused. */
+  get low(): boolean {
+    return this.#journalLow || this.#diskLow;
+  }
+
+  /** The free space at the last check. */
+  get freeBytes(): number {
+    return this.#freeBytes;
+  }
+
+  /**
+   * Measures free space immediately, and schedules periodic measurements.
+   * @throws {QuorliteError} `disk` if the first measurement fails
+   */
+  start(): void {
+    this.#measure();
+    this.#lookAgain();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  /** Called when the journal runs out of space, or has space again. */
+  onJournal(low: boolean): void {
+    const before = this.low;
+    this.#journalLow = low;
+    this.#tell(before);
+  }
+
+  #lookAgain(): void {
+    const afterMs = Math.min(
+      LOOK_MS_MAX,
+      CHECK_INTERVAL_MS * Math.max(1, this.#freeBytes / 2 ** 30),
+    );
+    this.#timer = this.#options.clock.after(afterMs, () => {
+      try {
+        this.#measure();
+        this.#lookAgain();
+      } catch (error) {
+        this.#options.onFatal(QuorliteError.from(error, 'disk'));
+      }
+    });
+  }
+
+  #measure(): void {
+    const { disk, path } = this.#options;
+    const before = this.low;
+    this.#freeBytes = disk.freeBytes(path);
+    this.#diskLow = this.#freeBytes < RESERVE_BYTES + (this.#diskLow ? MARGIN_BYTES : 0);
+    this.#tell(before);
+  }
+
+  #tell(before: boolean): void {
+    if (this.low === before) return;
+    const { logger, path, onChange } = this.#options;
+    if (this.low) {
+      logger.error?.('The disk is full: writes are refused until there is space', { path });
+    } else {
+      logger.info?.('There is space on the disk again: writes are accepted', { path });
+    }
+    onChange(this.low);
+  }
+}

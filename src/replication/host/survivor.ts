@@ -1,0 +1,145 @@
+import { DirectoryLock } from '../../base/disk/lock.ts';
+import { NodeDisk } from '../../base/disk/node-disk.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { Undo } from '../../base/pure/undo.ts';
+import { SystemClock, SystemRandom } from '../../base/system/system.ts';
+import { SnapshotStore } from '../journal/snapshots.ts';
+import type { Machine } from '../replica/machine.ts';
+import { membersIn } from './groups/hosted-group.ts';
+import { CLUSTER_GROUP } from './node-ports.ts';
+import type { MachinePlace } from './open-node.ts';
+import { openStorage } from './open-storage.ts';
+import { readCatalog, type StoredNode } from './read-catalog.ts';
+import { examineGroup, type KeptGroup, makeClusterAlone } from './recover.ts';
+
+/** Options for opening the databases of a stopped node. */
+export interface SurvivorOptions<M extends Machine> {
+  /** The data directory of the node. */
+  readonly directory: string;
+  readonly version: string;
+  readonly logger: Logger;
+  readonly openMachine: (place: MachinePlace) => Promise<M>;
+  /**
+   * Reads the catalog, which lists all databases, and returns a map from group id to database name.
+   * The name is null for a database that is still being created.
+   */
+  readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, string | null>>;
+}
+
+/** The state of a database as found on a node's disk. */
+export interface KeptDatabase extends KeptGroup {
+  /**
+   * The database name. Null for the catalog (the internal database that lists the others), and for
+   * a database that has no name in the catalog.
+   */
+  readonly name: string | null;
+}
+
+/** A stopped node whose cluster has lost its majority. */
+export interface Survivor {
+  readonly id: NodeId;
+  readonly cluster: ClusterId | null;
+  /** The cluster members known to this node. */
+  readonly members: readonly NodeId[];
+  readonly databases: readonly KeptDatabase[];
+  /** Turns this node into a single-node cluster. If the call is interrupted, call it again. */
+  makeCluster(): Promise<ClusterId>;
+  close(): Promise<void>;
+}
+
+const TIME = { clock: new SystemClock(), random: new SystemRandom() };
+
+/**
+ * Opens and inspects the data directory of a stopped node.
+ * @throws {QuorliteError} `configuration` if the directory holds no cluster data
+ * @throws {QuorliteError} `locked`, `corrupt`, `wrong-version`, `disk` or `disk-full` if the
+ * directory cannot be opened
+ */
+export function openSurvivor<M extends Machine>(options: SurvivorOptions<M>): Promise<Survivor> {
+  return Undo.onFailure((undo) => open(options, undo));
+}
+
+async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo): Promise<Survivor> {
+  const disk = new NodeDisk();
+  const failed = Promise.withResolvers<never>();
+  // Avoid an unhandled rejection: only `makeCluster` awaits this promise.
+  failed.promise.catch(() => {});
+  const stored = openStored(options, { disk, undo, onFatal: failed.reject });
+  const { storage } = stored;
+  const { directory } = storage;
+  const members = membersIn(storage.restored(CLUSTER_GROUP)).map(({ id }) => id);
+  if (members.length === 0) throw nothingIn(options.directory);
+  const openMachine = (path: string): Promise<M> =>
+    options.openMachine({ directory: path, isSettled: false, disk, clock: TIME.clock });
+  const names = await readCatalog(stored, openMachine, options.readNames);
+  const withState = new Set(directory.groups);
+  const databases: KeptDatabase[] = [];
+  for (const group of new Set([CLUSTER_GROUP, ...names.keys(), ...withState])) {
+    const machine = withState.has(group) ? await openMachine(directory.databasePath(group)) : null;
+    await machine?.close();
+    const kept = examineGroup(group, machine?.applied ?? 0, stored);
+    databases.push({ ...kept, name: names.get(group) ?? null });
+  }
+  return {
+    id: directory.node,
+    cluster: directory.cluster,
+    members,
+    databases,
+    makeCluster: () =>
+      Promise.race([makeClusterAlone(storage, databases, TIME.random), failed.promise]),
+    close: () => undo.run(),
+  };
+}
+
+/** Locks the data directory and recovers its journal, as a starting node does. */
+function openStored(
+  {
+    directory: path,
+    version,
+    logger,
+  }: Pick<SurvivorOptions<Machine>, 'directory' | 'version' | 'logger'>,
+  parts: {
+    readonly disk: NodeDisk;
+    readonly undo: Undo;
+    readonly onFatal: (error: QuorliteError) => void;
+  },
+): StoredNode {
+  const { disk, undo, onFatal } = parts;
+  // Check first, because `openStorage` would create a new data directory.
+  if (!disk.exists(`${path}/quorlite.json`)) throw nothingIn(path);
+  const lock = DirectoryLock.acquire(`${path}/lock`);
+  undo.defer(() => {
+    lock.close();
+  });
+  const storage = openStorage({
+    ...TIME,
+    disk,
+    logger,
+    journal: {},
+    path,
+    id: null,
+    defaultId: '',
+    version,
+    onFatal,
+    onSpace: () => {},
+  });
+  undo.defer(() => {
+    storage.journal.close();
+  });
+  const directory = storage.directory.snapshotsPath;
+  const snapshots = SnapshotStore.open({ disk, clock: TIME.clock, directory });
+  undo.defer(() => {
+    snapshots.close();
+  });
+  return { storage, snapshots };
+}
+
+function nothingIn(directory: string): QuorliteError {
+  return new QuorliteError(
+    'configuration',
+    `Cannot recover ${directory}: it holds no cluster data. Set --data to the data directory of ` +
+      'a former cluster member. To add an empty node to a cluster, use quorlite serve --join',
+  );
+}

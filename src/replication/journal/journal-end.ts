@@ -1,0 +1,127 @@
+import type { GroupId } from '../../base/pure/ids.ts';
+import { writeCheckpoint, writeDurableMark } from './encode.ts';
+import { FrameWriter } from './frame-writer.ts';
+import type { Ledger } from './ledger.ts';
+import type { OpenedJournal } from './open-journal.ts';
+import type { CommitHint } from './record.ts';
+import { type OpenSegment, SEGMENT_HEADER_BYTES } from './segment.ts';
+import type { Spares } from './spares.ts';
+
+/** The end of the journal: the segment that receives frames, and how much of it is durable. */
+export class JournalEnd {
+  /** The commit index of each group, for the next marker frame. */
+  readonly hints: Map<GroupId, number> = new Map();
+  readonly #ledger: Ledger;
+  readonly #spares: Spares;
+  /** Encodes the journal's own bookkeeping frames, separately from the frames of its callers. */
+  readonly #ownWriter = new FrameWriter();
+  #active: OpenSegment;
+  /** The byte offset in the active segment at which the next frames will be written. */
+  #tail: number;
+  /** Offset of the first unsynced byte in the active segment, or null if all of it is synced. */
+  #unsyncedFrom: number | null = null;
+  #lastSeq: number;
+  #durableSeq: number;
+  #chain: number;
+  #markedSeq: number;
+
+  constructor(opened: OpenedJournal) {
+    this.#ledger = opened.ledger;
+    this.#spares = opened.spares;
+    this.#active = opened.active;
+    this.#tail = opened.tail;
+    this.#lastSeq = opened.lastSeq;
+    this.#durableSeq = opened.lastSeq;
+    this.#markedSeq = opened.lastSeq;
+    this.#chain = opened.chain;
+  }
+
+  /** The segment that receives frames. After syncing its file, call `synced`. */
+  get active(): OpenSegment {
+    return this.#active;
+  }
+
+  /** The sequence number of the newest durable frame. */
+  get durableSeq(): number {
+    return this.#durableSeq;
+  }
+
+  /** Writes the frames of `writer`. Returns whether they needed a new segment. */
+  write(writer: FrameWriter): boolean {
+    const rolls = this.#tail + writer.sealedBytes > this.#active.bytes;
+    if (rolls) this.#roll(writer.sealedBytes);
+    this.#place(writer, true);
+    return rolls;
+  }
+
+  /** Records that a sync has finished, so that all frames written so far are durable. */
+  synced(): void {
+    this.#durableSeq = this.#lastSeq;
+    this.#unsyncedFrom = null;
+  }
+
+  /**
+   * Writes a marker frame that says that all earlier frames are durable. Recovery uses the marker
+   * to tell corruption from a torn write. It is not synced, because losing it loses no data.
+   */
+  mark(): void {
+    const writer = this.#ownWriter;
+    if (this.#markedSeq === this.#durableSeq) return;
+    const hints: CommitHint[] = [];
+    for (const [group, commit] of this.hints) hints.push({ group, commit });
+    writeDurableMark(writer, hints);
+    if (this.#tail + writer.sealedBytes > this.#active.bytes) {
+      writer.reset();
+      return;
+    }
+    this.hints.clear();
+    this.#place(writer, true);
+    this.#markedSeq = this.#durableSeq;
+  }
+
+  /** Syncs the frame that `mark` left unsynced. Call before closing a segment. */
+  syncMark(): void {
+    if (this.#unsyncedFrom === null) return;
+    this.#active.file.sync();
+    this.synced();
+  }
+
+  #place(writer: FrameWriter, last: boolean): void {
+    this.#unsyncedFrom ??= this.#tail;
+    const sealed = writer.seal({
+      salt: this.#active.salt,
+      offset: this.#tail,
+      flushOffset: this.#unsyncedFrom,
+      seq: this.#lastSeq + 1,
+      durableSeq: this.#durableSeq,
+      chain: this.#chain,
+      last,
+    });
+    this.#active.file.write(sealed.bytes, this.#tail);
+    this.#tail += sealed.bytes.length;
+    this.#lastSeq = sealed.lastSeq;
+    this.#chain = sealed.chain;
+    writer.reset();
+  }
+
+  /** Starts a new segment with a summary of every group's state. The caller must sync it. */
+  #roll(bytes: number): void {
+    this.syncMark();
+    const checkpoint = {
+      previousEnd: this.#lastSeq,
+      previousSegment: this.#active.seq,
+      groups: this.#ledger.summaries(),
+    };
+    const writer = this.#ownWriter;
+    writeCheckpoint(writer, checkpoint);
+    this.#ledger.setEnd(this.#active.seq, this.#lastSeq);
+    const needed = SEGMENT_HEADER_BYTES + writer.sealedBytes + bytes;
+    const next = this.#spares.take(needed);
+    this.#active.file.close();
+    this.#active = next;
+    this.#tail = SEGMENT_HEADER_BYTES;
+    this.#ledger.addSegment(next.seq, next.bytes);
+    this.#place(writer, false);
+    this.#spares.refill();
+  }
+}

@@ -1,0 +1,418 @@
+/**
+ * The journal stores the logs of all Raft groups of a node as one sequence of checksummed records,
+ * called frames. Frames are written and synced to disk in batches. Invariants:
+ * - When a write's `done` callback runs, that write and all earlier ones are durable.
+ * - A sector with acknowledged bytes is never rewritten: each batch ends on a sector boundary.
+ * - At most one sync runs at a time, and nothing is written during it. So a valid frame proves that
+ *   every earlier batch of frames was durable. Recovery relies on this.
+ * - After a failed write or sync, nothing is acknowledged or synced again, because the next sync
+ *   may report success although the data is lost (fsyncgate, LWN 752063). The node must then stop.
+ *
+ * See docs/formats.md for the formats and DESIGN.md in this directory for the rationale.
+ */
+import type { Timer } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { Histogram } from '../../base/pure/histogram.ts';
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { Write } from '../raft/effects.ts';
+import type { RecoveredGroup } from './conclude.ts';
+import { copyForward, pinsTooMuch } from './copy-forward.ts';
+import { writeChange, writeFrames } from './encode.ts';
+import { FrameWriter } from './frame-writer.ts';
+import { JournalEnd } from './journal-end.ts';
+import type { JournalOptions, JournalStatus } from './journal-options.ts';
+import type { Change, Ledger } from './ledger.ts';
+import type { MetaFile } from './meta.ts';
+import { type OpenedJournal, openJournal } from './open-journal.ts';
+import type { RecoveryReport } from './report.ts';
+import { Retirement } from './retirement.ts';
+import type { Identity } from './segment.ts';
+import type { Spares } from './spares.ts';
+import { SyncPolicy } from './sync-policy.ts';
+
+/** `status()` reports whether a batch of this many entries would be synced in the background. */
+const MANY_ENTRIES = 64;
+
+/** Idle time after which the journal writes a frame that marks all earlier frames as durable. */
+const IDLE_MS = 20;
+
+export { JOURNAL_DEFAULTS } from './journal-options.ts';
+export type { JournalOptions, JournalStatus } from './journal-options.ts';
+
+/** A batch of changes made durable by one sync. */
+interface Flush {
+  readonly changes: Change[];
+  readonly dones: (() => void)[];
+  entries: number;
+}
+
+/** A write's callback may append and flush. The fatal-error callback must not use the journal. */
+export class Journal {
+  /** Durations of all disk syncs, whether they blocked this thread or ran in the background. */
+  readonly syncs: Histogram = new Histogram();
+  readonly #options: JournalOptions;
+  readonly #ledger: Ledger;
+  readonly #meta: MetaFile;
+  readonly #spares: Spares;
+  readonly #retirement: Retirement;
+  readonly #policy: SyncPolicy;
+  readonly #end: JournalEnd;
+  readonly #writer = new FrameWriter();
+
+  #identity: Identity;
+
+  #pending: Flush = { changes: [], dones: [], entries: 0 };
+  #state: 'open' | 'failed' | 'closed' = 'open';
+  /** True while a sync is in progress or `done` callbacks are running. */
+  #busy = false;
+  #flushWanted = false;
+  #closing = false;
+  /** Whether to look for deletable segments. Set after a compaction or a segment switch. */
+  #collect = true;
+  #metaStale = false;
+
+  #idleTimer: Timer | null = null;
+  #activity = 0;
+
+  /** Internal. Call `Journal.open` instead. */
+  constructor(options: JournalOptions, opened: OpenedJournal) {
+    this.#options = options;
+    this.#identity = options.identity;
+    this.#ledger = opened.ledger;
+    this.#meta = opened.meta;
+    this.#spares = opened.spares;
+    this.#end = new JournalEnd(opened);
+    this.#policy = new SyncPolicy(options.sync, options);
+    const { disk, clock, directory } = options;
+    const onFatal = (error: QuorliteError): void => this.#fail(error);
+    this.#retirement = new Retirement({ disk, clock, directory, onFatal });
+  }
+
+  /**
+   * Opens or creates the journal and recovers its contents. All returned state is durable, and new
+   * writes go to a new segment.
+   *
+   * @throws {QuorliteError} `corrupt` if the files are too damaged to recover; `wrong-incarnation`
+   * if they belong to another node or data directory; `wrong-version`; `disk`; `disk-full`
+   */
+  static open(options: JournalOptions): {
+    readonly journal: Journal;
+    readonly groups: Map<GroupId, RecoveredGroup>;
+    readonly report: RecoveryReport;
+  } {
+    const failures: QuorliteError[] = [];
+    let journal: Journal | null = null;
+    const onFatal = (error: QuorliteError): void => {
+      if (journal === null) failures.push(error);
+      else journal.#fail(error);
+    };
+    const opened = openJournal({ ...options, onFatal });
+    journal = new Journal(options, opened);
+    for (const error of failures) journal.#fail(error);
+    journal.#spares.refill();
+    journal.#collectSegments(true);
+    if (journal.#flushWanted) journal.#run();
+    return { journal, groups: opened.groups, report: opened.report };
+  }
+
+  /**
+   * Buffers a write until the next `flush`. `done` is called, during or after that flush, once this
+   * write and all earlier ones are durable.
+   */
+  append(group: GroupId, write: Write, done: () => void): void {
+    if (this.#state !== 'open') return;
+    writeFrames(this.#writer, group, write, this.#pending.changes);
+    this.#pending.entries += write.entries.length;
+    this.#pending.dones.push(done);
+  }
+
+  /** Records that this node has regained the entries of `group` that it acknowledged but lost. */
+  healed(group: GroupId, done: () => void): void {
+    this.#appendChange({ kind: 'recovering', group, reason: null }, done);
+  }
+
+  /** Records that the group may have lost acknowledged entries. `healed` clears this. */
+  damaged(group: GroupId, reason: string, done: () => void): void {
+    this.#appendChange({ kind: 'recovering', group, reason }, done);
+  }
+
+  /** Records that the group was removed from this node, so its entries can be deleted. */
+  forget(group: GroupId, done: () => void): void {
+    this.#appendChange({ kind: 'forgotten', group }, done);
+  }
+
+  /**
+   * Writes and syncs all appended data as one batch. The writes' callbacks run before this method
+   * returns, unless the sync runs in the background. Data appended during a background sync is
+   * flushed automatically. Calling this method from a write's callback only schedules a flush.
+   */
+  flush(): void {
+    this.#flushWanted = true;
+    if (!this.#busy) this.#run();
+  }
+
+  /** Sets the cluster id written to the meta file and to new segments. */
+  setCluster(cluster: ClusterId): void {
+    this.#identity = { ...this.#identity, cluster };
+    this.#spares.setIdentity(this.#identity);
+    this.#metaStale = true;
+  }
+
+  status(): JournalStatus {
+    return {
+      segment: this.#end.active.seq,
+      segments: this.#ledger.segments.length,
+      spares: this.#spares.ready,
+      bytes: this.#ledger.bytes,
+      liveBytes: this.#ledger.liveBytes,
+      durableSeq: this.#end.durableSeq,
+      syncMode: this.#policy.isInline(MANY_ENTRIES) ? 'inline' : 'background',
+      syncMs: this.#policy.averageMs,
+      spaceLow: this.#spares.low,
+      state: this.#state,
+    };
+  }
+
+  /**
+   * Flushes pending writes, records that they are durable, and closes the files. If called during a
+   * sync, this method only closes the files, and pending writes are never acknowledged.
+   */
+  close(): void {
+    if (this.#state === 'open' && !this.#busy) this.#finish();
+    this.#idleTimer?.cancel();
+    this.#idleTimer = null;
+    if (this.#state === 'open') this.#state = 'closed';
+    this.#pending = { changes: [], dones: [], entries: 0 };
+    this.#spares.stop();
+    this.#retirement.stop();
+    this.#end.active.file.close();
+    this.#meta.close();
+  }
+
+  #appendChange(change: Change, done: () => void): void {
+    if (this.#state !== 'open') return;
+    writeChange(this.#writer, change, this.#pending.changes);
+    this.#pending.dones.push(done);
+  }
+
+  #run(): void {
+    this.#busy = true;
+    while (this.#flushWanted && this.#state === 'open') {
+      this.#flushWanted = false;
+      if (!this.#flushOnce()) return;
+    }
+    this.#busy = false;
+  }
+
+  /** Flushes one batch. Returns false if the caller must wait for a background sync to finish. */
+  #flushOnce(): boolean {
+    const flush = this.#pending;
+    if (flush.dones.length === 0 && this.#writer.frames === 0) return true;
+    this.#pending = { changes: [], dones: [], entries: 0 };
+    if (this.#writer.frames === 0) {
+      // The batch only updates commit indexes, which need not be durable, so skip the disk.
+      this.#applyChanges(flush);
+      this.#acknowledge(flush);
+      return true;
+    }
+    try {
+      if (this.#end.write(this.#writer)) this.#onNewSegment();
+      if (!this.#policy.isInline(flush.entries) && !this.#closing) {
+        this.#syncSoon(flush);
+        return false;
+      }
+      this.#syncInline();
+    } catch (error) {
+      this.#fail(error);
+      return true;
+    }
+    this.#durable(flush);
+    if (this.#metaStale) {
+      try {
+        this.#saveMeta();
+        this.#meta.sync();
+      } catch (error) {
+        this.#fail(error);
+        return true;
+      }
+    }
+    this.#acknowledge(flush);
+    return true;
+  }
+
+  #onNewSegment(): void {
+    this.#collect = true;
+    this.#metaStale = true;
+  }
+
+  #syncInline(): void {
+    const { clock } = this.#options;
+    const start = clock.now();
+    this.#end.active.file.sync();
+    this.#synced(clock.now() - start, true);
+  }
+
+  #syncSoon(flush: Flush): void {
+    const { clock } = this.#options;
+    const start = clock.now();
+    this.#end.active.file.syncSoon((error) => {
+      this.#synced(clock.now() - start, false);
+      if (this.#state !== 'open') return;
+      if (error) {
+        this.#fail(error);
+        return;
+      }
+      this.#durable(flush);
+      if (this.#metaStale) this.#saveMetaSoon(flush);
+      else this.#resume(flush);
+    });
+  }
+
+  #synced(ms: number, wasInline: boolean): void {
+    this.#policy.record(ms, wasInline);
+    this.syncs.observe(ms);
+  }
+
+  #saveMetaSoon(flush: Flush): void {
+    try {
+      this.#saveMeta();
+      this.#meta.syncSoon((error) => {
+        if (this.#state !== 'open') return;
+        if (error) this.#fail(error);
+        else this.#resume(flush);
+      });
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #resume(flush: Flush): void {
+    this.#acknowledge(flush);
+    // Flush any writes appended during the sync, even if no caller has requested a flush.
+    if (this.#pending.dones.length > 0) this.#flushWanted = true;
+    this.#run();
+  }
+
+  /** Records that a sync has finished and all frames written so far are durable. */
+  #durable(flush: Flush): void {
+    this.#end.synced();
+    this.#applyChanges(flush);
+  }
+
+  #applyChanges(flush: Flush): void {
+    const { seq } = this.#end.active;
+    for (const change of flush.changes) {
+      this.#ledger.apply(change, seq);
+      switch (change.kind) {
+        case 'entries':
+        case 'commit':
+          this.#end.hints.set(change.group, change.commit);
+          break;
+        case 'hard-state':
+          this.#metaStale = true;
+          break;
+        case 'forgotten':
+          this.#metaStale = true;
+          this.#collect = true;
+          this.#end.hints.delete(change.group);
+          break;
+        case 'installed':
+        case 'compacted':
+        case 'emptied':
+          this.#collect = true;
+          break;
+        case 'copied':
+        case 'recovering':
+          break;
+      }
+    }
+  }
+
+  #acknowledge(flush: Flush): void {
+    this.#activity++;
+    for (const done of flush.dones) done();
+    // Freeing an old segment may require copying its entries, which causes another flush. To avoid
+    // an endless cycle, allow copying only after a flush that contained a caller's write.
+    if (this.#collect) this.#collectSegments(flush.dones.length > 0);
+    if (this.#idleTimer === null) this.#watchIdle();
+  }
+
+  #saveMeta(): void {
+    this.#metaStale = false;
+    this.#meta.save({
+      identity: this.#identity,
+      segment: this.#end.active.seq,
+      durableSeq: this.#end.durableSeq,
+      groups: this.#ledger.summaries(),
+    });
+  }
+
+  /**
+   * Deletes unneeded segments. If the journal is still too large and `mayCopy` is true, copies the
+   * entries still needed from the oldest segment to the newest, so that the oldest can be deleted.
+   */
+  #collectSegments(mayCopy: boolean): void {
+    if (this.#state !== 'open') return;
+    this.#collect = !mayCopy; // If copying is not allowed now, check again after the next flush.
+    const ledger = this.#ledger;
+    for (const seq of ledger.segments) {
+      if (seq === this.#end.active.seq || !ledger.isFree(seq)) break;
+      ledger.removeSegment(seq);
+      this.#retirement.add(seq);
+    }
+    if (!mayCopy) return;
+    const { disk, directory, segmentBytes } = this.#options;
+    const oldest = ledger.segments[0];
+    if (oldest === undefined || oldest === this.#end.active.seq) return;
+    if (!pinsTooMuch(ledger, segmentBytes)) return;
+    try {
+      const place = { disk, directory, segment: oldest };
+      if (copyForward(place, ledger, this.#writer, this.#pending.changes)) this.#flushWanted = true;
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #watchIdle(): void {
+    const seen = this.#activity;
+    this.#idleTimer = this.#options.clock.after(IDLE_MS, () => {
+      this.#idleTimer = null;
+      if (this.#state !== 'open') return;
+      if (this.#busy || this.#activity !== seen) this.#watchIdle();
+      else this.#markDurable();
+    });
+  }
+
+  #markDurable(): void {
+    if (this.#state !== 'open') return;
+    try {
+      this.#end.mark();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #finish(): void {
+    this.#closing = true;
+    this.flush();
+    this.#markDurable();
+    if (this.#state !== 'open') return;
+    try {
+      this.#end.syncMark();
+      this.#saveMeta();
+      this.#meta.sync();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(cause: unknown): void {
+    if (this.#state !== 'open') return;
+    this.#state = 'failed';
+    this.#busy = false;
+    this.#pending = { changes: [], dones: [], entries: 0 };
+    this.#spares.stop();
+    this.#retirement.stop();
+    this.#options.onFatal(QuorliteError.from(cause, 'disk'));
+  }
+}

@@ -1,0 +1,266 @@
+/**
+ * The ledger is the journal's in-memory index. It holds each group's state, such as its term and
+ * vote, and records which log entries are in which segment file. It includes only changes that are
+ * already on disk. It is therefore always safe to write a checkpoint from the ledger, or to use it
+ * to decide whether a segment can be deleted.
+ */
+import { must } from '../../base/pure/assert.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { SnapshotMark } from '../raft/effects.ts';
+import type { HardState, Index } from '../raft/entry.ts';
+import type { GroupSummary } from './record.ts';
+
+/**
+ * Describes one write to the journal. The in-memory index (`Ledger`) is updated from it once the
+ * write is durable.
+ */
+export type Change =
+  | {
+      readonly kind: 'entries';
+      readonly group: GroupId;
+      readonly first: Index;
+      readonly last: Index;
+      readonly bytes: number;
+      readonly commit: Index;
+    }
+  | {
+      /** Entries that were copied from an old segment, so that the old one can be deleted. */
+      readonly kind: 'copied';
+      readonly group: GroupId;
+      readonly first: Index;
+      readonly last: Index;
+      readonly bytes: number;
+    }
+  | { readonly kind: 'hard-state'; readonly group: GroupId; readonly hardState: HardState }
+  | { readonly kind: 'installed'; readonly group: GroupId; readonly mark: SnapshotMark }
+  | { readonly kind: 'compacted'; readonly group: GroupId; readonly mark: SnapshotMark }
+  | { readonly kind: 'commit'; readonly group: GroupId; readonly commit: Index }
+  | { readonly kind: 'recovering'; readonly group: GroupId; readonly reason: string | null }
+  | { readonly kind: 'forgotten'; readonly group: GroupId }
+  /** All entries still needed from this segment were copied, so it can be deleted. */
+  | { readonly kind: 'emptied'; readonly segment: number };
+
+/** Consecutive entries of a group in one segment. */
+interface Range {
+  first: Index;
+  last: Index;
+  bytes: number;
+}
+
+interface SegmentLedger {
+  readonly bytes: number;
+  /** Sequence number of the segment's last valid frame. */
+  readonly end: number;
+  readonly ranges: Map<GroupId, Range[]>;
+}
+
+interface GroupLedger {
+  hardState: HardState;
+  mark: SnapshotMark | null;
+  commit: Index;
+  last: Index;
+  recovering: string | null;
+}
+
+/** A range of one group's log entries that are still needed, so their segment must be kept. */
+export interface LiveRange {
+  readonly group: GroupId;
+  readonly first: Index;
+  readonly last: Index;
+}
+
+/** An in-memory index of the journal: each group's state, and the entries in each segment. */
+export class Ledger {
+  readonly #groups = new Map<GroupId, GroupLedger>();
+  /** Keyed by segment number, in ascending order. */
+  readonly #segments = new Map<number, SegmentLedger>();
+
+  /** Numbers of all segments, oldest first. */
+  get segments(): number[] {
+    return [...this.#segments.keys()];
+  }
+
+  /** The total size of all segment files, in bytes. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const segment of this.#segments.values()) bytes += segment.bytes;
+    return bytes;
+  }
+
+  /** An upper bound on the size of the entries that are not compacted yet. */
+  get liveBytes(): number {
+    let bytes = 0;
+    for (const { ranges } of this.#segments.values()) {
+      for (const [group, list] of ranges) {
+        const start = this.#start(group);
+        for (const range of list) if (range.last >= start) bytes += range.bytes;
+      }
+    }
+    return bytes;
+  }
+
+  /** Registers a segment of size `bytes`, keeping any entry ranges already recorded for it. */
+  addSegment(seq: number, bytes: number): void {
+    const { ranges = new Map<GroupId, Range[]>(), end = 0 } = this.#segments.get(seq) ?? {};
+    this.#segments.set(seq, { bytes, ranges, end });
+  }
+
+  /** Sets the sequence number of a segment's last valid frame. Later frames are ignored. */
+  setEnd(seq: number, end: number): void {
+    this.#segments.set(seq, { ...this.#segment(seq), end });
+  }
+
+  /** Returns the sequence number of a segment's last valid frame. */
+  endOf(seq: number): number {
+    return this.#segment(seq).end;
+  }
+
+  removeSegment(seq: number): void {
+    this.#segments.delete(seq);
+  }
+
+  has(group: GroupId): boolean {
+    return this.#groups.has(group);
+  }
+
+  /** Returns the state of every group (term, vote, commit index and so on), sorted by group id. */
+  summaries(): GroupSummary[] {
+    const groups = [...this.#groups.keys()].sort((left, right) => left - right);
+    return groups.map((group) => this.summary(group));
+  }
+
+  /** Returns the state of one group: its term, vote, commit index and so on. */
+  summary(group: GroupId): GroupSummary {
+    return { group, ...this.#group(group) };
+  }
+
+  /** Replaces a group's state with the state read from a checkpoint. */
+  adopt(summary: GroupSummary): void {
+    const { group, ...rest } = summary;
+    this.#groups.set(group, { ...rest });
+  }
+
+  /** Applies a change whose frames are stored in `segment`. */
+  apply(change: Change, segment: number): void {
+    switch (change.kind) {
+      case 'entries':
+        this.#entries(change, segment);
+        break;
+      case 'copied':
+        this.#addRange(change, segment);
+        break;
+      case 'hard-state':
+        this.#group(change.group).hardState = change.hardState;
+        break;
+      case 'installed':
+        this.#cut(change.group, 0);
+        this.#mark(change.group, change.mark);
+        this.#group(change.group).last = change.mark.index;
+        break;
+      case 'compacted':
+        this.#mark(change.group, change.mark);
+        break;
+      case 'commit':
+        this.#commit(change.group, change.commit);
+        break;
+      case 'recovering':
+        this.#group(change.group).recovering = change.reason;
+        break;
+      case 'forgotten':
+        this.#cut(change.group, 0);
+        this.#groups.delete(change.group);
+        break;
+      case 'emptied':
+        this.#segments.get(change.segment)?.ranges.clear();
+        break;
+    }
+  }
+
+  /** Returns the entry ranges in a segment that are neither compacted nor overwritten. */
+  live(segment: number): LiveRange[] {
+    const live: LiveRange[] = [];
+    const { ranges } = this.#segment(segment);
+    for (const [group, list] of ranges) {
+      const start = this.#start(group);
+      for (const { first, last } of list) {
+        if (last >= start) live.push({ group, first: Math.max(first, start), last });
+      }
+    }
+    return live;
+  }
+
+  /** Whether a segment has no live entries and can be deleted. */
+  isFree(segment: number): boolean {
+    return this.live(segment).length === 0;
+  }
+
+  #entries(change: Extract<Change, { kind: 'entries' }>, segment: number): void {
+    const { group, first, last } = change;
+    const state = this.#group(group);
+    if (first <= state.last) this.#cut(group, first);
+    state.last = last;
+    this.#commit(group, change.commit);
+    this.#addRange(change, segment);
+  }
+
+  #addRange(change: Extract<Change, { first: Index }>, segment: number): void {
+    const { group, first, last, bytes } = change;
+    if (last < first) return;
+    const { ranges } = this.#segment(segment);
+    const list = ranges.get(group);
+    const newest = list?.at(-1);
+    if (list === undefined) ranges.set(group, [{ first, last, bytes }]);
+    else if (newest !== undefined && newest.last + 1 === first) {
+      newest.last = last;
+      newest.bytes += bytes;
+    } else list.push({ first, last, bytes });
+  }
+
+  /** Trims the group's entry ranges in every segment, so that only indexes below `first` remain. */
+  #cut(group: GroupId, first: Index): void {
+    for (const { ranges } of this.#segments.values()) {
+      const list = ranges.get(group);
+      if (list === undefined) continue;
+      for (const range of list) range.last = Math.min(range.last, first - 1);
+      const kept = list.filter((range) => range.last >= range.first);
+      if (kept.length === 0) ranges.delete(group);
+      else ranges.set(group, kept);
+    }
+  }
+
+  #mark(group: GroupId, mark: SnapshotMark): void {
+    const state = this.#group(group);
+    state.mark = mark;
+    state.last = Math.max(state.last, mark.index);
+    this.#commit(group, mark.index);
+  }
+
+  #commit(group: GroupId, commit: Index): void {
+    const state = this.#group(group);
+    if (commit > state.commit) state.commit = commit;
+  }
+
+  /** Returns the group's first uncompacted index, or Infinity if the group is unknown. */
+  #start(group: GroupId): Index {
+    const state = this.#groups.get(group);
+    return state === undefined ? Number.POSITIVE_INFINITY : (state.mark?.index ?? 0) + 1;
+  }
+
+  #segment(seq: number): SegmentLedger {
+    return must(this.#segments.get(seq), () => `no segment ${seq}`);
+  }
+
+  #group(group: GroupId): GroupLedger {
+    const known = this.#groups.get(group);
+    if (known !== undefined) return known;
+    const state: GroupLedger = {
+      hardState: { term: 0, vote: null },
+      mark: null,
+      commit: 0,
+      last: 0,
+      recovering: null,
+    };
+    this.#groups.set(group, state);
+    return state;
+  }
+}

@@ -1,0 +1,414 @@
+import type { Disk, DiskFile } from '../../base/disk/disk.ts';
+import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { type Cancellation, type FileHash, hashFile } from '../../base/disk/hash-file.ts';
+import { replaceFile } from '../../base/disk/replace-file.ts';
+/**
+ * Snapshots are copies of a state machine, in files named by group, index, term and hash. A
+ * snapshot is complete once its JSON metadata file exists, which is written last. After a crash,
+ * incomplete files are deleted, except `.part` files, whose transfer can be resumed.
+ *
+ * A snapshot is read back from disk and hashed before it is used, installed or resent.
+ */
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Config } from '../raft/config.ts';
+import type { Index, Position } from '../raft/entry.ts';
+import { PartialSnapshot } from './partial-snapshot.ts';
+import {
+  decodeSnapshot,
+  encodeSnapshot,
+  isOffer,
+  type Snapshot,
+  snapshotName,
+  type SnapshotOffer,
+} from './snapshot-file.ts';
+
+/** Called with the complete, durable snapshot, or with an error. */
+export type SnapshotDone = (error: QuorliteError | null, snapshot: Snapshot | null) => void;
+
+/** Options of `SnapshotStore`. */
+export interface SnapshotStoreOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  /** The directory for snapshot files. It is created if it does not exist. */
+  readonly directory: string;
+}
+
+/** An unfinished snapshot that this node is creating from its own state. */
+export interface LocalSnapshot {
+  /** The path at which the state machine must write the snapshot. The file does not exist yet. */
+  readonly path: string;
+  readonly group: GroupId;
+}
+
+/**
+ * Reads a snapshot for sending. It holds the file open, so it works even if the file is deleted.
+ */
+export interface SnapshotReader {
+  /** Reads `length` bytes at `offset`, or fewer if the snapshot ends first. */
+  read(offset: number, length: number): Uint8Array;
+  close(): void;
+}
+
+/** Builds a snapshot's metadata from the size and hash of its file. Throws to reject the file. */
+type Describe = (found: FileHash) => SnapshotOffer;
+
+/** The snapshots of a node. */
+export class SnapshotStore {
+  readonly #disk: Disk;
+  readonly #clock: Clock;
+  readonly #directory: string;
+  readonly #cancellation: Cancellation = { cancelled: false };
+  /** Complete snapshots, keyed by file name without extension. */
+  readonly #snapshots = new Map<string, Snapshot>();
+  readonly #partials = new Map<string, PartialSnapshot>();
+  /** The ids of fully received snapshots whose files are still being synced and hashed. */
+  readonly #accepting = new Set<string>();
+  #temporaries = 0;
+
+  /** Internal. Call `SnapshotStore.open` instead. */
+  constructor({ disk, clock, directory }: SnapshotStoreOptions) {
+    this.#disk = disk;
+    this.#clock = clock;
+    this.#directory = directory;
+  }
+
+  /** Opens the store and deletes any unfinished snapshot files left by a crash. */
+  static open(options: SnapshotStoreOptions): SnapshotStore {
+    const store = new SnapshotStore(options);
+    options.disk.makeDirectory(options.directory);
+    store.#load();
+    return store;
+  }
+
+  /** The group id of each complete snapshot. A group may appear more than once. */
+  get groups(): readonly GroupId[] {
+    return [...this.#snapshots.values()].map(({ group }) => group);
+  }
+
+  /** Complete snapshots of a group, newest first. */
+  list(group: GroupId): Snapshot[] {
+    return [...this.#snapshots.values()]
+      .filter((snapshot) => snapshot.group === group)
+      .sort((left, right) => right.position.index - left.position.index);
+  }
+
+  /** The newest complete snapshot of a group, or null. */
+  newest(group: GroupId): Snapshot | null {
+    return this.list(group)[0] ?? null;
+  }
+
+  /** Returns a temporary path for a new snapshot. Call `finish` or `abandon` afterwards. */
+  begin(group: GroupId): LocalSnapshot {
+    const path = `${this.#directory}/${group}-${this.#temporaries++}.tmp`;
+    if (this.#disk.exists(path)) this.#disk.remove(path);
+    return { path, group };
+  }
+
+  /** Deletes the temporary file of an unfinished local snapshot. */
+  abandon({ path }: LocalSnapshot): void {
+    if (this.#disk.exists(path)) this.#disk.remove(path);
+  }
+
+  /** Syncs, hashes and renames a local snapshot in the background, then calls `done`. */
+  finish(
+    local: LocalSnapshot,
+    state: { readonly position: Position; readonly config: Config },
+    done: SnapshotDone,
+  ): void {
+    const { path, group } = local;
+    const { position, config } = state;
+    this.#syncAndStore(path, done, ({ hash, size }) => ({
+      id: hash,
+      group,
+      position,
+      config,
+      size,
+    }));
+  }
+
+  /**
+   * Prepares to receive a snapshot from another node. If the snapshot is already stored, returns it
+   * as `have`. Otherwise returns a partial file, whose `offset` tells the sender where to continue.
+   * Deletes the partial files of older snapshots.
+   *
+   * @throws {QuorliteError} `invalid-request` if the offer is malformed, `disk`, `disk-full`
+   */
+  receive(
+    offer: SnapshotOffer,
+  ): { readonly have: Snapshot } | { readonly have: null; readonly partial: PartialSnapshot } {
+    if (!isOffer(offer)) {
+      throw new QuorliteError(
+        'invalid-request',
+        'Cannot receive a snapshot: its metadata is malformed',
+      );
+    }
+    const have = this.#snapshots.get(snapshotName(offer)) ?? null;
+    if (have !== null && have.id === offer.id) return { have };
+    const known = this.#partials.get(offer.id);
+    if (known !== undefined) {
+      // Partial files are named by content hash, so two databases with identical snapshots share
+      // one file. The completed snapshot is stored for the database named in the latest offer.
+      known.offer = offer;
+      if (known.failure === null) return { have: null, partial: known };
+      // An earlier sync of the partly received file failed. Delete the file and throw that error.
+      // The sender's next attempt then starts from the beginning.
+      known.discard();
+      this.#partials.delete(offer.id);
+      throw known.failure;
+    }
+    const path = `${this.#directory}/${offer.id}.part`;
+    if (!this.#disk.exists(path)) checkFreeSpace(this.#disk, this.#directory, offer.size);
+    const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
+    this.#partials.set(offer.id, partial);
+    // Delete obsolete partial files now, because each may be as large as the database.
+    this.discardPartials(offer.group, offer.position.index);
+    this.discardForeignPartials();
+    return { have: null, partial };
+  }
+
+  /**
+   * Completes a received snapshot if its hash matches the offer. Otherwise deletes the partial file
+   * and calls `done` with a `corrupt` error; the transfer must then start again.
+   */
+  accept(partial: PartialSnapshot, done: SnapshotDone): void {
+    const { offer, path } = partial;
+    partial.close();
+    this.#partials.delete(offer.id);
+    this.#accepting.add(offer.id);
+    const end: SnapshotDone = (error, snapshot) => {
+      this.#accepting.delete(offer.id);
+      done(error, snapshot);
+    };
+    const describe = (found: FileHash): SnapshotOffer => {
+      if (found.hash === offer.id && found.size === offer.size) return offer;
+      throw new QuorliteError(
+        'corrupt',
+        `Cannot accept snapshot ${snapshotName(offer)}: ${found.size} bytes with hash ` +
+          `${found.hash} were received; expected ${offer.size} bytes with hash ${offer.id}`,
+      );
+    };
+    // Wait for the result of any running sync of this file before syncing it again. The operating
+    // system may report a write error only once, so the second sync could hide the failure.
+    partial.whenSynced(() => {
+      if (this.#cancellation.cancelled) return;
+      if (partial.failure === null) this.#syncAndStore(path, end, describe);
+      else {
+        this.#removeIncomplete(path);
+        end(partial.failure, null);
+      }
+    });
+  }
+
+  /**
+   * Checks a stored snapshot against its hash. Used before installing it, and when a receiver
+   * reports damage. On a mismatch, deletes the snapshot and calls `done` with a `corrupt` error.
+   */
+  verify(snapshot: Snapshot, done: (error: QuorliteError | null) => void): void {
+    let file: DiskFile;
+    try {
+      file = this.#disk.open(snapshot.path, 'existing');
+    } catch (error) {
+      done(QuorliteError.from(error, 'disk'));
+      return;
+    }
+    hashFile(file, this.#clock, this.#cancellation, (error, found) => {
+      file.close();
+      if (error !== null || found === null) {
+        done(error);
+        return;
+      }
+      if (found.hash === snapshot.id && found.size === snapshot.size) done(null);
+      else done(this.#removeCorrupt(snapshot));
+    });
+  }
+
+  /** Opens a snapshot for sending. */
+  read(snapshot: Snapshot): SnapshotReader {
+    const file = this.#disk.open(snapshot.path, 'existing');
+    return {
+      read: (offset, length) => {
+        const into = new Uint8Array(Math.max(0, Math.min(length, snapshot.size - offset)));
+        return into.subarray(0, file.read(into, offset));
+      },
+      close: () => file.close(),
+    };
+  }
+
+  /** Deletes all snapshots of a group except the newest `keep`. */
+  prune(group: GroupId, keep: number): void {
+    for (const snapshot of this.list(group).slice(keep)) this.#remove(snapshot);
+  }
+
+  /** Deletes a group's partial files for snapshots older than `index`. */
+  discardPartials(group: GroupId, index: Index): void {
+    for (const [id, partial] of this.#partials) {
+      if (partial.offer.group !== group || partial.offer.position.index >= index) continue;
+      this.#partials.delete(id);
+      partial.discard();
+    }
+  }
+
+  /** Deletes partial files whose transfer has not been resumed since the store was opened. */
+  discardForeignPartials(): void {
+    for (const name of this.#disk.list(this.#directory)) {
+      const id = name.slice(0, -'.part'.length);
+      if (!name.endsWith('.part') || this.#partials.has(id) || this.#accepting.has(id)) continue;
+      this.#disk.remove(`${this.#directory}/${name}`);
+    }
+  }
+
+  /** Deletes all snapshots and partial files of a group that was removed from this node. */
+  forget(group: GroupId): void {
+    this.prune(group, 0);
+    this.discardPartials(group, Number.POSITIVE_INFINITY);
+  }
+
+  /** Cancels operations in progress, without calling their callbacks. */
+  close(): void {
+    this.#cancellation.cancelled = true;
+    for (const partial of this.#partials.values()) partial.close();
+    this.#partials.clear();
+  }
+
+  /**
+   * Syncs and hashes the file at `path`, then stores it as a snapshot. `describe` supplies the
+   * snapshot's metadata. If one of these steps fails, the file is deleted.
+   */
+  #syncAndStore(path: string, done: SnapshotDone, describe: Describe): void {
+    const fail = (error: unknown): void => {
+      if (this.#disk.exists(path)) this.#removeIncomplete(path);
+      done(QuorliteError.from(error, 'disk'), null);
+    };
+    let file: DiskFile;
+    try {
+      file = this.#disk.open(path, 'existing');
+    } catch (error) {
+      done(QuorliteError.from(error, 'disk'), null);
+      return;
+    }
+    file.syncSoon((syncError) => {
+      if (this.#cancellation.cancelled || syncError !== null) {
+        file.close();
+        if (syncError !== null) fail(syncError);
+        return;
+      }
+      hashFile(file, this.#clock, this.#cancellation, (hashError, found) => {
+        file.close();
+        try {
+          if (hashError !== null || found === null)
+            throw hashError ?? new Error('Cannot compute the hash of the snapshot file');
+          this.#complete(path, describe(found), done);
+        } catch (error) {
+          fail(error);
+        }
+      });
+    });
+  }
+
+  #complete(path: string, offer: SnapshotOffer, done: SnapshotDone): void {
+    const disk = this.#disk;
+    const name = snapshotName(offer);
+    const have = this.#snapshots.get(name);
+    if (have !== undefined) {
+      // An identical snapshot already exists. Keep it and delete the new file.
+      disk.remove(path);
+      done(null, have);
+      return;
+    }
+    const base = `${this.#directory}/${name}`;
+    const snapshot: Snapshot = { ...offer, path: `${base}.db` };
+    if (disk.exists(`${base}.json`)) disk.remove(`${base}.json`);
+    disk.rename(path, snapshot.path);
+    // The JSON file marks the snapshot as complete, so the rename must be durable first.
+    disk.syncDirectorySoon(this.#directory, (error) => {
+      if (this.#cancellation.cancelled) return;
+      if (error !== null) {
+        this.#removeIncomplete(snapshot.path);
+        done(QuorliteError.from(error, 'disk'), null);
+        return;
+      }
+      try {
+        replaceFile(disk, `${base}.json`, encodeSnapshot(offer));
+      } catch (failure) {
+        this.#removeIncomplete(snapshot.path);
+        done(QuorliteError.from(failure, 'disk'), null);
+        return;
+      }
+      this.#snapshots.set(name, snapshot);
+      done(null, snapshot);
+    });
+  }
+
+  /** Deletes a snapshot file that could not be completed. Never throws. */
+  #removeIncomplete(path: string): void {
+    try {
+      this.#disk.remove(path);
+    } catch {
+      // Ignore this error: the caller reports the error that made the snapshot fail. The file is
+      // cleaned up at the next startup or snapshot transfer.
+    }
+  }
+
+  #load(): void {
+    const disk = this.#disk;
+    const directory = this.#directory;
+    // A killed process may have left unsynced renames. Sync them before log compaction relies on
+    // these snapshots.
+    disk.syncDirectory(directory);
+    const names = new Set(disk.list(directory));
+    for (const name of names) {
+      // Match `.tmp` anywhere in the name, to also delete files such as a SQLite WAL that the state
+      // machine created next to its temporary snapshot.
+      if (name.includes('.tmp')) disk.remove(`${directory}/${name}`);
+      if (!name.endsWith('.json')) continue;
+      const base = name.slice(0, -'.json'.length);
+      const snapshot = this.#loadOne(`${directory}/${base}`, names.has(`${base}.db`));
+      if (snapshot === null) disk.remove(`${directory}/${name}`);
+      else this.#snapshots.set(base, snapshot);
+    }
+    for (const name of names) {
+      if (!name.endsWith('.db') || this.#snapshots.has(name.slice(0, -'.db'.length))) continue;
+      disk.remove(`${directory}/${name}`);
+    }
+  }
+
+  /** Loads a snapshot's metadata. Returns null if the snapshot is incomplete or corrupt. */
+  #loadOne(base: string, hasFile: boolean): Snapshot | null {
+    try {
+      const offer = decodeSnapshot(this.#disk.readAll(`${base}.json`), `${base}.json`);
+      if (!hasFile || !base.endsWith(`/${snapshotName(offer)}`)) return null;
+      const file = this.#disk.open(`${base}.db`, 'existing');
+      const size = file.size();
+      file.close();
+      return size === offer.size ? { ...offer, path: `${base}.db` } : null;
+    } catch (error) {
+      const failure = QuorliteError.from(error, 'disk');
+      if (failure.code === 'corrupt') return null;
+      throw failure;
+    }
+  }
+
+  #removeCorrupt(snapshot: Snapshot): QuorliteError {
+    try {
+      this.#remove(snapshot);
+    } catch (error) {
+      return QuorliteError.from(error, 'disk');
+    }
+    const name = snapshotName(snapshot);
+    return new QuorliteError(
+      'corrupt',
+      `Cannot use snapshot ${name}: the file does not match its hash and was removed`,
+    );
+  }
+
+  #remove(snapshot: Snapshot): void {
+    const base = `${this.#directory}/${snapshotName(snapshot)}`;
+    this.#snapshots.delete(snapshotName(snapshot));
+    // Delete the JSON file first, because it marks the snapshot as complete.
+    for (const path of [`${base}.json`, snapshot.path]) {
+      if (this.#disk.exists(path)) this.#disk.remove(path);
+    }
+  }
+}

@@ -1,0 +1,233 @@
+import type { Disk, DiskFile } from '../../base/disk/disk.ts';
+import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
+import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import {
+  createSegment,
+  encodeSegmentHeader,
+  type Identity,
+  type OpenSegment,
+  type SegmentPlan,
+  segmentName,
+  writeZeros,
+} from './segment.ts';
+
+/** Delay before retrying when there is no disk space or file descriptor for a spare segment. */
+const RETRY_MS = 1000;
+
+/** Options of the pool of spare segments. */
+export interface SparesOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly directory: string;
+  readonly segmentBytes: number;
+  /** Number of spare segments to keep ready. */
+  readonly count: number;
+  /** Called on any disk error other than a full disk or too many open files. */
+  readonly onFatal: (error: QuorliteError) => void;
+  /**
+   * Called with true when the disk is too full to create a spare segment, and with false when space
+   * is available again.
+   */
+  readonly onSpace: (low: boolean) => void;
+}
+
+/** A spare segment that is being created. */
+interface Making {
+  readonly seq: number;
+  readonly temporary: string;
+  readonly file: DiskFile;
+  readonly salt: number;
+  /** Set when creation is cancelled. Pending callbacks then only clean up. */
+  cancelled: boolean;
+}
+
+/**
+ * A pool of empty journal files (segments) that are created in advance, so that the journal can
+ * switch to a new file quickly. Each file is filled with zeros and synced in the background. A full
+ * disk is therefore noticed before a journal write needs the space.
+ */
+export class Spares {
+  readonly #options: SparesOptions;
+  #identity: Identity;
+  readonly #ready: OpenSegment[] = [];
+  #making: Making | null = null;
+  #nextSeq: number;
+  #attempts = 0;
+  #low = false;
+  #retry: Timer | null = null;
+  #stopped = false;
+
+  /** `nextSeq` is the number of the first segment that `take` will return. */
+  constructor(options: SparesOptions, identity: Identity, nextSeq: number) {
+    this.#options = options;
+    this.#identity = identity;
+    this.#nextSeq = nextSeq;
+  }
+
+  /** The number of spare segments that are ready for use. */
+  get ready(): number {
+    return this.#ready.length;
+  }
+
+  /** Whether the last attempt to create a spare segment failed because the disk was full. */
+  get low(): boolean {
+    return this.#low;
+  }
+
+  /** Sets the cluster and node identifiers that are written to the header of each new segment. */
+  setIdentity(identity: Identity): void {
+    this.#identity = identity;
+  }
+
+  /** Adds an empty segment found at startup to the pool. Add segments in ascending order. */
+  adopt(segment: OpenSegment): void {
+    this.#ready.push(segment);
+  }
+
+  /**
+   * Returns the next segment, which has at least `bytesMin` bytes. If no spare segment is ready or
+   * large enough, creates one synchronously.
+   *
+   * @throws {QuorliteError} `disk-full` or `disk`
+   */
+  take(bytesMin: number): OpenSegment {
+    const { disk, directory, segmentBytes, clock } = this.#options;
+    const seq = this.#nextSeq;
+    const spare = this.#ready[0];
+    if (spare !== undefined && spare.bytes >= bytesMin) {
+      this.#ready.shift();
+      this.#nextSeq++;
+      return spare;
+    }
+    // No spare file is suitable, so create segment number `seq` now. Delete the spare files first,
+    // because they have already taken the file names for `seq` and the following numbers.
+    for (const { seq: tooSmall, file } of this.#ready.splice(0)) {
+      file.close();
+      disk.remove(`${directory}/${segmentName(tooSmall)}`);
+    }
+    this.#cancel();
+    const bytes = Math.max(segmentBytes, bytesMin);
+    const segment = createSegment(disk, this.#plan(seq, bytes, clock.calendar()));
+    this.#nextSeq++;
+    return segment;
+  }
+
+  /** Creates spare segment files in the background until `count` of them are ready. */
+  refill(): void {
+    const { count, clock } = this.#options;
+    if (this.#stopped || this.#making !== null || this.#retry !== null) return;
+    if (this.#ready.length < count) clock.defer(() => this.#begin());
+  }
+
+  /** Stops creating spare segments and closes their files. Never throws. */
+  stop(): void {
+    this.#stopped = true;
+    this.#retry?.cancel();
+    this.#retry = null;
+    if (this.#making !== null) {
+      // Leave the unfinished file for the next start to delete, because the disk may be failing.
+      this.#making.cancelled = true;
+      this.#making.file.close();
+      this.#making = null;
+    }
+    for (const { file } of this.#ready.splice(0)) file.close();
+  }
+
+  #begin(): void {
+    const { disk, directory, count, segmentBytes, clock } = this.#options;
+    if (this.#stopped || this.#making !== null || this.#ready.length >= count) return;
+    const seq = this.#nextSeq + this.#ready.length;
+    const { block, salt } = encodeSegmentHeader(this.#plan(seq, segmentBytes, clock.calendar()));
+    const temporary = `${directory}/${segmentName(seq)}.${this.#attempts++}.tmp`;
+    try {
+      const file = disk.open(temporary, 'create');
+      this.#making = { seq, temporary, file, salt, cancelled: false };
+      file.write(block, 0);
+      this.#fill(this.#making, block.length);
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  // Fills the new file with zeros. Each event loop turn writes one chunk, in about 0.3 ms.
+  #fill(making: Making, at: number): void {
+    if (making.cancelled) return;
+    const { clock, segmentBytes } = this.#options;
+    try {
+      const next = at + writeZeros(making.file, at, segmentBytes);
+      if (next < segmentBytes) clock.defer(() => this.#fill(making, next));
+      else making.file.syncSoon((error) => this.#synced(making, error));
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  #synced(making: Making, error: Error | null): void {
+    if (making.cancelled) return;
+    const { disk, directory } = this.#options;
+    try {
+      if (error) throw error;
+      disk.rename(making.temporary, `${directory}/${segmentName(making.seq)}`);
+      // The new segment file joins the pool only after this directory sync. If the journal needs a
+      // segment sooner, it creates its own file with the same name, which safely replaces this one.
+      disk.syncDirectorySoon(directory, (directoryError) => this.#made(making, directoryError));
+    } catch (failure) {
+      this.#failed(failure);
+    }
+  }
+
+  #made(making: Making, error: Error | null): void {
+    if (making.cancelled) return;
+    if (error) {
+      this.#failed(error);
+      return;
+    }
+    const { seq, file, salt } = making;
+    this.#making = null;
+    this.#ready.push({ seq, bytes: this.#options.segmentBytes, salt, file });
+    this.#setLow(false);
+    this.refill();
+  }
+
+  #failed(cause: unknown): void {
+    const error = QuorliteError.from(cause, 'disk');
+    const { onFatal, clock } = this.#options;
+    try {
+      this.#cancel();
+    } catch (alsoFailed) {
+      onFatal(QuorliteError.from(alsoFailed, 'disk'));
+      return;
+    }
+    if (error.code !== 'disk-full' && !isOutOfFiles(error)) {
+      onFatal(error);
+      return;
+    }
+    this.#retry = clock.after(RETRY_MS, () => {
+      this.#retry = null;
+      this.refill();
+    });
+    if (error.code === 'disk-full') this.#setLow(true);
+  }
+
+  #cancel(): void {
+    const making = this.#making;
+    if (making === null) return;
+    this.#making = null;
+    making.cancelled = true;
+    making.file.close();
+    const { disk } = this.#options;
+    if (disk.exists(making.temporary)) disk.remove(making.temporary);
+  }
+
+  #setLow(low: boolean): void {
+    if (this.#low === low) return;
+    this.#low = low;
+    this.#options.onSpace(low);
+  }
+
+  #plan(seq: number, bytes: number, createdAt: number): SegmentPlan {
+    const { directory } = this.#options;
+    return { directory, seq, bytes, identity: this.#identity, createdAt };
+  }
+}

@@ -1,0 +1,69 @@
+import { randomBytes } from 'node:crypto';
+
+import type { PeerTls } from '../../base/net/tls-peers.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import { type Identity, type Preamble, PROTOCOL_VERSION, encodePreamble } from './handshake.ts';
+import type { PeerLimits } from './limits.ts';
+import type { Channel, Hello } from './transport.ts';
+import type { Tunnel } from './tunnel.ts';
+
+/** Settings and services shared by all peer connections of a node. */
+export interface PeerContext {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly limits: PeerLimits;
+  /** The secret shared by the nodes of a cluster; null if none is required. */
+  readonly secret: string | null;
+  /** The TLS layer; null if connections are not encrypted. */
+  readonly tls: PeerTls | null;
+  /** The protocol that wraps the frames (WebSocket or gRPC); null for plain TCP or TLS. */
+  readonly tunnel: Tunnel | null;
+  /** A random id that changes each time this node starts. */
+  readonly session: string;
+  /** Returns the current id, addresses and role that this node sends in a handshake. */
+  hello(): Hello;
+  /** Returns null to accept a peer, or the reason for rejecting it. */
+  admit(peer: Hello): string | null;
+}
+
+/** Returns the identity that this node sends in a handshake. */
+export function ownIdentity(context: PeerContext): Identity {
+  return { hello: context.hello(), session: context.session };
+}
+
+/**
+ * Creates the preamble that starts a connection. The nonce comes from node:crypto rather than
+ * `context.random`, because authentication requires it to be unpredictable.
+ */
+export function makePreamble(context: PeerContext, channel: Channel): Uint8Array {
+  return encodePreamble({
+    version: PROTOCOL_VERSION,
+    channel,
+    secret: context.secret !== null,
+    nonce: randomBytes(16),
+  });
+}
+
+/** Returns why the peer's preamble is incompatible with this node, or null if it is compatible. */
+export function preambleProblem(context: PeerContext, preamble: Preamble): string | null {
+  if (preamble.version !== PROTOCOL_VERSION) {
+    return `the peer uses protocol version ${preamble.version}, this node uses ${PROTOCOL_VERSION}`;
+  }
+  if (preamble.secret === (context.secret !== null)) return null;
+  return preamble.secret
+    ? 'the peer has a cluster secret and this node has none'
+    : 'the peer has no cluster secret and this node requires one';
+}
+
+/** Returns why a peer with this identity must be rejected, or null to accept it. */
+export function identityProblem(context: PeerContext, { hello, session }: Identity): string | null {
+  const own = context.hello();
+  if (hello.incarnation === own.incarnation && session !== context.session) {
+    return `another process is using the data directory of ${own.id}, or a copy of that directory`;
+  }
+  if (hello.id === own.id) return `both nodes have the id ${own.id}`;
+  return context.admit(hello);
+}

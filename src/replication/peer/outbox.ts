@@ -1,0 +1,89 @@
+import type { Writable } from 'node:stream';
+
+import { ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
+
+/** A buffer that has grown beyond this size is released after a flush instead of reused. */
+const KEPT_BYTES_MAX = 2 * 1024 * 1024;
+const FIRST_BYTES = 64 * 1024;
+/**
+ * Maximum size of one socket write. Node counts a write as pending until all of it is sent, so a
+ * very large write would make the queue look fuller than it is.
+ */
+const WRITE_BYTES_MAX = 1024 * 1024;
+
+/**
+ * The send queue of one socket. Frames accumulate in one buffer, and `flush` writes them together.
+ * Normally the bytes reach the kernel before `flush` returns. If the kernel's socket buffer is
+ * full, the remaining frames stay queued until it has room again.
+ */
+export class Outbox {
+  readonly #socket: Writable;
+  readonly #bytesMax: number;
+  #writer = new ByteWriter(FIRST_BYTES);
+  #capacity = FIRST_BYTES;
+  /** Bytes that `flush` has taken from `#writer` but has not yet written to the socket. */
+  #rest: Uint8Array = NO_BYTES;
+  #writes = 0;
+  #written = 0;
+  /** The sequence number of the write that is blocked by a full socket buffer; 0 if none is. */
+  #unfinished = 0;
+
+  constructor(socket: Writable, bytesMax: number) {
+    this.#socket = socket;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Bytes not yet passed to the kernel. A partially completed write counts in full. */
+  get pendingBytes(): number {
+    return this.#writer.length + this.#rest.length + this.#socket.writableLength;
+  }
+
+  /**
+   * Returns the writer for a frame of up to `bytes`, or null if the queue is too full. An empty
+   * queue accepts a frame of any size.
+   */
+  reserve(bytes: number): ByteWriter | null {
+    const pending = this.pendingBytes;
+    if (pending > 0 && pending + bytes > this.#bytesMax) return null;
+    if (this.#writer.length === 0 && bytes > this.#capacity) this.#renew(bytes);
+    return this.#writer;
+  }
+
+  /** Writes queued bytes to the socket until the kernel's buffer is full. */
+  flush(): void {
+    if (this.#unfinished > 0 || this.#socket.destroyed) return;
+    while (this.#rest.length > 0 || this.#writer.length > 0) {
+      const fresh = this.#rest.length === 0;
+      if (fresh) this.#rest = this.#writer.view();
+      const slice = this.#rest.subarray(0, WRITE_BYTES_MAX);
+      this.#rest = this.#rest.subarray(slice.length);
+      this.#writes++;
+      this.#socket.write(slice, this.#onWritten);
+      const taken = this.#socket.writableLength === 0;
+      if (!taken) this.#unfinished = this.#writes;
+      // The writer's buffer can be reused only if the kernel has taken all of its bytes.
+      if (fresh && (!taken || this.#rest.length > 0)) this.#renew(FIRST_BYTES);
+      else if (fresh) this.#reuse();
+      if (!taken) return;
+    }
+  }
+
+  // Resumes flushing when the blocked write completes. Write callbacks arrive in order.
+  readonly #onWritten = (): void => {
+    this.#written++;
+    if (this.#unfinished === 0 || this.#written < this.#unfinished) return;
+    this.#unfinished = 0;
+    this.flush();
+  };
+
+  #reuse(): void {
+    this.#capacity = Math.max(this.#capacity, this.#writer.length);
+    if (this.#capacity > KEPT_BYTES_MAX) this.#renew(FIRST_BYTES);
+    else this.#writer.reset();
+  }
+
+  #renew(bytes: number): void {
+    this.#capacity = bytes;
+    this.#writer = new ByteWriter(bytes);
+  }
+}

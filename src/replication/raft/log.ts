@@ -1,0 +1,201 @@
+import { assert, must } from '../../base/pure/assert.ts';
+import { lastWhere } from '../../base/pure/search.ts';
+import { EntryData } from './entry-data.ts';
+import type { Entry, EntryKind, Index, Position, Term } from './entry.ts';
+
+/** Approximate size of an entry excluding its data, in memory and on the wire. */
+const ENTRY_OVERHEAD_BYTES = 24;
+
+const KINDS: readonly EntryKind[] = ['normal', 'config', 'noop'];
+
+/** Returns the size of an entry, including overhead, as used for byte limits. */
+export function entryBytes(entry: Entry): number {
+  return entry.data.length + ENTRY_OVERHEAD_BYTES;
+}
+
+/**
+ * The in-memory log: the entries since the last compaction.
+ *
+ * Invariants: indices are consecutive from `start.index + 1`; terms never decrease; the state
+ * machine has durably applied all entries up to `start`. Ranges are written (after, through].
+ */
+export class Log {
+  #start: Position;
+  #data = new EntryData();
+  /** The byte position at which each entry's data ends, in log order. */
+  readonly #ends: number[] = [];
+  /** The term of each entry, in log order. */
+  readonly #terms: Term[] = [];
+  /** The kind of each entry as an index into `KINDS`, in log order. */
+  readonly #kinds: number[] = [];
+  /** Where the first entry begins in `#data`, which holds the bytes of all entries. */
+  #dataStart = 0;
+  /**
+   * The last result of `entries()`. It is cached because the disk write and the appends to all
+   * followers usually need the same range.
+   */
+  #memo: { after: Index; through: Index; entries: readonly Entry[] } | null = null;
+
+  constructor(start: Position, entries: readonly Entry[]) {
+    this.#start = start;
+    this.append(entries, 0);
+  }
+
+  /** The position of the last compacted entry, just before the first entry in the log. */
+  get start(): Position {
+    return this.#start;
+  }
+
+  /** Index of the first entry in the log. If the log is empty, the index of the next entry. */
+  get first(): Index {
+    return this.#start.index + 1;
+  }
+
+  get last(): Index {
+    return this.#start.index + this.#terms.length;
+  }
+
+  get lastPosition(): Position {
+    const term = this.#terms.at(-1);
+    return term === undefined ? this.#start : { index: this.last, term };
+  }
+
+  /** Returns the term at `index`, or null if it is outside `start.index` to `last`. */
+  term(index: Index): Term | null {
+    if (index === this.#start.index) return this.#start.term;
+    return this.#terms[index - this.first] ?? null;
+  }
+
+  /** Whether the log's entry at `position.index` has the term `position.term`. */
+  matches(position: Position): boolean {
+    return this.term(position.index) === position.term;
+  }
+
+  /**
+   * Returns the entries in (after, through], which must all be in the log. The returned array is
+   * shared with other callers and must not be modified.
+   */
+  entries(after: Index, through: Index): readonly Entry[] {
+    assert(
+      after >= this.#start.index && through <= this.last && after <= through,
+      () =>
+        `Entries (${after}, ${through}] are outside the log (${this.#start.index}, ${this.last}]`,
+    );
+    const memo = this.#memo;
+    if (memo !== null && memo.after === after && memo.through === through) return memo.entries;
+    const entries: Entry[] = [];
+    let start = this.#dataEnd(after);
+    for (let index = after + 1; index <= through; index++) {
+      const at = index - this.first;
+      const end = this.#dataEnd(index);
+      const term = must(this.#terms[at], () => `No entry at ${index}`);
+      const kind = must(KINDS[this.#kinds[at] ?? -1], () => `Entry ${index} has no valid kind`);
+      entries.push({ index, term, kind, data: this.#data.view(start, end) });
+      start = end;
+    }
+    this.#memo = { after, through, entries };
+    return entries;
+  }
+
+  /** Returns the total size in bytes of the entries in (after, through]. */
+  bytes(after: Index, through: Index): number {
+    return this.#end(through) - this.#end(after);
+  }
+
+  /**
+   * Returns the highest index such that the entries in (after, index] fit in `bytesMax`. The first
+   * entry is included even if it alone is too large.
+   */
+  throughWithin(after: Index, bytesMax: number): Index {
+    const limit = this.#end(after) + bytesMax;
+    if (this.#end(this.last) <= limit) return this.last;
+    return lastWhere(after + 1, this.last, (index) => this.#end(index) <= limit);
+  }
+
+  /** Appends `entries.slice(from)`. The first of them must directly follow the log's last entry. */
+  append(entries: readonly Entry[], from: number): void {
+    let previous: Position = this.lastPosition;
+    let end = this.#dataEnd(this.last);
+    for (let at = from; at < entries.length; at++) {
+      const entry = must(entries[at], () => `No entry at ${at}`);
+      const { index, term } = previous;
+      assert(
+        entry.index === index + 1 && entry.term >= term,
+        () => `Entry ${entry.index} of term ${entry.term} cannot follow ${index} of term ${term}`,
+      );
+      end += entry.data.length;
+      this.#data.append(entry.data);
+      this.#ends.push(end);
+      this.#terms.push(entry.term);
+      this.#kinds.push(KINDS.indexOf(entry.kind));
+      previous = entry;
+    }
+  }
+
+  /** Removes the entries at and after `index`. */
+  truncate(index: Index): void {
+    assert(
+      index >= this.first && index <= this.last,
+      () => `Cannot truncate at ${index}: the log is [${this.first}, ${this.last}]`,
+    );
+    this.#data.truncate(this.#dataEnd(index - 1));
+    this.#keep(0, index - this.first);
+  }
+
+  /** Removes the entries up to and including `index`. */
+  compact(index: Index): void {
+    const term = this.term(index);
+    assert(term !== null, () => `Cannot compact to ${index}: the log ends at ${this.last}`);
+    const dataStart = this.#dataEnd(index);
+    this.#data.compact(dataStart);
+    this.#keep(index - this.#start.index, this.#terms.length);
+    this.#dataStart = dataStart;
+    this.#start = { index, term };
+  }
+
+  /** Empties the log and restarts it after `start`, the position of an installed snapshot. */
+  reset(start: Position): void {
+    this.#start = start;
+    this.#data = new EntryData();
+    this.#keep(0, 0);
+    this.#dataStart = 0;
+  }
+
+  /**
+   * Returns the largest index from `floor` to `position.index` whose term is at most
+   * `position.term`, or `floor - 1` if there is none.
+   *
+   * This speeds up the search for the last entry that two logs share (etcd's findConflictByTerm).
+   * `position` is an entry in the other log. No entry before it in that log has a higher term, so
+   * local entries with a higher term cannot match and are skipped.
+   */
+  lastNotNewer(position: Position, floor: Index): Index {
+    const low = Math.max(floor, this.#start.index) - 1;
+    const high = Math.max(low, Math.min(position.index, this.last));
+    return lastWhere(low, high, (index) => {
+      return must(this.term(index), () => `No term at ${index}`) <= position.term;
+    });
+  }
+
+  /** Keeps only the entry metadata at array offsets [from, to). */
+  #keep(from: number, to: number): void {
+    for (const list of [this.#ends, this.#terms, this.#kinds]) {
+      list.length = to;
+      list.splice(0, from);
+    }
+    this.#memo = null;
+  }
+
+  /**
+   * Returns a running total of entry sizes up to `index`. The total has an arbitrary origin, so use
+   * it only to subtract one result from another.
+   */
+  #end(index: Index): number {
+    return this.#dataEnd(index) + index * ENTRY_OVERHEAD_BYTES;
+  }
+
+  #dataEnd(index: Index): number {
+    if (index <= this.#start.index) return this.#dataStart;
+    return must(this.#ends[index - this.first], () => `No entry at ${index}`);
+  }
+}

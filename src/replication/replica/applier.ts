@@ -1,0 +1,109 @@
+import { assert } from '../../base/pure/assert.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import type { Entry, Index } from '../raft/entry.ts';
+import type { Machine } from './machine.ts';
+
+/** Maximum time spent applying entries before yielding to the event loop. */
+const TURN_MS = 5;
+
+/**
+ * How many entries are applied between checks of the elapsed time. The number is low because even a
+ * small entry can take 10 ms.
+ */
+const RANGE_ENTRIES_MAX = 4;
+
+/** The replica operations that the applier uses. */
+export interface ApplierPort {
+  /** Returns the committed entries with an index above `after`, up to and including `through`. */
+  entries(after: Index, through: Index): readonly Entry[];
+  /** Index of the last entry of the log. */
+  last(): Index;
+  /** Called after these entries were applied. */
+  onApplied(entries: readonly Entry[], through: Index): void;
+  /** Called if entries cannot be applied because the state is damaged. */
+  onDamaged(): void;
+}
+
+/** Applies committed entries in order, yielding to the event loop during a long backlog. */
+export class Applier {
+  readonly #machine: Machine;
+  readonly #port: ApplierPort;
+  readonly #clock: Clock;
+  #applied: Index;
+  #target: Index;
+  #paused = false;
+  #deferred = false;
+
+  constructor(options: {
+    readonly machine: Machine;
+    readonly port: ApplierPort;
+    readonly clock: Clock;
+  }) {
+    this.#machine = options.machine;
+    this.#port = options.port;
+    this.#clock = options.clock;
+    this.#applied = options.machine.applied;
+    this.#target = this.#applied;
+  }
+
+  /** Index of the last applied entry. */
+  get applied(): Index {
+    return this.#applied;
+  }
+
+  /** Reports that entries up to index `through` are committed and durable, and can be applied. */
+  advance(through: Index): void {
+    this.#target = Math.max(this.#target, through);
+    if (!this.#deferred) this.#next();
+  }
+
+  /** Applies nothing until `resume`. */
+  pause(): void {
+    this.#paused = true;
+  }
+
+  /**
+   * Resumes applying entries after `pause`. `applied` is the state machine's current index, which
+   * may have changed if a snapshot was restored. If the log has become shorter, applying stops at
+   * its new end.
+   */
+  resume(applied: Index): void {
+    this.#paused = false;
+    this.#applied = applied;
+    this.#target = Math.max(Math.min(this.#target, this.#port.last()), applied);
+    this.#next();
+  }
+
+  #next(): void {
+    const until = this.#clock.now() + TURN_MS;
+    while (!this.#paused && this.#target > this.#applied) {
+      if (this.#clock.now() >= until) {
+        this.#deferred = true;
+        this.#clock.defer(() => {
+          this.#deferred = false;
+          this.#next();
+        });
+        return;
+      }
+      this.#applySome();
+    }
+  }
+
+  #applySome(): void {
+    const end = Math.min(this.#target, this.#applied + RANGE_ENTRIES_MAX);
+    const range = this.#port.entries(this.#applied, end);
+    const through = range.at(-1)?.index;
+    assert(
+      through !== undefined,
+      () => `Cannot apply entries ${this.#applied + 1} to ${this.#target}: they are not in the log`,
+    );
+    const normal = range.filter(({ kind }) => kind === 'normal');
+    if (!this.#machine.apply(normal, through)) {
+      this.#paused = true;
+      this.#port.onDamaged();
+      return;
+    }
+    this.#applied = through;
+    this.#port.onApplied(range, through);
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * Numbers that identify the type of a request or one-way message between nodes. They are listed
+ * together to prevent collisions, and are never reused. 6 and 32774 are also taken, by
+ * `src/replication/peer/calls.ts`.
+ */
+export const TOPIC = {
+  /** Sends a chunk of a snapshot. The response is the offset that the receiver needs next. */
+  snapshot: 2,
+  /** Requests a snapshot that includes at least the given log index. */
+  copy: 5,
+  /** Requests that the sender be added to the cluster. */
+  join: 10,
+  /** Requests the removal of a member. */
+  remove: 11,
+  /** Requests a leadership transfer. */
+  transfer: 12,
+  /** Asks a node to save an idle Raft group to disk, and to reply whether it can be suspended. */
+  settle: 14,
+  /** Asks a node to suspend an idle Raft group until the group is needed again. */
+  sleep: 15,
+  /** Requests the address at which a node serves gRPC. */
+  grpcAddress: 16,
+  /** Asks a node to load the latest settings of all databases, and to respond afterwards. */
+  reloadSettings: 17,
+  /** An empty request, used to measure the round-trip time. */
+  ping: 13,
+  /** Asks the leader to execute a command. */
+  propose: 20,
+  /** Asks the leader to serve a read. */
+  read: 21,
+  /** Requests the digest of a node's state at a given log index. */
+  digest: 22,
+  /**
+   * Asks the leader to append a marker entry to the log. Each node that applies the marker retains
+   * a view of its database at that point, so that the data of all nodes can be compared.
+   */
+  hold: 23,
+  /** Requests the rows that were changed after a given log index. */
+  changes: 24,
+  /** Asks the leader to close or reopen a database. Used when the database is being replaced. */
+  close: 25,
+  /** A one-way chain replication message that carries no log entries. */
+  chain: 30,
+  /** A one-way chain replication message with log entries. It uses the channel for bulk data. */
+  chainEntries: 32_798,
+  /**
+   * A one-way message with the status of a node's replication chains. It is sent to the
+   * coordinator, the node that decides the members of each chain.
+   */
+  chainReports: 31,
+} as const;

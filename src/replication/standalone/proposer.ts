@@ -1,0 +1,106 @@
+import { ByteReader, ByteWriter, fromHex, NO_BYTES } from '../../base/pure/bytes.ts';
+import { hexadecimal } from '../../base/pure/prng.ts';
+import type { OpenedNode } from '../host/open-node.ts';
+import type { Answer } from '../peer/calls.ts';
+import type { ProposalOutcome } from '../replica/outcome.ts';
+import type { Replica } from '../replica/replica.ts';
+import { TOPIC } from '../replica/topics.ts';
+import type { CommandMachine } from './command-machine.ts';
+import type { Request } from './formats.ts';
+import { timeOfKey } from './kept-results.ts';
+
+/**
+ * Maximum total size of the pending commands. They may all be batched into one log entry, which
+ * must fit in a 64 MiB network frame.
+ */
+const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+const OVERHEAD_BYTES = 512;
+
+/**
+ * How far an idempotency key's timestamp may be ahead of the leader's clock.
+ *
+ * Nodes eventually evict stored keys. To avoid running a command twice, they accept an unknown key
+ * only if its timestamp is later than those of all evicted keys. Without this limit, evicting one
+ * key dated far in the future would make the nodes reject every correctly dated key.
+ */
+const KEY_AHEAD_MS_MAX = 60_000;
+
+/** Submits commands to the leader, without retries. Errors have the form `code: message`. */
+export class Proposer {
+  readonly #node: OpenedNode;
+  readonly #replica: Replica;
+  readonly #machine: CommandMachine;
+  #waitingBytes = 0;
+
+  constructor(node: OpenedNode, replica: Replica, machine: CommandMachine) {
+    this.#node = node;
+    this.#replica = replica;
+    this.#machine = machine;
+    node.calls.handle(replica.group, TOPIC.propose, (_from, body, answer) => {
+      const reader = new ByteReader(body);
+      const timeoutMs = reader.varint();
+      const request = { key: reader.text(), command: reader.blob() };
+      if (reader.failed) answer('invalid-request: malformed proposal', NO_BYTES);
+      else this.#append(request, timeoutMs, answer);
+    });
+  }
+
+  propose(request: Request, timeoutMs: number, answer: Answer): void {
+    const { group, isLeader, leadership } = this.#replica;
+    if (isLeader || leadership.leader === null) {
+      this.#append(request, timeoutMs, answer);
+      return;
+    }
+    const body = new ByteWriter().varint(timeoutMs).text(request.key).blob(request.command).view();
+    const question = { group, topic: TOPIC.propose, body, timeoutMs };
+    this.#node.calls.call(leadership.leader, question, (result) => {
+      if (result.ok) answer(null, new Uint8Array(result.body));
+      else if (result.code === 'refused') answer(result.message, NO_BYTES);
+      else if (result.code === 'not-connected') answer(`no-leader: ${result.message}`, NO_BYTES);
+      else if (result.code === 'overloaded') answer(`overloaded: ${result.message}`, NO_BYTES);
+      else answer(`unknown-outcome: the leader did not answer (${result.message})`, NO_BYTES);
+    });
+  }
+
+  #append(request: Request, timeoutMs: number, answer: Answer): void {
+    const { clock, random } = this.#node;
+    const timeMs = Math.floor(clock.calendar());
+    if (request.key !== '' && !(timeOfKey(request.key) <= timeMs + KEY_AHEAD_MS_MAX)) {
+      answer('invalid-request: the idempotency key is malformed or dated in the future', NO_BYTES);
+      return;
+    }
+    const bytes = OVERHEAD_BYTES + request.command.length;
+    if (this.#waitingBytes + bytes > WAITING_BYTES_MAX) {
+      answer('overloaded: too many commands are waiting to be committed', NO_BYTES);
+      return;
+    }
+    this.#waitingBytes += bytes;
+    const stamped = { ...request, timeMs, seed: fromHex(hexadecimal(random, 32)) };
+    let position = 0;
+    this.#replica.propose({
+      deadline: clock.now() + timeoutMs,
+      run: () => {
+        position = this.#machine.stage(stamped);
+        return NO_BYTES;
+      },
+      done: (outcome) => {
+        this.#waitingBytes -= bytes;
+        const result =
+          outcome.kind === 'applied' && this.#machine.resultsAt(outcome.index)[position];
+        if (result instanceof Uint8Array) answer(null, result);
+        else answer(errorOf(outcome), NO_BYTES);
+      },
+    });
+  }
+}
+
+/** Returns the error text for a failed proposal. */
+function errorOf(outcome: ProposalOutcome): string {
+  if (outcome.kind === 'applied')
+    return 'forgotten: cannot tell whether the command already ran: its idempotency key expired';
+  if (outcome.kind === 'unknown') return `unknown-outcome: ${outcome.reason}`;
+  if (outcome.kind === 'superseded') return 'no-leader: the leader changed';
+  if (outcome.reason === 'disk-full') return "disk-full: the leader's disk is full";
+  if (outcome.reason === 'overloaded') return 'overloaded: too many log entries await commit';
+  return 'no-leader: there is no leader; check that a majority of the nodes is running';
+}

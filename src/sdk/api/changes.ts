@@ -1,0 +1,126 @@
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { isWorthRetry } from '../../base/pure/error-table.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Value } from '../../base/pure/value.ts';
+import type { HistoryPart } from '../../database/changes/history-files.ts';
+import {
+  type ChangedTransaction,
+  parsePosition,
+  TransactionReader,
+  wantsTables,
+} from '../../database/changes/transactions.ts';
+import type { Change, ChangedRow } from '../../sqlite/rows/reader.ts';
+import type { ChangedTable } from '../../sqlite/rows/table.ts';
+import type { ChangesQuestion, Port } from './port.ts';
+
+/** Options for subscribing to the changes of a database. */
+export interface ChangesOptions {
+  /** Resume after the transaction with this `id`. Default: report only new transactions. */
+  readonly since?: string | undefined;
+  /** Report changes to these tables only. Default: all tables. */
+  readonly tables?: readonly string[] | undefined;
+  /** Cancels the subscription. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A change that a transaction made to a row or to the schema. */
+export type RowChange =
+  | {
+      readonly op: 'insert' | 'update' | 'delete';
+      readonly table: string;
+      /** The old values by column name. Absent for an insert. */
+      readonly before?: Readonly<Record<string, Value>>;
+      /** The new values by column name. Absent for a delete. */
+      readonly after?: Readonly<Record<string, Value>>;
+    }
+  | { readonly op: 'schema'; readonly sql: string };
+
+/** The changes of a transaction, in order. */
+export interface TransactionChanges {
+  /**
+   * The transaction id. Pass it as the `since` option to resume after this transaction. A large
+   * transaction arrives in several parts, and `id` is null in all but the last.
+   */
+  readonly id: string | null;
+  readonly time: Date;
+  readonly changes: readonly RowChange[];
+}
+
+/** How long one long-poll request waits for a change. */
+const WAIT_MS = 5000;
+
+/** The subscription fails if no node responds for this long. */
+const RETRY_TIMEOUT_MS = 60_000;
+const RETRY_MS = 200;
+
+/**
+ * Yields the transactions that change a database, in order, until `signal` is aborted. A second
+ * signal, `closed`, reports that the database client was closed. After that, a failed request for
+ * changes throws instead of being retried.
+ */
+export async function* follow(
+  port: Pick<Port, 'changes'>,
+  { since, tables = [], signal }: ChangesOptions,
+  closed: AbortSignal | null = null,
+): AsyncGenerator<ChangedTransaction, void, undefined> {
+  const start = since === undefined ? { index: 0, count: 0 } : parsePosition(since);
+  if (start === null) {
+    const text = '"since" must be a transaction id, such as 812 or 812.1';
+    throw new QuorliteError('invalid-request', `Cannot read changes since ${since}: ${text}`);
+  }
+  const reader = new TransactionReader(start, wantsTables(tables));
+  let after = since === undefined ? null : start.index - 1;
+  for (;;) {
+    const part = await nextPart(port, { after, signal: signal ?? null }, closed);
+    if (part === null) return;
+    for (const record of part.records) yield* reader.read(record);
+    after = part.through;
+  }
+}
+
+/** Fetches the next changes, with retries. Returns null if aborted. @throws {QuorliteError} */
+async function nextPart(
+  port: Pick<Port, 'changes'>,
+  { after, signal }: Omit<ChangesQuestion, 'timeoutMs'>,
+  closed: AbortSignal | null,
+): Promise<HistoryPart | null> {
+  const deadline = performance.now() + RETRY_TIMEOUT_MS;
+  const isOver = (): boolean => signal?.aborted === true;
+  for (;;) {
+    if (isOver()) return null;
+    try {
+      return await port.changes({ after, timeoutMs: WAIT_MS, signal });
+    } catch (error) {
+      if (isOver()) return null;
+      const isTransient =
+        isWorthRetry(error, 'soon') || (error instanceof QuorliteError && error.code === 'timeout');
+      if (!isTransient || closed?.aborted === true || performance.now() > deadline) throw error;
+      await delay(RETRY_MS);
+    }
+  }
+}
+
+/** Converts a transaction to its public form, in which rows are objects. */
+export function changesOf({ id, timeMs, changes }: ChangedTransaction): TransactionChanges {
+  return { id, time: new Date(timeMs), changes: changes.map(rowChangeOf) };
+}
+
+function rowChangeOf(change: Change): RowChange {
+  if (change.kind === 'schema') return { op: 'schema', sql: change.sql };
+  const { kind: op, table, before, after } = change;
+  return {
+    op,
+    table: table.name,
+    ...(before === null ? {} : { before: objectOf(table, before) }),
+    ...(after === null ? {} : { after: objectOf(table, after) }),
+  };
+}
+
+function objectOf({ columns }: ChangedTable, { values }: ChangedRow): Record<string, Value> {
+  return Object.fromEntries(
+    columns.flatMap(({ name, isGenerated }, at) =>
+      isGenerated ? [] : [[name, values[at] ?? null]],
+    ),
+  );
+}

@@ -1,0 +1,112 @@
+import { createReadStream } from 'node:fs';
+
+import type { ChainView } from '../../base/pure/chain-policy.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+
+/** A database of the cluster. */
+export interface DatabaseInfo {
+  readonly name: string;
+  /** The id changes when the database is renamed or its content is replaced. */
+  readonly id: number;
+  readonly settings: DatabaseSettings;
+  /** The nodes of the chain, if the database uses chain replication. */
+  readonly chain?: ChainView;
+}
+
+/** Where a SQLite file comes from: its path, or its bytes. */
+export type DatabaseSource = string | AsyncIterable<Uint8Array>;
+
+/**
+ * Manages the databases of the cluster. The database `main` always exists. A database name consists
+ * of 1 to 64 letters, digits, `_`, `-` or `.`.
+ */
+export interface Databases {
+  /**
+   * Returns all databases, sorted by name.
+   *
+   * @example
+   * const names = (await db.databases.list()).map(({ name }) => name);
+   */
+  list(): Promise<readonly DatabaseInfo[]>;
+
+  /**
+   * Creates an empty database.
+   *
+   * @throws {QuorliteError} `name-taken`, or `invalid-request` when the name cannot be used
+   *
+   * @example
+   * await db.databases.create('library');
+   * await db.database('library').execute`CREATE TABLE book (title TEXT)`;
+   * await db.databases.create('prices', { protocol: 'chain' });
+   */
+  create(name: string, settings?: Partial<DatabaseSettings>): Promise<void>;
+
+  /**
+   * Changes settings of a database on every node, effective from the next request. A node that
+   * does not respond within 5 s gets them later. Changing `protocol` copies the database, as
+   * `rename` does.
+   *
+   * @throws {QuorliteError} `unknown-database`, or `invalid-request` if a setting is invalid
+   *
+   * @example
+   * await db.databases.create('small');
+   * await db.databases.configure('small', { maxBytes: 1_000_000 });
+   */
+  configure(name: string, change: Partial<DatabaseSettings>): Promise<void>;
+
+  /**
+   * Renames a database. Later requests that use the old name are rejected. Renaming copies all
+   * data, so it can take a long time for a large database.
+   *
+   * @throws {QuorliteError} `unknown-database`, `name-taken`, and others
+   *
+   * @example
+   * await db.databases.rename('shop', 'shop-2026');
+   */
+  rename(name: string, to: string): Promise<void>;
+
+  /**
+   * Creates an independent copy of a database. Later writes to one do not affect the other.
+   *
+   * @throws {QuorliteError} `unknown-database`, `name-taken`, and others
+   *
+   * @example
+   * await db.databases.fork('main', 'experiment');
+   * await db.database('experiment').execute`DELETE FROM city`;
+   */
+  fork(name: string, to: string): Promise<void>;
+
+  /**
+   * Replaces or creates a database from a SQLite file. Requests see the old content until the whole
+   * file has been received and verified.
+   *
+   * @throws {QuorliteError} `invalid-request` if the file is corrupt or not a SQLite database;
+   *   `disk` if it cannot be read
+   *
+   * @example
+   * await db.backup(`${folder}/monday.db`);
+   * await db.databases.load('monday', `${folder}/monday.db`);
+   */
+  load(name: string, source: DatabaseSource): Promise<void>;
+
+  /**
+   * Deletes a database and all of its data.
+   *
+   * @throws {QuorliteError} `unknown-database`, and others
+   *
+   * @example
+   * await db.databases.drop('shop');
+   */
+  drop(name: string): Promise<void>;
+}
+
+/** Reads `source` in chunks. @throws {QuorliteError} `disk` if reading fails */
+export async function* piecesOf(source: DatabaseSource): AsyncGenerator<Uint8Array> {
+  try {
+    yield* typeof source === 'string' ? createReadStream(source) : source;
+  } catch (cause) {
+    const text = `Cannot read the data to load: ${messageOf(cause)}`;
+    throw new QuorliteError('disk', text, { cause });
+  }
+}

@@ -1,0 +1,63 @@
+import { randomUUID } from 'node:crypto';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { RequestKey } from '../../sqlite/request/request-key.ts';
+
+/** A client session: its random id, and its requests that may still be retried. */
+interface Session {
+  readonly client: string;
+  /** A log index that was already committed when the session began. */
+  readonly since: number;
+  /** The sequence number of the next request. */
+  next: number;
+  /** Sequence numbers of the pending requests, in ascending order. */
+  readonly open: Set<number>;
+}
+
+/**
+ * Assigns idempotency keys to a client's requests, so that a retried request is executed only once.
+ * Nodes keep each response until the client confirms that it has received it.
+ */
+export class IdempotencyKeys {
+  readonly #newestIndex: () => Promise<number>;
+  #session = newSession(0);
+
+  /** `newestIndex` returns the index of a recently committed log entry. */
+  constructor(newestIndex: () => Promise<number>) {
+    this.#newestIndex = newestIndex;
+  }
+
+  /**
+   * Calls `send` with a new idempotency key. If the cluster reports that this client's session has
+   * expired, starts a new session and calls `send` again.
+   */
+  async send<T>(send: (key: RequestKey) => Promise<T>): Promise<T> {
+    for (;;) {
+      const session = this.#session;
+      const { client, since, open } = session;
+      const number = session.next++;
+      open.add(number);
+      const [received = number] = open;
+      try {
+        return await send({ client, number, received, since, digest: '' });
+      } catch (error) {
+        if (!(error instanceof QuorliteError && error.code === 'forgotten')) throw error;
+        // The session has expired and the request did not run, so retry it in a new session. Nodes
+        // judge the age of a session by the log index at which it began. Fetch a recent index, so
+        // that they do not treat the new session as expired too.
+        const index = await this.#newestIndex();
+        if (session === this.#session) this.#session = newSession(index);
+      } finally {
+        open.delete(number);
+      }
+    }
+  }
+}
+
+/**
+ * Creates a session. Its id is kept short (60 random bits) because every write stores it in the
+ * replicated log.
+ */
+function newSession(since: number): Session {
+  return { client: randomUUID().slice(0, 18), since, next: 0, open: new Set() };
+}

@@ -1,0 +1,23 @@
+/** The public exports of the API layer. */
+
+export type { BackupOptions } from './backup.ts';
+export type { ChangesOptions, RowChange, TransactionChanges } from './changes.ts';
+export type { Cluster, ClusterMember } from './cluster.ts';
+export type { DatabaseInfo, Databases, DatabaseSource } from './databases.ts';
+export type { Permission } from '../../cluster/users/permission.ts';
+export type { DatabaseGrant } from '../../cluster/users/user.ts';
+export type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+export type { LiveOptions } from './live.ts';
+export type { LiveChange, LiveRow } from '../../database/changes/live.ts';
+export type { CallOptions, Integers, ReadOptions } from './options.ts';
+export type { ReadLevel } from '../../base/pure/read-level.ts';
+export { Queries } from './queries.ts';
+export { type BatchStatement, Quorlite } from './quorlite.ts';
+export type { AnyRow, Result } from './result.ts';
+export type { SavedBackup } from './save-backup.ts';
+export { Sql, sql, type TemplateValue } from './sql.ts';
+export { StatementError } from './statement-error.ts';
+export type { Transaction, TransactionCallback, TransactionOptions } from './transaction.ts';
+export type { DatabaseRights, UserFields, UserInfo, Users } from './users.ts';
+export type { Bindings, Parameter } from './value.ts';
+export type { Value } from '../../base/pure/value.ts';

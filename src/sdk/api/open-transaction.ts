@@ -1,0 +1,147 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Statement } from '../../sqlite/request/command.ts';
+import { splitScript } from '../../sqlite/text/splitter.ts';
+import { type Defaults, sqlRequestOf, type QueryOptions } from './options.ts';
+import type { SqlResponse, Port, SqlRequest } from './port.ts';
+import { doneOf } from './result.ts';
+import { Sql } from './sql.ts';
+
+/** Begins a write transaction. */
+export const BEGIN: Statement = new Sql('BEGIN IMMEDIATE');
+/** Commits a transaction. */
+export const COMMIT: Statement = new Sql('COMMIT');
+
+/** Errors that reject a request before it runs, and so leave the transaction unchanged. */
+const REJECTED_BEFORE_RUNNING: ReadonlySet<string> = new Set(['invalid-request', 'too-large']);
+
+/** Errors after which a COMMIT in the request may have succeeded. */
+const MAY_HAVE_RUN: ReadonlySet<string> = new Set(['unknown-outcome', 'already-done']);
+
+/**
+ * The client's side of a transaction that spans several requests. The first request begins the
+ * transaction. Requests run one at a time, because each must carry the transaction token that the
+ * previous response returned.
+ */
+export class OpenTransaction {
+  /** The error that aborted the transaction, or null. An aborted transaction is safe to retry. */
+  lost: QuorliteError | null = null;
+  readonly isReadOnly: boolean;
+  readonly #port: Port;
+  readonly #defaults: Defaults;
+  #state: 'new' | 'open' | 'ended' = 'new';
+  #token: string | null = null;
+  /** The error of a request that may have committed the transaction, or null. */
+  #commitError: QuorliteError | null = null;
+  /** Resolves when the latest request has settled. Never rejects. */
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(port: Port, defaults: Defaults, isReadOnly: boolean) {
+    this.#port = port;
+    this.#defaults = defaults;
+    this.isReadOnly = isReadOnly;
+  }
+
+  /** Whether the transaction has ended and accepts no more statements. */
+  get hasEnded(): boolean {
+    return this.#state === 'ended';
+  }
+
+  /**
+   * Runs statements once earlier requests have finished, stopping at the first failure.
+   *
+   * @throws {StatementError} for the failed statement; this method does not roll back
+   * @throws {QuorliteError} `transaction-ended`
+   */
+  ask(statements: readonly Statement[], options: QueryOptions): Promise<SqlResponse> {
+    const answer = this.#last.then(() => this.#run(statements, options));
+    this.#last = answer.catch(() => {});
+    return answer;
+  }
+
+  /** Resolves when all pending requests have finished. */
+  async idle(): Promise<void> {
+    await this.#last;
+  }
+
+  /**
+   * Waits for pending statements, then commits.
+   *
+   * @throws {QuorliteError} `transaction-ended` if the transaction was rolled back, or
+   *   `unknown-outcome` if it may have committed
+   */
+  async commit(): Promise<void> {
+    await this.#last;
+    if (this.lost !== null) throw this.lost;
+    if (this.#commitError !== null) throw this.#commitError;
+    // There is no token if the transaction never began or a statement has already ended it.
+    if (this.#token === null || this.isReadOnly) this.abandon();
+    else doneOf((await this.#send(this.#question([COMMIT], {}, false))).outcomes);
+  }
+
+  /** Rolls the transaction back without waiting for the result. */
+  abandon(): void {
+    if (this.#token !== null) this.#port.abandon(this.#token);
+    this.#token = null;
+    this.#state = 'ended';
+  }
+
+  async #run(statements: readonly Statement[], options: QueryOptions): Promise<SqlResponse> {
+    if (this.lost !== null) throw this.lost;
+    if (this.#state === 'ended') {
+      const text = 'Cannot run the statement: an earlier statement has ended the transaction';
+      throw new QuorliteError('transaction-ended', text);
+    }
+    const begins = this.#state === 'new' && !this.isReadOnly;
+    const steps = untilError(begins ? [BEGIN, ...statements] : statements);
+    const answer = await this.#send(this.#question(steps, options, true));
+    return { ...answer, outcomes: doneOf(answer.outcomes, begins ? 1 : 0) };
+  }
+
+  #question(
+    statements: readonly Statement[],
+    options: QueryOptions,
+    mayStayOpen: boolean,
+  ): SqlRequest {
+    const question = sqlRequestOf(statements, options, this.#defaults);
+    // Ignore the caller's abort signal. The response to this request carries the transaction token,
+    // which the next request needs.
+    return { ...question, signal: null, transaction: this.#token, mayStayOpen };
+  }
+
+  async #send(question: SqlRequest): Promise<SqlResponse> {
+    try {
+      const answer = await (this.isReadOnly
+        ? this.#port.query(question)
+        : this.#port.execute(question));
+      this.#token = answer.transaction;
+      this.#state = answer.transaction === null ? 'ended' : 'open';
+      return answer;
+    } catch (cause) {
+      const error = QuorliteError.from(cause, 'transaction-ended');
+      if (REJECTED_BEFORE_RUNNING.has(error.code)) throw error;
+      this.abandon();
+      if (MAY_HAVE_RUN.has(error.code) && question.statements.some(hasCommit)) {
+        this.#commitError = error;
+        throw error;
+      }
+      this.lost = ended(error.message, error);
+      throw this.lost;
+    }
+  }
+}
+
+/** Adds conditions so that each statement runs only if the previous one succeeded. */
+export function untilError(statements: readonly Statement[]): readonly Statement[] {
+  return statements.map((statement, at) =>
+    at === 0 ? statement : { ...statement, condition: { kind: 'ok', step: at - 1 } },
+  );
+}
+
+function hasCommit({ sql }: Statement): boolean {
+  return splitScript(sql).some(({ text }) => /^(?:commit|end)\b/i.test(text));
+}
+
+function ended(why: string, cause: QuorliteError): QuorliteError {
+  const text = `The transaction was rolled back: ${why}`;
+  return new QuorliteError('transaction-ended', text, { cause });
+}

@@ -1,0 +1,266 @@
+import { setMaxListeners } from 'node:events';
+import { existsSync } from 'node:fs';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import { type LiveChange, LiveQueries } from '../../database/changes/live.ts';
+import { type BackupOptions, backupOf } from './backup.ts';
+import { type ChangesOptions, changesOf, follow, type TransactionChanges } from './changes.ts';
+import type { Cluster } from './cluster.ts';
+import type { Databases } from './databases.ts';
+import { type LiveOptions, sourceOf } from './live.ts';
+import { type CallOptions, type Defaults, sqlRequestOf } from './options.ts';
+import type { SqlResponse, Port, SqlRequest } from './port.ts';
+import { parseQueryCall, type QueryArguments, Queries } from './queries.ts';
+import { type AnyRow, type Result, resultsOf, rowsOf } from './result.ts';
+import { saveBackup, type SavedBackup } from './save-backup.ts';
+import { Sql } from './sql.ts';
+import { StatementError } from './statement-error.ts';
+import {
+  runTransaction,
+  type TransactionCallback,
+  type TransactionOptions,
+} from './transaction.ts';
+import type { Users } from './users.ts';
+import type { Bindings } from './value.ts';
+
+/** A statement of a batch: SQL text, SQL text with parameters, or an `sql` tagged template. */
+export type BatchStatement = string | readonly [text: string, parameters: Bindings] | Sql;
+
+/** The default time limit for a streamed read: one hour. */
+const STREAM_TIMEOUT_MS = 3_600_000;
+
+/** The internal components of a `Quorlite` instance. */
+export interface Parts {
+  readonly port: Port;
+  readonly defaults: Defaults;
+}
+
+/** Returns the internals of `db`. They are used by adapters that wrap `db` in another API. */
+export let partsOf: (db: Quorlite) => Parts;
+
+/** A replicated SQLite database. */
+export class Quorlite extends Queries implements AsyncDisposable {
+  /** The nodes that store the database. */
+  readonly cluster: Cluster;
+  /** Creates, renames, copies, loads and drops the databases of the cluster. */
+  readonly databases: Databases;
+  /** Manages the users of the cluster and their permissions. */
+  readonly users: Users;
+  readonly #port: Port;
+  readonly #defaults: Defaults;
+  /** Null until the first live query starts. */
+  #live: LiveQueries<Bindings> | null = null;
+  readonly #closing = new AbortController();
+  /** Aborted by `close`. An instance created by `db.database()` shares this signal with `db`. */
+  #closed = this.#closing.signal;
+
+  static {
+    partsOf = (db) => ({ port: db.#port, defaults: db.#defaults });
+  }
+
+  /** For internal use. Applications get an instance from `open` or `connect`. */
+  constructor(port: Port, defaults: Defaults) {
+    super(async (how, given) => {
+      const { statement, options } = parseQueryCall(how, given);
+      const answer = await ask(port, how, sqlRequestOf([statement], options, defaults));
+      return resultsOf(answer)[0] as Result;
+    });
+    this.#port = port;
+    this.#defaults = defaults;
+    this.cluster = port.cluster;
+    this.databases = port.databases;
+    this.users = port.users;
+  }
+
+  /**
+   * Returns a handle to another database of the cluster, with the same options. The new handle
+   * works until the original handle is closed. Closing the new handle does nothing. If the database
+   * does not exist, the error is reported when the handle is first used.
+   *
+   * @example
+   * const shop = db.database('shop');
+   * await shop.execute`CREATE TABLE article (name TEXT)`;
+   */
+  database(name: string): Quorlite {
+    const handle = new Quorlite(this.#port.database(name), this.#defaults);
+    handle.#closed = this.#closed;
+    return handle;
+  }
+
+  /**
+   * The highest log index seen in any response. Pass it as `atLeastIndex` to read your own writes
+   * on any node.
+   *
+   * @example
+   * await db.transaction(async (tx) => tx.execute`DELETE FROM city WHERE name = 'Atlantis'`);
+   * await other.query('SELECT name FROM city', [], { level: 'none', atLeastIndex: db.index });
+   */
+  get index(): number {
+    return this.#port.index;
+  }
+
+  /**
+   * Runs several statements atomically. They are sent and replicated together as one write.
+   *
+   * @throws {StatementError} for the first statement that failed
+   *
+   * @example
+   * await db.batch([
+   *   'CREATE TABLE IF NOT EXISTS visit (city INTEGER, day TEXT)',
+   *   ['INSERT INTO visit VALUES (?, ?)', [1, '2026-12-17']],
+   *   sql`DELETE FROM visit WHERE day < ${'2020-01-01'}`,
+   * ]);
+   */
+  async batch(
+    statements: readonly BatchStatement[],
+    options: CallOptions = {},
+  ): Promise<readonly Result[]> {
+    const question = sqlRequestOf(statements.map(toSql), options, this.#defaults);
+    const answer = await ask(this.#port, 'execute', { ...question, isAtomic: true });
+    return resultsOf(answer);
+  }
+
+  /**
+   * Yields the rows of a query, keeping only a few in memory however large the result is. All rows
+   * come from one snapshot of the database. The read levels `weak` and `strong` would require the
+   * leader to run the query, so they are replaced by `linearizable`, which any node can serve.
+   *
+   * @throws {StatementError} if the statement fails, before or after the first row
+   *
+   * @example
+   * let largest = 0;
+   * for await (const city of db.stream<{ population: number }>`SELECT population FROM city`) {
+   *   largest = Math.max(largest, city.population);
+   * }
+   */
+  async *stream<Row = AnyRow>(...given: QueryArguments): AsyncGenerator<Row, void, undefined> {
+    const { statement, options } = parseQueryCall('query', given);
+    const question = sqlRequestOf([statement], options, {
+      ...this.#defaults,
+      timeoutMs: STREAM_TIMEOUT_MS,
+    });
+    for await (const outcome of this.#port.stream(question)) {
+      if (outcome.kind === 'error') throw new StatementError(outcome.message, outcome.code, 0);
+      for (const row of rowsOf(outcome)) yield row as Row;
+    }
+  }
+
+  /**
+   * Runs `run` in a transaction: commits when it resolves, and rolls back when it rejects. The
+   * transaction blocks other writes, so avoid slow work in `run`.
+   *
+   * @throws whatever `run` throws, or {QuorliteError} `transaction-ended` if the transaction was
+   *   aborted, or `unknown-outcome` if it is unknown whether the commit succeeded
+   *
+   * @example
+   * await db.transaction(async (tx) => {
+   *   const city = await tx.get<{ id: number }>`SELECT id FROM city WHERE name = ${'Oslo'}`;
+   *   await tx.execute`UPDATE city SET population = population + 1 WHERE id = ${city?.id ?? 0}`;
+   * });
+   */
+  transaction<T>(run: TransactionCallback<T>, options: TransactionOptions = {}): Promise<T> {
+    return runTransaction(run, options, partsOf(this));
+  }
+
+  /**
+   * Writes a consistent snapshot to a new SQLite file, or to a SQL dump if `options.format` is
+   * `sql`. The backup does not block other requests and uses little memory at any database size.
+   *
+   * @throws {QuorliteError} `disk` if the file already exists or cannot be written; no partial file
+   *   remains
+   *
+   * @example
+   * const { index, bytes } = await db.backup(`${folder}/monday.db`);
+   * console.log(`${bytes} bytes as of entry ${index}`);
+   */
+  async backup(file: string, options: BackupOptions = {}): Promise<SavedBackup> {
+    if (existsSync(file))
+      throw new QuorliteError('disk', `Cannot write the backup: ${file} already exists`);
+    return saveBackup(this.#port, backupOf(options, this.#defaults.timeoutMs), file);
+  }
+
+  /**
+   * Yields row changes, one transaction at a time. By default, only new transactions are reported.
+   * To resume after an earlier transaction, pass its `id` as `options.since`.
+   *
+   * Enable change capture first: `databases.configure('main', { changes: true })`. The stream
+   * survives the loss of a node and delivers each change once.
+   *
+   * @throws {QuorliteError} `not-kept` if change capture is off or the changes have expired, and
+   *   `stopping` if the database is closed
+   *
+   * @example
+   * for await (const { id, changes } of db.changes({ tables: ['city'], signal })) {
+   *   for (const change of changes) if (change.op === 'insert') console.log(change.after);
+   * }
+   */
+  async *changes(
+    options: ChangesOptions = {},
+  ): AsyncGenerator<TransactionChanges, void, undefined> {
+    for await (const transaction of follow(this.#port, options, this.#closed))
+      yield changesOf(transaction);
+  }
+
+  /**
+   * Calls `onChange` with the rows of a query, and then with rows that are added, changed or
+   * removed. The query runs again only when one of its tables changes. The `key` columns (default
+   * `id`) identify a row. Enable change capture first:
+   * `databases.configure('main', { changes: true })`.
+   *
+   * Resolves when `signal` is aborted or the database is closed.
+   *
+   * @throws {StatementError} if the first or any later run of the query fails
+   *
+   * @example
+   * await db.live('SELECT id, name FROM city', [], ({ added }) => console.log(added), { signal });
+   */
+  live(
+    sql: string,
+    parameters: Bindings,
+    onChange: (change: LiveChange) => void,
+    { signal, key = [] }: LiveOptions = {},
+  ): Promise<void> {
+    // Each live query adds a listener, so turn off Node's warning about too many listeners.
+    setMaxListeners(0, this.#closed);
+    this.#live ??= new LiveQueries(sourceOf(this.#port));
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const end = this.#live.add({ sql, parameters, key, onChange, onError: reject });
+    const stop = (): void => {
+      end();
+      resolve();
+    };
+    const signals = signal === undefined ? [this.#closed] : [this.#closed, signal];
+    if (signals.some(({ aborted }) => aborted)) stop();
+    for (const each of signals) each.addEventListener('abort', stop);
+    return promise.finally(() => {
+      for (const each of signals) each.removeEventListener('abort', stop);
+    });
+  }
+
+  /**
+   * Ends pending requests and releases all resources. `await using` calls this automatically.
+   *
+   * @example
+   * const db = await open({ directory: './data' });
+   * await db.close();
+   */
+  close(): Promise<void> {
+    this.#closing.abort();
+    return this.#port.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+function ask(port: Port, how: 'execute' | 'query', question: SqlRequest): Promise<SqlResponse> {
+  const { signal } = question;
+  return abortable(() => port[how](question), signal);
+}
+
+function toSql(statement: BatchStatement): Sql {
+  if (statement instanceof Sql) return statement;
+  return typeof statement === 'string' ? new Sql(statement) : new Sql(...statement);
+}

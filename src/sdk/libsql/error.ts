@@ -1,0 +1,34 @@
+import { libsqlCodeOf, QuorliteError } from '../../base/pure/errors.ts';
+import { StatementError } from '../api/statement-error.ts';
+
+/** An error compatible with `LibsqlError` of libSQL's clients. */
+export class LibsqlError extends Error {
+  override readonly name = 'LibsqlError';
+  /** A primary SQLite error code (`SQLITE_CONSTRAINT`) or a quorlite error code (`NO_LEADER`). */
+  readonly code: string;
+  /** SQLite's extended code, such as `SQLITE_CONSTRAINT_UNIQUE`. */
+  readonly extendedCode?: string;
+  /** Zero-based position of the failed statement in its batch. */
+  readonly statementIndex?: number;
+
+  /** `cause` is the quorlite error that this error wraps, if any. */
+  constructor(message: string, code: string, cause?: QuorliteError) {
+    super(`${code}: ${message}`, { cause });
+    this.code = code;
+    if (!(cause instanceof StatementError)) return;
+    this.statementIndex = cause.statement;
+    if (cause.sqliteCode !== null) this.extendedCode = cause.sqliteCode;
+  }
+}
+
+/** Calls `run` and converts quorlite errors to libSQL errors. @throws {LibsqlError} */
+export async function withLibsqlErrors<T>(run: () => Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (cause) {
+    if (!(cause instanceof QuorliteError)) throw cause;
+    const sqliteCode = cause instanceof StatementError ? cause.sqliteCode : null;
+    const [code] = /^SQLITE_[A-Z]+/.exec(sqliteCode ?? '') ?? [libsqlCodeOf(cause)];
+    throw new LibsqlError(cause.message, code, cause);
+  }
+}

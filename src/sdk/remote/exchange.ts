@@ -1,0 +1,208 @@
+import {
+  Agent as HttpAgent,
+  type ClientRequest,
+  type IncomingMessage,
+  request as httpRequest,
+} from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { pipeline } from 'node:stream/promises';
+
+import { loadTracer } from '../../base/system/tracer.ts';
+import type { TlsOptions } from './credentials.ts';
+
+/** A request body: JSON text, a byte stream that can be sent only once, or null for no body. */
+export type Body = string | AsyncIterable<Uint8Array> | null;
+
+/** Returns whether the body is a stream, which cannot be resent. */
+export function isStream(body: Body): body is AsyncIterable<Uint8Array> {
+  return body !== null && typeof body !== 'string';
+}
+
+/** One HTTP request to one node. */
+export interface ExchangeRequest {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  /** Path and query string. */
+  readonly target: string;
+  readonly body: Body;
+  /** Headers other than `Content-Type` and `Content-Length`. */
+  readonly headers: Readonly<Record<string, string>>;
+  /**
+   * Whether to return the body of a successful response as a stream. If so, `timeoutMs` applies
+   * only until the response headers arrive.
+   */
+  readonly streams: boolean;
+  /** Time limit for the whole request, including connecting. */
+  readonly timeoutMs: number;
+  readonly connectTimeoutMs: number;
+  readonly signal: AbortSignal | null;
+}
+
+/** An HTTP response with any status. */
+export interface Answer {
+  readonly kind: 'answered';
+  readonly status: number;
+  /** The response body. Empty if the body is returned in `stream` instead. */
+  readonly text: string;
+  /** The response body as raw bytes. Empty if the body is returned in `stream` instead. */
+  readonly bytes: Uint8Array;
+  /**
+   * The response body as a stream, which the caller must read or destroy. Null unless the request
+   * asked for a stream and succeeded.
+   */
+  readonly stream: IncomingMessage | null;
+  /** The API address of the node that executed the request. Empty if not reported. */
+  readonly servedBy: string;
+  /** Index of the newest log entry whose changes the response includes. 0 if not reported. */
+  readonly index: number;
+  /** The error code in the `X-QUORLITE-ERROR` header. Empty if the header is absent. */
+  readonly error: string;
+}
+
+/**
+ * The outcome of a request: a response, or one of two failures.
+ * - `unsent`: connecting failed, so the node cannot have received the request.
+ * - `lost`: no complete response arrived, so the node may have executed the request.
+ */
+export type ExchangeOutcome =
+  | Answer
+  | { readonly kind: 'unsent' | 'lost'; readonly reason: Error; readonly timedOut: boolean };
+
+/** Sends HTTP requests to nodes over a pool of keep-alive connections. */
+export class Connections {
+  readonly #http: HttpAgent;
+  readonly #https: HttpsAgent;
+
+  /** `socketsMax` is the maximum number of connections per node. */
+  constructor(socketsMax: number, { ca, cert, key, insecure = false }: TlsOptions) {
+    const options = { keepAlive: true, maxSockets: socketsMax, scheduling: 'lifo' } as const;
+    this.#http = new HttpAgent(options);
+    this.#https = new HttpsAgent({ ...options, ca, cert, key, rejectUnauthorized: !insecure });
+  }
+
+  /** Sends one request to the node at `url`; never rejects. */
+  exchange(url: URL, asked: ExchangeRequest): Promise<ExchangeOutcome> {
+    const { promise, resolve } = Promise.withResolvers<ExchangeOutcome>();
+    const { signal } = asked;
+    const request = this.#request(url, asked);
+    let connected = false;
+    let timedOut = false;
+    const giveUp = (): void => {
+      timedOut = true;
+      request.destroy(new Error('the request timed out'));
+    };
+    const timer = setTimeout(giveUp, asked.timeoutMs);
+    const abort = (): void => {
+      request.destroy(new Error('aborted'));
+    };
+    signal?.addEventListener('abort', abort, { once: true });
+    const settle = (outcome: ExchangeOutcome): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', abort);
+      resolve(outcome);
+      // The request is over. If its body is still being uploaded, stop the upload.
+      if (!request.writableEnded) request.destroy();
+    };
+    const fail = (reason: Error): void => {
+      settle({ kind: connected ? 'lost' : 'unsent', reason, timedOut });
+    };
+    request.on('socket', (socket) => {
+      connected = !socket.connecting;
+      // A reused socket is already connected. A `connect` listener on it would never fire, and
+      // every request would leave one more behind.
+      if (connected) {
+        sendBody(request, asked.body);
+        return;
+      }
+      const connecting = setTimeout(giveUp, asked.connectTimeoutMs);
+      socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
+        connected = true;
+        clearTimeout(connecting);
+        sendBody(request, asked.body);
+      });
+      socket.once('close', () => {
+        clearTimeout(connecting);
+      });
+    });
+    request.on('error', fail);
+    request.on('response', (response) => {
+      const { statusCode = 0 } = response;
+      if (asked.streams && statusCode === 200)
+        settle(answerOf(response, Buffer.alloc(0), response));
+      else collect(response, settle, fail);
+    });
+    return promise;
+  }
+
+  /** Closes every connection. */
+  close(): void {
+    this.#http.destroy();
+    this.#https.destroy();
+  }
+
+  #request(url: URL, { method, target, body, headers }: ExchangeRequest): ClientRequest {
+    const secure = url.protocol === 'https:';
+    const send = secure ? httpsRequest : httpRequest;
+    return send({
+      agent: secure ? this.#https : this.#http,
+      hostname: url.hostname.replace(/^\[(.*)\]$/, '$1'),
+      port: url.port === '' ? undefined : url.port,
+      path: url.pathname.replace(/\/$/, '') + target,
+      method,
+      headers: {
+        ...headers,
+        ...loadTracer()?.fields,
+        ...(body === null || isStream(body)
+          ? undefined
+          : { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(body) }),
+      },
+    });
+  }
+}
+
+/**
+ * Sends the request body. Call this only after the socket has connected. A stream can be read only
+ * once, and must remain unread for the next node if connecting fails.
+ */
+function sendBody(request: ClientRequest, body: Body): void {
+  if (!isStream(body)) {
+    request.end(body ?? undefined);
+    return;
+  }
+  pipeline(body, request).catch(() => {
+    // The request's `error` listener reports this error.
+  });
+}
+
+function collect(
+  response: IncomingMessage,
+  settle: (outcome: ExchangeOutcome) => void,
+  fail: (reason: Error) => void,
+): void {
+  const chunks: Buffer[] = [];
+  response.on('data', (chunk: Buffer) => chunks.push(chunk));
+  response.on('error', fail);
+  response.on('end', () => {
+    settle(answerOf(response, Buffer.concat(chunks), null));
+  });
+}
+
+function answerOf(
+  { statusCode = 0, headers }: IncomingMessage,
+  bytes: Buffer,
+  stream: IncomingMessage | null,
+): Answer {
+  const header = (name: string): string => {
+    const value = headers[name];
+    return typeof value === 'string' ? value : '';
+  };
+  return {
+    kind: 'answered',
+    status: statusCode,
+    text: bytes.toString('utf8'),
+    bytes,
+    stream,
+    servedBy: header('x-rqlite-served-by'),
+    index: Number(header('x-quorlite-index')),
+    error: header('x-quorlite-error'),
+  };
+}

@@ -1,0 +1,174 @@
+import { clientUrl } from '../../base/pure/address.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Database } from '../../database/requests/database.ts';
+import { parseRemove, parseStepdown } from '../http/body-json.ts';
+import { type Admitted, bodyOf, type Handler, type Route } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+import { isReachable, locationOn } from '../rqlite/data-routes.ts';
+import { nodeDocument, nodesJson } from '../rqlite/nodes.ts';
+import { statusDocument, subDocument, type StatusSources } from '../rqlite/status.ts';
+
+/** The server state that `/status` reports. */
+export type ServerStatus = Pick<
+  StatusSources,
+  | 'version'
+  | 'address'
+  | 'tls'
+  | 'asksUsers'
+  | 'sections'
+  | 'startedAt'
+  | 'connections'
+  | 'inFlight'
+  | 'queues'
+>;
+
+/** Dependencies of the cluster routes. */
+export interface ClusterRoutesOptions {
+  readonly answers: Answers;
+  readonly logger: Logger;
+  readonly server: () => ServerStatus;
+}
+
+/**
+ * With this timeout, `Database.nodes` lists the nodes without contacting them. An unresponsive node
+ * then cannot delay the response.
+ */
+const NO_PROBE_MS = 0;
+
+const NO_LEADER = { status: 503, text: 'leader not found', code: 'no-leader' } as const;
+
+/** Routes about nodes and their state. */
+export function clusterRoutes(options: ClusterRoutesOptions): Readonly<Record<string, Route>> {
+  const status: Route['permissions'] = ['status'];
+  const leader = { GET: leaderHandler(options), POST: stepdownHandler(options) };
+  return {
+    '/status*': { permissions: status, methods: { GET: statusHandler(options) } },
+    '/nodes*': { permissions: status, methods: { GET: nodesHandler(options) } },
+    '/leader': { permissions: ['leader-ops'], methods: leader },
+    '/remove*': { permissions: ['remove'], methods: { DELETE: removeHandler(options) } },
+    '/snapshot': { permissions: ['snapshot'], methods: { POST: snapshotHandler(options) } },
+    '/verify': { permissions: status, methods: { POST: verifyHandler(options) } },
+  };
+}
+
+/** `GET /nodes` */
+function nodesHandler({ answers }: ClusterRoutesOptions): Handler {
+  return async ({ response, parameters, database }) => {
+    const nodes = await database.nodes(parameters.timeoutMs);
+    const shown = parameters.nonVoters ? nodes : nodes.filter(({ voter }) => voter);
+    answers.jsonText(response, nodesJson(shown, parameters.version), parameters.pretty);
+  };
+}
+
+/** `GET /leader` */
+function leaderHandler({ answers }: ClusterRoutesOptions): Handler {
+  return ({ response, parameters, database }) => {
+    const leader = database.leader();
+    if (!isReachable(leader)) answers.error(response, NO_LEADER);
+    else answers.json(response, nodeDocument(leader), parameters.pretty);
+  };
+}
+
+/** `POST /leader`: transfers leadership, and always waits for the transfer to finish. */
+function stepdownHandler({ answers }: ClusterRoutesOptions): Handler {
+  return async (exchange) => {
+    const { response, contentType, parameters, database } = exchange;
+    const asked = parseStepdown(await bodyOf(exchange), contentType);
+    if (asked.error !== undefined) {
+      answers.error(response, { status: 400, text: asked.error });
+    } else if (!redirects(answers, exchange)) {
+      if (asked.id !== null) await checkSuccessor(database, asked.id);
+      const before = database.leader()?.clientAddress;
+      try {
+        await database.transferLeadership(asked.id, parameters.timeoutMs);
+      } catch (error) {
+        if (!(error instanceof QuorliteError) || error.code !== 'membership') throw error;
+        throw new QuorliteError(error.code, `stepdown: ${error.message}`, { cause: error });
+      }
+      answers.empty(response, 200, before);
+    }
+  };
+}
+
+/** @throws {QuorliteError} `invalid-request` if leadership cannot be transferred to node `id` */
+async function checkSuccessor(database: Database, id: string): Promise<void> {
+  const node = (await database.nodes(NO_PROBE_MS)).find((member) => member.id === id);
+  let reason: string;
+  if (node === undefined) reason = 'is not a member of the cluster';
+  else if (node.leader) reason = 'is the leader already';
+  else if (!node.voter) reason = 'is not a voter';
+  else return;
+  throw new QuorliteError('invalid-request', `Cannot hand leadership over: ${id} ${reason}`);
+}
+
+/** `DELETE /remove` */
+function removeHandler({ answers }: ClusterRoutesOptions): Handler {
+  return async (exchange) => {
+    const { response, parameters, database } = exchange;
+    const id = parseRemove(await bodyOf(exchange));
+    if (id === null) {
+      answers.empty(response, 400);
+    } else if (!redirects(answers, exchange)) {
+      await database.remove(id, parameters.timeoutMs);
+      answers.empty(response, 200, database.leader()?.clientAddress);
+    }
+  };
+}
+
+/** `POST /verify` (quorlite extension): returns every node's content hash at one log index. */
+function verifyHandler({ answers }: ClusterRoutesOptions): Handler {
+  return async ({ response, parameters, database }) => {
+    const { index, nodes } = await database.verify(parameters);
+    const document = {
+      index,
+      nodes: nodes.map(({ id, clientAddress, hash, error }) => ({
+        id,
+        api_addr: clientUrl(clientAddress),
+        hash,
+        error,
+      })),
+    };
+    answers.json(response, document, parameters.pretty);
+  };
+}
+
+/** `POST /snapshot`: compacts the log. Responds with 204 if there was nothing to compact. */
+function snapshotHandler({ answers }: ClusterRoutesOptions): Handler {
+  return async ({ response, database }) => {
+    answers.empty(response, (await database.compact()) ? 200 : 204);
+  };
+}
+
+/** `GET /status` */
+function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handler {
+  return async ({ response, parameters, database }) => {
+    const nodes = await database.nodes(NO_PROBE_MS).catch((error: unknown) => {
+      // `/status` should work even without a leader, so respond with an empty node list.
+      logger.debug?.('Cannot list the nodes for the /status response', { error });
+      return [];
+    });
+    const readiness = database.readiness();
+    const document = statusDocument({
+      ...server(),
+      database: database.status(),
+      nodes,
+      ready: readiness.store && readiness.leader !== null,
+    });
+    answers.json(response, subDocument(document, parameters.key), parameters.pretty);
+  };
+}
+
+/**
+ * If the request has the `redirect` parameter and this node is not the leader, redirects the client
+ * to the leader. Sends an error if no leader is known. Returns true if it responded.
+ */
+export function redirects(answers: Answers, exchange: Admitted): boolean {
+  const { response, parameters, database } = exchange;
+  if (!parameters.redirect) return false;
+  const leader = database.leader();
+  if (leader?.id === database.status().nodeId) return false;
+  if (leader === null) answers.error(response, NO_LEADER);
+  else answers.redirect(response, locationOn(leader.clientAddress, exchange));
+  return true;
+}

@@ -1,0 +1,119 @@
+import { readFile } from 'node:fs/promises';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { packageFile } from '../../base/system/package-files.ts';
+import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import { DATABASE_PERMISSIONS, PERMISSIONS } from '../../cluster/users/permission.ts';
+import type { Handler, Route } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+import { nodeDocument } from '../rqlite/nodes.ts';
+
+/** Dependencies of the web console's routes. */
+export interface ConsoleRoutesOptions {
+  readonly answers: Answers;
+  readonly databases: Pick<DatabaseRegistry, 'known'>;
+  readonly asksUsers: () => boolean;
+}
+
+/**
+ * Matches the URL path of a console file. To prevent path traversal, a file name may not contain a
+ * slash, a percent escape or a second dot.
+ */
+const FILE = /^\/console\/([\w-]{1,100}\.(js|css|svg))?$/;
+
+const TYPES: Readonly<Record<string, string>> = {
+  html: 'text/html; charset=utf-8',
+  js: 'text/javascript; charset=utf-8',
+  css: 'text/css; charset=utf-8',
+  svg: 'image/svg+xml',
+};
+
+const HEADERS = Object.entries({
+  'Content-Security-Policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
+    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'X-Frame-Options': 'DENY',
+  'X-Content-Type-Options': 'nosniff',
+  'Referrer-Policy': 'same-origin',
+  Vary: 'Accept-Encoding',
+}).flat();
+
+const NOT_BUILT = `<!doctype html>
+<html lang="en"><title>quorlite</title>
+<meta name="color-scheme" content="light dark"><meta name="viewport" content="width=device-width">
+<h1>The console is not built yet</h1>
+<p>Run <code>npm run build:console</code> in the checkout, then reload this page.
+The node can keep running.</p></html>
+`;
+
+/**
+ * The routes under `/console/`. They serve the web console's static files, which need no login, as
+ * well as the current user's permissions and the list of nodes.
+ */
+export function consoleRoutes(options: ConsoleRoutesOptions): Readonly<Record<string, Route>> {
+  const redirect: Handler = ({ response }) => {
+    options.answers.redirect(response, '/console/');
+  };
+  // Like `/nodes`, but adds each node's applied index, so that the console can show replication
+  // lag. `/nodes` itself has only the fields that rqlite defines.
+  const members: Handler = async ({ response, parameters, database }) => {
+    const views = await database.nodes(parameters.timeoutMs);
+    const nodes = views.map((one) => ({ ...nodeDocument(one), applied_index: one.appliedIndex }));
+    options.answers.json(response, { nodes }, parameters.pretty);
+  };
+  return {
+    '/console/nodes': { permissions: ['status'], methods: { GET: members } },
+    '/console': { permissions: [], methods: { GET: redirect } },
+    '/console/*': { permissions: [], methods: { GET: fileHandler(options) } },
+    '/console/session': { permissions: [], methods: { GET: sessionHandler(options) } },
+  };
+}
+
+function fileHandler({ answers }: ConsoleRoutesOptions): Handler {
+  return async ({ response, target, acceptEncoding = '' }) => {
+    const [path, name = 'index.html', type = 'html'] = FILE.exec(target.path) ?? [];
+    const isGzip = /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/.test(acceptEncoding);
+    const file = path === undefined ? null : await readBuilt(isGzip ? `${name}.gz` : name);
+    if (file === null && path !== '/console/') {
+      answers.empty(response, 404);
+      return;
+    }
+    // Files other than index.html can be cached forever, because their names contain a hash of
+    // their content.
+    const cache = type === 'html' ? 'no-store' : 'max-age=31536000, immutable';
+    const more = [...HEADERS, 'Cache-Control', cache];
+    if (isGzip && file !== null) more.push('Content-Encoding', 'gzip');
+    answers.pieces(response, 200, { contentType: TYPES[type] ?? null, more }, [file ?? NOT_BUILT]);
+  };
+}
+
+/**
+ * `GET /console/session`: returns the user's permissions and the databases that the user can see.
+ * Unlike `/databases`, it works without a leader and without the `status` permission.
+ */
+function sessionHandler({ answers, databases, asksUsers }: ConsoleRoutesOptions): Handler {
+  return ({ response, access, parameters }) => {
+    if (access.isPending === true)
+      throw new QuorliteError('not-ready', 'this node has not loaded the user accounts yet');
+    const permissions = PERMISSIONS.filter((one) => access.permits(one, ''));
+    const seesAll = permissions.includes('status');
+    const visible = databases.known().flatMap((info) => {
+      const granted = DATABASE_PERMISSIONS.filter((one) => access.permits(one, info.name));
+      if (!seesAll && granted.length === 0) return [];
+      const { protocol, changes, shardLeader } = info.settings;
+      const details = seesAll ? { protocol, changes, shardLeader, chain: info.chain } : {};
+      return [{ name: info.name, permissions: granted, ...details }];
+    });
+    const session = { asksUsers: asksUsers(), permissions, databases: visible };
+    answers.json(response, session, parameters.pretty);
+  };
+}
+
+async function readBuilt(name: string): Promise<Buffer | null> {
+  try {
+    return await readFile(packageFile(`dist/console/${name}`));
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw cause;
+  }
+}

@@ -1,0 +1,89 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import { checkSettings } from '../../sqlite/request/database-settings.ts';
+import { parseObject } from '../http/body-json.ts';
+import { type Admitted, bodyOf, type Handler, type Route, uploadOf } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+
+/** `/databases` (quorlite extension): manages the databases of the cluster. */
+export function databaseRoutes(
+  databases: DatabaseRegistry,
+  answers: Answers,
+): Readonly<Record<string, Route>> {
+  const list: Handler = async ({ response, parameters }) => {
+    const all = await databases.list(parameters.timeoutMs);
+    answers.json(response, { databases: all }, parameters.pretty);
+  };
+  const create: Handler = async (exchange) => {
+    const { response, parameters } = exchange;
+    const { timeoutMs, pretty } = parameters;
+    const name = nameIn(exchange);
+    const body = await bodyOf(exchange);
+    if (body.length === 0) {
+      answers.json(response, await databases.create(name, timeoutMs), pretty);
+      return;
+    }
+    // The body holds settings. Create the database with them, or apply them if it already exists.
+    const settings = checkSettings(parseObject(body));
+    const info = await databases.create(name, timeoutMs, settings).catch((cause: unknown) => {
+      if (!(cause instanceof QuorliteError) || cause.code !== 'name-taken') throw cause;
+      return databases.configure(name, settings, timeoutMs);
+    });
+    answers.json(response, info, pretty);
+  };
+  const drop: Handler = async (exchange) => {
+    await databases.drop(nameIn(exchange), exchange.parameters.timeoutMs);
+    answers.empty(exchange.response, 200);
+  };
+  const change: Handler = async (exchange) => {
+    const { response, parameters, target } = exchange;
+    const { to, timeoutMs, pretty } = parameters;
+    const [, name = '', action] = /^([^/]*)\/(\w+)$/.exec(nameIn(exchange)) ?? [];
+    switch (action) {
+      case 'rename':
+        await databases.rename(name, to, timeoutMs);
+        answers.empty(response, 200);
+        return;
+      case 'fork':
+        answers.json(response, await databases.fork(name, to), pretty);
+        return;
+      case 'create': {
+        const settings = parseObject(await bodyOf(exchange));
+        answers.json(response, await databases.create(name, timeoutMs, settings), pretty);
+        return;
+      }
+      case 'settings': {
+        const change = parseObject(await bodyOf(exchange));
+        answers.json(response, await databases.configure(name, change, timeoutMs), pretty);
+        return;
+      }
+      case 'load':
+        answers.json(response, await databases.load(name, uploadOf(exchange), response), pretty);
+        return;
+      default: {
+        const text =
+          'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /create, /settings or /load';
+        throw new QuorliteError('invalid-request', `Unknown action ${target.path}: ${text}`);
+      }
+    }
+  };
+  return {
+    '/databases': { permissions: ['status'], methods: { GET: list } },
+    '/databases/*': {
+      permissions: ['databases'],
+      methods: { PUT: create, DELETE: drop, POST: change },
+      hasLongBody: true,
+    },
+  };
+}
+
+/** Decodes the path after `/databases/`. @throws {QuorliteError} `invalid-request` */
+function nameIn({ target }: Admitted): string {
+  const text = target.path.slice('/databases/'.length);
+  try {
+    return decodeURIComponent(text);
+  } catch (cause) {
+    const message = `Cannot read the name of a database in ${target.path}: a "%" is not escaped`;
+    throw new QuorliteError('invalid-request', message, { cause });
+  }
+}

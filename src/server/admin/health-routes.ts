@@ -1,0 +1,104 @@
+import { ignoreNotInChain } from '../../base/pure/chain-policy.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import type { Users } from '../../cluster/users/users.ts';
+import type { Database } from '../../database/requests/database.ts';
+import { NO_BOUNDS } from '../../database/requests/request.ts';
+import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
+import type { Handler, Route } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+
+const PLAIN = formatToNumber(PLAIN_FORMAT);
+
+/** Liveness and readiness routes. */
+export function healthRoutes(
+  answers: Answers,
+  users: Pick<Users, 'arePending'>,
+): Readonly<Record<string, Route>> {
+  const readyz = readyzHandler(answers, users);
+  const healthz: Handler = ({ response }) => {
+    answers.text(response, 200, 'ok');
+  };
+  return {
+    '/readyz*': { permissions: ['ready'], methods: { GET: readyz } },
+    '/healthz': { permissions: [], methods: { GET: healthz } },
+  };
+}
+
+/** `GET /readyz`: reports the readiness of each component, in rqlite's format. */
+function readyzHandler(answers: Answers, users: Pick<Users, 'arePending'>): Handler {
+  return async ({ response, parameters, database }) => {
+    const lines = ['[+]node ok'];
+    let ready = true;
+    const fails = (line: string): void => {
+      lines.push(line);
+      ready = false;
+    };
+    if (answers.closing) fails('[+]node stopping');
+    else if (users.arePending && !parameters.noLeader)
+      fails('[+]store not ready: users are not loaded yet');
+    else if (!parameters.noLeader) await checkParts(database, parameters, lines, fails);
+    answers.text(response, ready ? 200 : 503, lines.join('\n'));
+  };
+}
+
+async function checkParts(
+  database: Database,
+  parameters: { readonly sync: boolean; readonly timeoutMs: number },
+  lines: string[],
+  fails: (line: string) => void,
+): Promise<void> {
+  const readiness = database.readiness();
+  const leader = database.leader();
+  if (readiness.leader === null) {
+    // No leader is known. As in rqlite, the line starts with "[+]" even though the check failed.
+    fails('[+]leader does not exist');
+    return;
+  }
+  if (leader !== null && !leader.reachable) {
+    fails(`[+]leader not contactable: ${leader.error}`);
+    return;
+  }
+  lines.push('[+]leader ok');
+  if (!readiness.store) {
+    fails('[+]store not ready');
+    return;
+  }
+  lines.push('[+]store ok');
+  if (parameters.sync) {
+    try {
+      await database.caughtUp(parameters.timeoutMs).catch(ignoreNotInChain);
+    } catch (error) {
+      fails(`[+]sync ${messageOf(error)}`);
+      return;
+    }
+    lines.push('[+]sync ok');
+  }
+  const problem = await queryProblem(database, parameters.timeoutMs);
+  if (problem === null) lines.push('[+]db ok');
+  else fails(`[+]db not ok: (${problem})`);
+}
+
+/** Runs a test query. Returns the error message, or null on success. */
+async function queryProblem(database: Database, timeoutMs: number): Promise<string | null> {
+  try {
+    const { body } = await database.query({
+      work: {
+        statements: [{ sql: 'SELECT 1', positional: [], named: [] }],
+        transaction: false,
+        rows: true,
+        format: PLAIN,
+      },
+      level: 'none',
+      timeoutMs,
+      ...NO_BOUNDS,
+      statementTimeoutMs: timeoutMs,
+      // Allow forwarding to another node. At consistency level `none`, that happens only if this
+      // node has no copy of the data.
+      forward: true,
+    });
+    const text = Buffer.from(body).toString('utf8');
+    return text.includes('"values":[[1]]') ? null : text;
+  } catch (error) {
+    return messageOf(error);
+  }
+}

@@ -1,0 +1,25 @@
+import type { Handler, Route } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+import { CONTENT_TYPE } from '../metrics/exposition.ts';
+import { metricsText, type MonitoringSources } from '../metrics/metrics.ts';
+import { variablesOf } from '../metrics/variables.ts';
+import { subDocument } from '../rqlite/status.ts';
+
+/** `GET /metrics` for Prometheus (quorlite extension), and `GET /debug/vars`. */
+export function monitoringRoutes(
+  answers: Answers,
+  sources: MonitoringSources,
+): Readonly<Record<string, Route>> {
+  const metrics: Handler = ({ response }) => {
+    const text = Buffer.from(metricsText(sources));
+    answers.pieces(response, 200, { contentType: CONTENT_TYPE }, [text]);
+  };
+  const variables: Handler = ({ response, parameters }) => {
+    const document = subDocument(variablesOf(sources), parameters.key);
+    answers.json(response, document, parameters.pretty);
+  };
+  return {
+    '/metrics': { permissions: ['status'], methods: { GET: metrics } },
+    '/debug/vars': { permissions: ['status'], methods: { GET: variables } },
+  };
+}

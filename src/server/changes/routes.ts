@@ -1,0 +1,167 @@
+import { Readable } from 'node:stream';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { transactionJson } from '../../database/changes/json.ts';
+import type { LiveChange } from '../../database/changes/live.ts';
+import { encodeRecords } from '../../database/changes/record.ts';
+import { parsePosition } from '../../database/changes/transactions.ts';
+import type { Gate } from '../gate.ts';
+import type { Handler, Route } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+import { liveJson, LiveResult } from './live.ts';
+import { checkReadsAll, Subscriber, KEEP_ALIVE_MS, type ChangeBatch } from './subscriber.ts';
+
+/** How long a client should wait before it reconnects. */
+const RETRY_MS = 1000;
+
+/** Maximum wait for the first result of a live query (a query that streams result updates). */
+const FIRST_MS = 30_000;
+
+/** Dependencies of the change routes. */
+export interface ChangeRoutesOptions {
+  readonly answers: Answers;
+  readonly gate: Gate;
+  /** The active subscriptions, which the server ends when it stops. */
+  readonly subscribers: Set<{ leave(): void }>;
+}
+
+/** `GET /db/changes`: row changes as server-sent events, or as binary records for our client. */
+export function changeRoutes(options: ChangeRoutesOptions): Readonly<Record<string, Route>> {
+  const events = eventsHandler(options);
+  const records = recordsHandler(options);
+  const live = liveHandler(options);
+  const handler: Handler = (exchange) => {
+    const { format, query } = exchange.parameters;
+    if (query !== null) return live(exchange);
+    return format === 'records' ? records(exchange) : events(exchange);
+  };
+  return { '/db/changes*': { permissions: ['query'], methods: { GET: handler } } };
+}
+
+/**
+ * Streams row changes as server-sent events. See
+ * https://html.spec.whatwg.org/multipage/server-sent-events.html.
+ */
+function eventsHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handler {
+  return async (exchange) => {
+    const { database, name, parameters, response, sender, lastEventId } = exchange;
+    const { since, tables } = parameters;
+    const access = (): ReturnType<Gate['admit']> => gate.admit(sender, false);
+    checkReadsAll(exchange.access, name);
+    const subscriber = new Subscriber({
+      database,
+      name,
+      since: lastEventId || since,
+      tables,
+      access,
+    });
+    response.onDisconnect(() => {
+      subscriber.leave();
+    });
+    // Read once before sending headers, so that an invalid request gets an HTTP error status.
+    const first = await subscriber.next(0);
+    if (exchange.method === 'HEAD') {
+      answers.empty(response, 200);
+      return;
+    }
+    subscribers.add(subscriber);
+    try {
+      const fields = { contentType: 'text/event-stream', index: first?.index ?? 0 };
+      await answers.stream(response, fields, Readable.from(eventsOf(subscriber, first)));
+    } catch {
+      // The client disconnected.
+    } finally {
+      subscriber.leave();
+      subscribers.delete(subscriber);
+    }
+  };
+}
+
+/** Streams the result of the query in parameter `q`, followed by its updates. */
+function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handler {
+  return async ({ access, database, method, name, parameters, response, sender }) => {
+    checkReadsAll(access, name);
+    const key = parameters.key.split(',').filter((column) => column !== '');
+    const result = new LiveResult(database, parameters.query ?? '', key);
+    response.onDisconnect(() => {
+      result.leave();
+    });
+    subscribers.add(result);
+    try {
+      const first = await result.next(FIRST_MS);
+      if (method === 'HEAD') answers.empty(response, 200);
+      else {
+        const events = liveEventsOf(result, first, async () => {
+          checkReadsAll(await gate.admit(sender, false), name);
+        });
+        await answers
+          .stream(response, { contentType: 'text/event-stream' }, Readable.from(events))
+          .catch(() => {
+            // The client disconnected.
+          });
+      }
+    } finally {
+      result.leave();
+      subscribers.delete(result);
+    }
+  };
+}
+
+async function* liveEventsOf(
+  result: LiveResult,
+  first: LiveChange | null,
+  checkRights: () => Promise<void>,
+): AsyncGenerator<string> {
+  try {
+    for (let change = first; !result.isOver; change = await result.next(KEEP_ALIVE_MS)) {
+      await checkRights();
+      yield change === null ? ':\n\n' : `data: ${liveJson(change)}\n\n`;
+    }
+  } catch (cause) {
+    yield errorEvent(cause);
+  }
+}
+
+function errorEvent(cause: unknown): string {
+  const { code } = QuorliteError.from(cause, 'not-ready');
+  return `event: error\ndata: ${JSON.stringify({ code, error: messageOf(cause) })}\n\n`;
+}
+
+async function* eventsOf(
+  subscriber: Subscriber,
+  first: ChangeBatch | null,
+): AsyncGenerator<string> {
+  yield `retry: ${RETRY_MS}\n\n`;
+  try {
+    for (let batch = first; batch !== null; batch = await subscriber.next()) {
+      for (const transaction of batch.transactions) {
+        const id = transaction.id === null ? '' : `id: ${transaction.id}\n`;
+        yield `${id}data: ${transactionJson(transaction)}\n\n`;
+      }
+      // A message without `data` fires no event, but its `id` updates the resume position.
+      if (batch.transactions.length === 0)
+        yield batch.id === null ? ':\n\n' : `id: ${batch.id}\n\n`;
+    }
+  } catch (cause) {
+    yield errorEvent(cause);
+  }
+}
+
+/** Long polling for the quorlite client: responds with the next change records in binary form. */
+function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
+  return async (exchange) => {
+    const { access, database, name, parameters, response } = exchange;
+    const { since, timeoutMs } = parameters;
+    checkReadsAll(access, name);
+    const start = since === '' ? null : parsePosition(since);
+    const after = start === null ? null : start.index - 1;
+    const part = await database.changes({ after, timeoutMs, caller: response });
+    // Check the client's permissions again. They may have been revoked while it waited for changes.
+    checkReadsAll(await gate.admit(exchange.sender, false), name);
+    // A node that is cut off receives no changes. The error makes the client try another node.
+    if (part.through === after && database.leader() === null)
+      throw new QuorliteError('no-leader', 'Cannot wait for changes: this node has no leader');
+    const fields = { contentType: 'application/octet-stream', index: part.through };
+    answers.pieces(response, 200, fields, [encodeRecords(part.records)]);
+  };
+}

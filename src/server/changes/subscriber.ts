@@ -1,0 +1,105 @@
+import { WaitingCaller } from '../../base/pure/caller.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Access } from '../../cluster/users/access.ts';
+import {
+  type ChangedTransaction,
+  parsePosition,
+  TransactionReader,
+  wantsTables,
+} from '../../database/changes/transactions.ts';
+import type { Database } from '../../database/requests/database.ts';
+import { checkPermissions } from '../gate.ts';
+
+/** Interval at which an idle subscriber receives a keep-alive with its current position. */
+export const KEEP_ALIVE_MS = 15_000;
+
+/** A client's subscription to the changes of a database. */
+export interface Subscription {
+  readonly database: Database;
+  readonly name: string;
+  /**
+   * The id of the last transaction that the client received. If this is empty, the client receives
+   * only changes made after it subscribed.
+   */
+  readonly since: string;
+  /** The tables to report changes for. Empty means all tables. */
+  readonly tables: readonly string[];
+  /** If true, INTEGER values are read as bigints, which distinguishes them from REAL values. */
+  readonly bigints?: boolean;
+  /** Returns the client's current permissions. @throws {QuorliteError} `unauthorized` */
+  readonly access: () => Access | Promise<Access>;
+}
+
+/** One batch of changes for a subscriber. */
+export interface ChangeBatch {
+  readonly transactions: readonly ChangedTransaction[];
+  /**
+   * The position from which the client can resume after this batch. Null if resuming here is not
+   * possible, for example in the middle of a transaction.
+   */
+  readonly id: string | null;
+  readonly index: number;
+}
+
+/** Reads the changes of a database for one subscriber, transaction by transaction. */
+export class Subscriber {
+  readonly #followed: Subscription;
+  readonly #caller = new WaitingCaller();
+  readonly #transactions: TransactionReader;
+  /** The log index that the client resumed from. Earlier positions are never sent to it. */
+  readonly #start: number;
+  #after: number | null;
+
+  /** @throws {QuorliteError} `invalid-request` if `followed.since` is malformed */
+  constructor(followed: Subscription) {
+    const { since, tables } = followed;
+    const start = since === '' ? { index: 0, count: 0 } : parsePosition(since);
+    if (start === null) {
+      const text = `"since" must be a transaction id, such as 812 or 812.1, not ${since}`;
+      throw new QuorliteError('invalid-request', text);
+    }
+    this.#followed = followed;
+    this.#start = start.index;
+    this.#after = since === '' ? null : start.index - 1;
+    this.#transactions = new TransactionReader(start, wantsTables(tables), followed.bigints);
+  }
+
+  /** Ends the subscription and cancels the wait of a pending `next`. */
+  leave(): void {
+    this.#caller.leave();
+  }
+
+  /**
+   * Waits for the next changes. Returns an empty batch on timeout, and null after `leave`.
+   *
+   * @throws {QuorliteError} `not-kept` if the changes were not recorded or have been deleted;
+   * `unauthorized` if the client may no longer read the whole database
+   */
+  async next(timeoutMs: number = KEEP_ALIVE_MS): Promise<ChangeBatch | null> {
+    const { database, name, access } = this.#followed;
+    if (this.#caller.isGone) return null;
+    const request = { after: this.#after, timeoutMs, caller: this.#caller };
+    const { records, through } = await database.changes(request);
+    // The client may have lost its read permission during the wait.
+    checkReadsAll(await access(), name);
+    this.#after = through;
+    const transactions = records.flatMap((record) => [...this.#transactions.read(record)]);
+    const canResume = through >= this.#start && !this.#transactions.isInTransaction;
+    const id = canResume ? String(through) : null;
+    return { transactions, id, index: through };
+  }
+}
+
+/**
+ * Checks that the client may read the whole database, which is required to subscribe to changes.
+ * Per-table rights cannot be used, because they refer to current table names. An old change may
+ * name a table that has since been renamed, and another table or view may now have that name.
+ *
+ * @throws {QuorliteError} `unauthorized`
+ */
+export function checkReadsAll(access: Access, database: string): void {
+  checkPermissions(access, ['query'], database);
+  if (access.rightsOn(database, 'query') === undefined) return;
+  const text = 'subscribing to changes requires permission to read the whole database';
+  throw new QuorliteError('unauthorized', text);
+}

@@ -1,0 +1,127 @@
+/**
+ * The first check for every request of every protocol. It rejects cross-site browser requests,
+ * authenticates the client, and determines its permissions.
+ *
+ * Browsers let any web page send requests to any address. The `Origin` header names the page's
+ * site, and the `Host` header names the server that the page addressed. Comparing the two is not
+ * enough. An attacker can point their own domain at this machine (DNS rebinding), and then both
+ * headers contain that domain. So `Host` must also be an allowed name. Requests from links and
+ * embedded resources have no `Origin`. For those, `Sec-Fetch-Site` shows whether they are
+ * cross-site.
+ */
+
+import { QuorliteError } from '../base/pure/errors.ts';
+import type { Access } from '../cluster/users/access.ts';
+import type { Permission } from '../cluster/users/permission.ts';
+import type { Users } from '../cluster/users/users.ts';
+
+/** The request headers that identify where a request comes from. */
+export interface Sender {
+  /** The `Host` header. Empty if absent, as HTTP/1.0 allows. */
+  readonly host: string;
+  /** The `Origin` header. Null for non-browser clients, links and embedded resources. */
+  readonly origin: string | null;
+  /** The `Sec-Fetch-Site` header, such as `cross-site`. Null for non-browser clients. */
+  readonly site: string | null;
+  /** The `Authorization` header. Null for anonymous requests. */
+  readonly authorization: string | null;
+}
+
+/** The host names, web origins and users that this node accepts in requests. */
+export interface GateOptions {
+  /**
+   * The names to accept in the `Host` header, or `*` for any. IP addresses and private names such
+   * as `localhost` or `db.internal` are always accepted.
+   */
+  readonly hosts: readonly string[];
+  /** The web origin that may use this node, such as `https://app.example.com`, or `*` for any. */
+  readonly allowOrigin: string | null;
+  readonly users: Users;
+}
+
+/** Matches IP addresses and local names, which an attacker cannot register in public DNS. */
+const LOCAL = new RegExp(
+  [
+    /^\d{1,3}(?:\.\d{1,3}){3}$/.source,
+    /^\[[\da-f:.]+\]$/.source,
+    /^[^.]+$/.source,
+    /\.(?:localhost|local|internal|lan|home\.arpa|svc|test)$/.source,
+  ].join('|'),
+);
+
+const HOSTS_REMEMBERED_MAX = 64;
+
+/** Checks the host, origin and credentials of each request. */
+export class Gate {
+  readonly #options: GateOptions;
+  readonly #hosts: ReadonlySet<string>;
+  /** Cache of `Host` values that passed the check. */
+  readonly #remembered = new Set<string>();
+
+  constructor(options: GateOptions) {
+    this.#options = options;
+    this.#hosts = new Set(options.hosts.map((host) => host.toLowerCase()));
+  }
+
+  /**
+   * Checks a request and returns its permissions. `isPublic` means that the route needs no
+   * permissions, so other sites may link to it.
+   *
+   * @throws {QuorliteError} `wrong-host`, `forbidden`, `unauthorized`, `overloaded`
+   *
+   * @example
+   * const access = await gate.admit(sender, false);
+   */
+  admit(sender: Sender, isPublic: boolean): Access | Promise<Access> {
+    const { host, origin, site, authorization } = sender;
+    if (!this.#isOwn(host)) {
+      const text = `host name ${host} is not allowed: add it to the node's allowed hosts`;
+      throw new QuorliteError('wrong-host', text);
+    }
+    if (origin !== null && !this.#isAllowed(origin, host)) {
+      const text = `web pages from ${origin} may not use this node: the origin is not allowed`;
+      throw new QuorliteError('forbidden', text);
+    }
+    const embeds = origin === null && site === 'cross-site' && !isPublic;
+    if (embeds && this.#options.allowOrigin !== '*') {
+      const text = "cross-site requests are forbidden unless the node's allowed origin is '*'";
+      throw new QuorliteError('forbidden', text);
+    }
+    return this.#options.users.accessFor(authorization);
+  }
+
+  #isOwn(host: string): boolean {
+    if (this.#remembered.has(host)) return true;
+    const name = host.replace(/\.?(?::\d*)?$/, '').toLowerCase();
+    const isKnown = LOCAL.test(name) || this.#hosts.has(name) || this.#hosts.has('*');
+    if (name !== '' && !isKnown) return false;
+    if (this.#remembered.size >= HOSTS_REMEMBERED_MAX) this.#remembered.clear();
+    this.#remembered.add(host);
+    return true;
+  }
+
+  /** Allows the configured origin, and same-origin requests from pages that this node served. */
+  #isAllowed(origin: string, host: string): boolean {
+    const { allowOrigin } = this.#options;
+    return (
+      allowOrigin === '*' || origin === allowOrigin || origin.replace(/^https?:\/\//, '') === host
+    );
+  }
+}
+
+/**
+ * @throws {QuorliteError} `unauthorized` if `access` lacks one of `permissions`; `not-ready` if the
+ *   node has not loaded the users yet
+ */
+export function checkPermissions(
+  access: Access,
+  permissions: readonly Permission[],
+  database: string,
+): void {
+  const missing = permissions.find((permission) => !access.permits(permission, database));
+  if (missing === undefined) return;
+  if (access.isPending === true)
+    throw new QuorliteError('not-ready', 'this node has not loaded its users yet');
+  const text = `the request needs the ${missing} permission on the database ${database}`;
+  throw new QuorliteError('unauthorized', text);
+}

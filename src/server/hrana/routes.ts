@@ -1,0 +1,193 @@
+/**
+ * Implements Hrana, the client protocol of libSQL. Versions 2 and 3 are supported, as JSON over
+ * HTTP. See https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
+ */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { WaitingCaller } from '../../base/pure/caller.ts';
+import { type ErrorCode, libsqlCodeOf, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { refuse } from '../http/error.ts';
+import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+import type { InFlight } from '../in-flight.ts';
+import {
+  type Answer,
+  answer,
+  type Context,
+  entriesOf,
+  errorJson,
+  failed,
+  type Json,
+} from './answer.ts';
+import { readBatch } from './batch.ts';
+import { batonOf, readBaton } from './baton.ts';
+import { HranaError } from './error.ts';
+import { arrayOf, type JsonObject, objectOf, parseObject } from './json.ts';
+import { readsOf, Stream } from './stream.ts';
+
+/** Dependencies of the Hrana routes. */
+export interface HranaRoutesOptions {
+  readonly answers: Answers;
+  readonly inFlight: InFlight;
+  /** The product's version. */
+  readonly version: string;
+}
+
+/** The content type has no charset parameter, because libSQL clients require this exact value. */
+const contentType = 'application/json';
+
+/**
+ * Size limit for the results of one pipeline (a list of requests), which are all kept in memory.
+ * Once the limit is exceeded, the pipeline's remaining statements are rejected.
+ */
+const RESULTS_BYTES_MAX = 134_217_728;
+
+/**
+ * How often a pipeline of requests yields to the event loop. Without this, a series of requests
+ * that parse long SQL texts and do no I/O would block all other work.
+ */
+const YIELD_MS = 10;
+
+const RESULTS_TOO_LARGE = failed(
+  'RESPONSE_TOO_LARGE',
+  new Error(
+    'This operation was not executed: the results of earlier operations in the same HTTP request ' +
+      'already exceed the response size limit',
+  ),
+);
+
+/** Handles one HTTP request on a stream and returns the response body. */
+type Respond = (context: Context, body: JsonObject) => Promise<Json>;
+
+/** The Hrana routes. Clients use `GET /v2` and `GET /v3` to detect supported versions. */
+export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string, Route>> {
+  const { answers, version } = options;
+  const text =
+    (said: string): Handler =>
+    ({ response }) => {
+      answers.text(response, 200, said);
+    };
+  const ofStream = (respond: Respond): Route => ({
+    // Writes also need the `execute` permission. `Stream` checks that for each batch.
+    permissions: ['query'],
+    methods: { POST: streamHandler(options, respond) },
+    usesFastPath: true,
+  });
+  return {
+    '/v2': { permissions: [], methods: { GET: text('Hrana 2') } },
+    '/v3': { permissions: [], methods: { GET: text('Hrana 3') } },
+    '/v2/pipeline': ofStream(runPipeline),
+    '/v3/pipeline': ofStream(runPipeline),
+    '/v3/cursor': ofStream(runCursor),
+    '/version': { permissions: [], methods: { GET: text(`quorlite ${version}`) } },
+    '/health': { permissions: [], methods: { GET: text('ok') } },
+  };
+}
+
+/**
+ * Creates the HTTP handler for requests on a Hrana stream. If it responds with an HTTP error
+ * status, the client considers the stream closed.
+ */
+function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond): Handler {
+  return async (exchange) => {
+    const { parameters, response, database } = exchange;
+    try {
+      const body = parseObject(await bodyOf(exchange), 'the body');
+      const { transaction, texts } = readBaton(body['baton']);
+      const caller = new WaitingCaller();
+      response.onDisconnect(() => {
+        caller.leave();
+      });
+      const read = { ...readsOf(database, parameters, exchange.level), caller };
+      const { key } = exchange;
+      const { access, name } = exchange;
+      const stream = new Stream({
+        database,
+        name,
+        access: () => access,
+        inFlight,
+        transaction,
+        read,
+        key,
+      });
+      const json = await run({ stream, texts }, body);
+      // A client that has disconnected cannot continue its transaction, so roll it back.
+      if (caller.isGone) stream.close();
+      answers.pieces(response, 200, { contentType, ...stream.seen }, json);
+    } catch (cause) {
+      const { status, code, error } = refusalOf(cause);
+      const json = [errorJson(code, messageOf(cause))];
+      answers.pieces(response, status, { contentType, error }, json);
+    }
+  };
+}
+
+function refusalOf(cause: unknown): {
+  readonly status: number;
+  readonly code: string;
+  readonly error: ErrorCode;
+} {
+  if (cause instanceof HranaError)
+    return { status: 400, code: cause.code, error: 'invalid-request' };
+  if (!(cause instanceof QuorliteError)) throw cause;
+  return { status: refuse(cause).status, code: libsqlCodeOf(cause), error: cause.code };
+}
+
+/**
+ * Handles `POST /v2/pipeline` and `/v3/pipeline`: runs requests in order, with a result for each.
+ */
+export async function runPipeline(context: Context, body: JsonObject): Promise<Json> {
+  const requests = arrayOf(body['requests'], 'requests').map((each) => objectOf(each, 'a request'));
+  const results: Json[] = [];
+  let bytes = 0;
+  let yieldAtMs = performance.now() + YIELD_MS;
+  for (const [at, request] of requests.entries()) {
+    if (performance.now() >= yieldAtMs) {
+      await nextTurn();
+      yieldAtMs = performance.now() + YIELD_MS;
+    }
+    const mayStayOpen = requests[at + 1]?.['type'] !== 'close';
+    const isRefused = bytes > RESULTS_BYTES_MAX && request['type'] !== 'close';
+    // Closing the stream rolls back any open transaction. Otherwise the client could commit the
+    // transaction even though some of its statements were refused.
+    if (isRefused) context.stream.close();
+    const { isError, json } = isRefused
+      ? RESULTS_TOO_LARGE
+      : await answer(context, request, mayStayOpen).catch((cause: unknown) =>
+          failRequest(context.stream, cause),
+        );
+    for (const chunk of json) bytes += chunk.length;
+    const head = isError ? '{"type":"error","error":' : '{"type":"ok","response":';
+    results.push([at === 0 ? head : `,${head}`, ...json, '}']);
+  }
+  return [`{${headOf(context)},"results":[`, ...results.flat(), ']}'];
+}
+
+/**
+ * Handles the database's rejection of one request in a pipeline. Normally this function throws, so
+ * that the whole pipeline fails with an HTTP error.
+ *
+ * If the pipeline may already have written data, the function returns an error for the one request
+ * instead. An HTTP error could make the client retry the pipeline, which would repeat the write.
+ */
+function failRequest(stream: Stream, cause: unknown): Answer {
+  if (!(cause instanceof QuorliteError) || !stream.mayHaveWritten) throw cause;
+  stream.close();
+  return failed(libsqlCodeOf(cause), cause);
+}
+
+/** `POST /v3/cursor`: runs a batch and returns its results as one JSON entry per line. */
+async function runCursor(context: Context, body: JsonObject): Promise<Json> {
+  const batch = readBatch(body['batch'], context.texts);
+  const results = await context.stream.run(batch, { mayStayOpen: true, kind: 'cursor' });
+  return [`{${headOf(context)}}\n`, ...entriesOf(results)];
+}
+
+/**
+ * Encodes the JSON fields that a client needs to continue its stream. `base_url` could direct the
+ * client to a specific node. It is null because any node can continue a stream.
+ */
+function headOf(context: Context): string {
+  return `"baton":${JSON.stringify(batonOf(context))},"base_url":null`;
+}

@@ -1,0 +1,243 @@
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+
+import type { WebSocket, WebSocketServer } from 'ws';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import { type Access, accessOf } from '../../cluster/users/access.ts';
+import type { Database } from '../../database/requests/database.ts';
+import { findDatabase } from '../find-database.ts';
+import { checkPermissions, type Gate } from '../gate.ts';
+import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from '../http/body-budget.ts';
+import { endWith } from '../http/client-error.ts';
+import type { ConnectionTracker } from '../http/connection-tracker.ts';
+import { refuse } from '../http/error.ts';
+import { MAIN, namespaceIn, parseTarget, senderOf } from '../http/exchange.ts';
+import type { HttpLimits } from '../http/limits.ts';
+import { type Parameters, parseParameters } from '../http/parameters.ts';
+import type { Answers } from '../http/response.ts';
+import { namespaceOf } from '../http/router.ts';
+import type { InFlight } from '../in-flight.ts';
+import { reportInternal } from '../internal-error.ts';
+import type { RequestMeasures } from '../metrics/requests.ts';
+import { answerPings } from '../pings.ts';
+import { socketServer } from '../socket-server.ts';
+import { HranaSocket } from './socket.ts';
+import { readsOf, Stream } from './stream.ts';
+
+/** The server components that Hrana WebSocket connections use. */
+export interface HranaSocketsOptions {
+  readonly databases: DatabaseRegistry;
+  readonly gate: Gate;
+  readonly answers: Answers;
+  readonly inFlight: InFlight;
+  readonly tracker: ConnectionTracker;
+  readonly logger: Logger;
+  readonly limits: HttpLimits;
+  /** The memory budget for incoming messages. */
+  readonly budget: BodyBudget;
+  readonly measures: RequestMeasures;
+}
+
+/** Subprotocols in order of preference. The server handles all of them the same way. */
+const PROTOCOLS = ['hrana3', 'hrana2', 'hrana1'];
+
+/** Idle time before TCP keep-alive probes check whether the client is still there. */
+const KEEP_ALIVE_MS = 60_000;
+
+/** A WebSocket close code: RFC 6455, section 7.4.1. */
+const GOING_AWAY = 1001;
+
+/** Returns whether a request asks for a WebSocket upgrade. */
+export function isWebSocket({ headers }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket';
+}
+
+/** Accepts WebSocket connections for Hrana, libSQL's client protocol, at any URL path. */
+export class HranaSockets {
+  readonly #options: HranaSocketsOptions;
+  readonly #server: WebSocketServer;
+
+  constructor(options: HranaSocketsOptions) {
+    this.#options = options;
+    this.#server = socketServer({
+      noServer: true,
+      autoPong: false,
+      clientTracking: false,
+      maxPayload: options.limits.bodyBytesMax,
+      handleProtocols: (offered) => PROTOCOLS.find((name) => offered.has(name)) ?? false,
+    });
+  }
+
+  /** Upgrades the connection to a WebSocket, or closes it with an HTTP error. */
+  async accept(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
+    const { databases, gate } = this.#options;
+    const asked = { target: parseTarget(request.url ?? '/'), namespace: namespaceIn(request) };
+    const { target, namespace } = namespaceOf(asked);
+    const { parameters, error } = parseParameters(target.query);
+    if (parameters === undefined) {
+      endWith(socket, { status: 400, text: error });
+      return;
+    }
+    const name = parameters.database ?? (namespace || MAIN);
+    try {
+      // Many clients log in only after the WebSocket is open, so their permissions are checked
+      // later, on each request.
+      const access = await gate.admit(senderOf(request), false);
+      // If this node has not loaded its users yet, it cannot check a login, so fail now.
+      if (access.isPending === true) checkPermissions(access, ['query'], name);
+      const isMain = name === MAIN;
+      const database = isMain
+        ? databases.main
+        : await findDatabase(databases, name, access).catch((cause: unknown) => {
+            // Unauthorized clients must not learn which databases exist. For such a client, keep
+            // the lookup error and report it only after the client has logged in.
+            if (mayAsk(access, name)) throw cause;
+            return QuorliteError.from(cause, 'not-ready');
+          });
+      this.#take({ request, socket, head, parameters, database, name, access });
+    } catch (cause) {
+      endWith(socket, refuse(QuorliteError.from(cause, 'not-ready')));
+    }
+  }
+
+  #take({
+    request,
+    socket,
+    head,
+    parameters,
+    database,
+    name,
+    access: first,
+  }: {
+    readonly request: IncomingMessage;
+    readonly socket: Socket;
+    readonly head: Buffer;
+    readonly parameters: Parameters;
+    /** The database, or the error from looking it up. */
+    readonly database: Database | QuorliteError;
+    readonly name: string;
+    readonly access: Access;
+  }): void {
+    const sender = senderOf(request);
+    let { authorization } = sender;
+    /** The client's permissions as of its last login. They may have changed since. */
+    let known = first;
+    const isAuthorized = (): boolean => mayAsk(known, name);
+    const { gate, answers, inFlight, limits, logger, tracker } = this.#options;
+    socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    this.#server.handleUpgrade(request, socket, head, (client) => {
+      answerPings(client);
+      this.#countArriving(socket, client, isAuthorized);
+      const level = String(request.headers['x-quorlite-level'] ?? '');
+      void new HranaSocket({
+        socket: client,
+        waitingMax: limits.pipelinedMax,
+        hold: (bytes) => this.#begin(this.#hold(client, bytes)),
+        count: (bytes) =>
+          answers.count(bytes, () => {
+            client.terminate();
+          }),
+        logIn: async (token) => {
+          known = accessOf([]);
+          authorization = bearerOf(token, limits);
+          const access = gate.admit({ ...sender, authorization }, false);
+          // Skip `await` if the result is already available. Even on a plain value, `await` yields,
+          // so the client's next request could run before its new permissions are stored.
+          known = access instanceof Promise ? await access : access;
+        },
+        checkAccess: () => {
+          if (!isAuthorized()) checkPermissions(known, ['query'], name);
+        },
+        makeStream: (caller) => {
+          if (database instanceof QuorliteError) throw database;
+          const read = { ...readsOf(database, parameters, level), caller };
+          const access = (): Access | Promise<Access> =>
+            gate.admit({ ...sender, authorization }, false);
+          return new Stream({
+            database,
+            name,
+            access,
+            inFlight,
+            transaction: null,
+            read,
+            key: null,
+          });
+        },
+        onBusy: (isBusy) => {
+          if (isBusy) tracker.complete(socket);
+          else tracker.leave(socket);
+          if (!isBusy && answers.closing) client.close(GOING_AWAY);
+        },
+        onFailure: (cause) => {
+          reportInternal(logger, cause);
+        },
+      });
+    });
+  }
+
+  /**
+   * Starts timing the handling of a WebSocket message. The returned function calls `release` and
+   * records the duration. The metric's outcome label is `ok` even if the request failed.
+   */
+  #begin(release: () => void): () => void {
+    const since = performance.now();
+    return () => {
+      release();
+      this.#options.measures.of('websocket').ok.observe(performance.now() - since);
+    };
+  }
+
+  /**
+   * Counts the bytes of partly received messages against the memory limit for request bodies. An
+   * unauthorized client that sends a large message is disconnected.
+   */
+  #countArriving(socket: Socket, client: WebSocket, isAuthorized: () => boolean): void {
+    const { budget } = this.#options;
+    const message = this.#bodyOf(client);
+    const release = (): void => {
+      budget.release(message);
+    };
+    socket.on('data', (chunk: Buffer) => {
+      const isLong = message.bytes + chunk.length > UNCOUNTED_BYTES;
+      if ((isLong && !isAuthorized()) || !budget.hold(message, chunk.length)) message.giveUp();
+    });
+    client.on('message', release).on('close', release);
+  }
+
+  /** Charges a pending request to the memory budget until the returned function is called. */
+  #hold(client: WebSocket, bytes: number): () => void {
+    const { budget } = this.#options;
+    const request = this.#bodyOf(client);
+    if (!budget.hold(request, bytes)) request.giveUp();
+    return () => {
+      budget.release(request);
+    };
+  }
+
+  #bodyOf(client: WebSocket): ArrivingBody {
+    const body: ArrivingBody = new ArrivingBody(() => {
+      this.#options.budget.release(body);
+      client.terminate();
+    });
+    return body;
+  }
+}
+
+/** Returns whether the client may read or write the database `name`. */
+function mayAsk(access: Access, name: string): boolean {
+  return access.permits('query', name) || access.permits('execute', name);
+}
+
+/**
+ * Returns the `Authorization` header for a token. The token must fit the size limit for HTTP
+ * headers. The connection keeps the token in memory, and no other memory limit counts it.
+ *
+ * @throws {QuorliteError} `unauthorized`
+ */
+function bearerOf(token: string, { headerBytesMax }: HttpLimits): string {
+  if (token.length <= headerBytesMax) return `Bearer ${token}`;
+  throw new QuorliteError('unauthorized', 'the token is too long');
+}

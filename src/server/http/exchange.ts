@@ -1,0 +1,202 @@
+import type { IncomingMessage } from 'node:http';
+
+import type { Caller } from '../../base/pure/caller.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { TraceFields } from '../../base/system/tracer.ts';
+import type { Access } from '../../cluster/users/access.ts';
+import type { Permission } from '../../cluster/users/permission.ts';
+import type { Database } from '../../database/requests/database.ts';
+import type { Sender } from '../gate.ts';
+import type { StreamPort } from './answer-port.ts';
+import type { BodyOutcome } from './body.ts';
+import { DEFAULT_HTTP_LIMITS } from './limits.ts';
+import type { Parameters } from './parameters.ts';
+
+/** The default database. */
+export const MAIN = 'main';
+
+/** The path and query string of a request. */
+export interface Target {
+  readonly path: string;
+  /** The query string, without the `?`. */
+  readonly query: string;
+}
+
+/** A request and its response, independent of which HTTP parser read the request. */
+export interface Exchange {
+  readonly method: string;
+  readonly target: Target;
+  readonly sender: Sender;
+  /** The `Content-Type` header, or empty if absent. */
+  readonly contentType: string;
+  /** The read level from the `X-Quorlite-Level` header, or empty if absent. */
+  readonly level: string;
+  /** The `Idempotency-Key` header, or null if absent. */
+  readonly key: string | null;
+  /** The database name from libSQL's `X-Namespace` header, or empty if absent. */
+  readonly namespace: string;
+  /** The `Last-Event-ID` header, sent to resume an event stream, or empty if absent. */
+  readonly lastEventId: string;
+  /** The `Accept-Encoding` header. Not set for requests that our own fast HTTP parser reads. */
+  readonly acceptEncoding?: string;
+  /** The request's trace context, or null. */
+  readonly trace: TraceFields | null;
+  /** Reads the whole body and calls `then` exactly once, possibly synchronously. */
+  readonly readBody: (then: (outcome: BodyOutcome) => void) => void;
+  /** Streams the request body without a size limit. Cannot be combined with `readBody`. */
+  readonly pieces: () => AsyncIterable<Uint8Array>;
+  readonly response: StreamPort & Caller;
+}
+
+/** An authorized request that matched a route and a method. */
+export interface Admitted extends Exchange {
+  readonly parameters: Parameters;
+  /** The client's permissions. They are looked up again after the request body has been read. */
+  access: Access;
+  /**
+   * Repeats the checks of credentials and permissions. Without this, a client could delay its body
+   * and act long after its access was revoked.
+   *
+   * @throws {QuorliteError} `unauthorized`, `overloaded`
+   */
+  readonly admitAgain: () => Promise<Access>;
+  /** The requested database, `main` by default. */
+  readonly database: Database;
+  readonly name: string;
+  /** The start time of the request, from `performance.now`. */
+  readonly since: number;
+}
+
+/** Handles a request. The router turns a thrown error into an error response. */
+export type Handler = (exchange: Admitted) => void | Promise<void>;
+
+/** The handlers and required permissions for a path. */
+export interface Route {
+  /** Permissions required on the requested database. Empty for a public route. */
+  readonly permissions: readonly Permission[];
+  /** Handlers by HTTP method. `HEAD` uses the `GET` handler. */
+  readonly methods: Readonly<Partial<Record<string, Handler>>>;
+  /** The route accepts uploads that exceed the body size limit, such as database files. */
+  readonly hasLongBody?: true;
+  /** Requests for this route use the fast path, which bypasses Node's HTTP server. */
+  readonly usesFastPath?: true;
+}
+
+/** Extracts the headers that tell who sent a request, for use in access checks. */
+export function senderOf({ headers }: IncomingMessage): Sender {
+  return {
+    host: headers.host ?? '',
+    origin: headers.origin ?? null,
+    site: headers['sec-fetch-site'] ?? null,
+    authorization: headers.authorization ?? null,
+  };
+}
+
+/** Returns the database name from libSQL's `X-Namespace` header, or an empty string. */
+export function namespaceIn({ headers }: IncomingMessage): string {
+  return String(headers['x-namespace'] ?? '');
+}
+
+/** Returns the request's W3C trace context, or null. */
+export function traceIn({ headers }: IncomingMessage): TraceFields | null {
+  const { traceparent, tracestate = '' } = headers;
+  if (traceparent === undefined) return null;
+  return { traceparent: String(traceparent), tracestate: String(tracestate) };
+}
+
+/** Splits a request target into path and query. Accepts absolute URLs, as sent to proxies. */
+export function parseTarget(url: string): Target {
+  const start = url.startsWith('/') ? 0 : pathStart(url);
+  const mark = url.indexOf('?', start);
+  if (mark < 0) return { path: url.slice(start) || '/', query: '' };
+  return { path: url.slice(start, mark) || '/', query: url.slice(mark + 1) };
+}
+
+function pathStart(url: string): number {
+  const authority = /^https?:\/\/[^/?#]*/i.exec(url);
+  return authority === null ? 0 : authority[0].length;
+}
+
+/** Parsing a body or message of this size noticeably blocks the event loop. */
+const LONG_BODY_BYTES = 262_144;
+
+/** Large request bodies wait in a queue to be parsed. Resolves when the last one gets its turn. */
+let readyToParse: Promise<void> = Promise.resolve();
+
+/** Total size of the large request bodies that have fully arrived and are waiting to be parsed. */
+let waitingBytes = 0;
+
+/**
+ * Reads the whole request body. The client's permissions may have changed while the body was
+ * arriving, so they are checked again and stored in `exchange.access`.
+ *
+ * @throws {QuorliteError} `too-large`, `overloaded`, `unauthorized`
+ */
+export async function bodyOf(exchange: Admitted): Promise<Buffer> {
+  const bytes = await receiveBody(exchange);
+  exchange.access = await exchange.admitAgain();
+  return bytes;
+}
+
+/**
+ * Streams the request body without a size limit.
+ *
+ * @throws {QuorliteError} `unauthorized` at the end of the body, if access was revoked meanwhile
+ */
+export async function* uploadOf({ pieces, admitAgain }: Admitted): AsyncGenerator<Uint8Array> {
+  yield* pieces();
+  await admitAgain();
+}
+
+/**
+ * Reads the whole request body. Parsing a large body blocks the event loop, so at most one large
+ * body is returned per event loop iteration. In between, the node can send heartbeats and serve
+ * small requests.
+ *
+ * @throws {QuorliteError} `too-large`, `overloaded`
+ */
+export async function receiveBody({ readBody }: Pick<Exchange, 'readBody'>): Promise<Buffer> {
+  const bytes = await new Promise<Buffer>((resolve, reject) => {
+    readBody((outcome) => {
+      if (outcome.kind === 'body') resolve(outcome.bytes);
+      else reject(bodyError(outcome));
+    });
+  });
+  await waitToParse(bytes.length);
+  return bytes;
+}
+
+/**
+ * Limits parsing to one large request body per event loop iteration. Returns a promise that
+ * resolves when the caller may parse its body, or null if the body is small and need not wait.
+ *
+ * @throws {QuorliteError} `overloaded`
+ */
+export function waitToParse(bytes: number): Promise<void> | null {
+  if (bytes < LONG_BODY_BYTES) return null;
+  const isOverloaded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
+  // Always accept a body if no other is waiting. The configured size limit for one body may exceed
+  // `bodyBytesTotalMax`, and a body of that size would otherwise never be accepted.
+  if (isOverloaded && waitingBytes > 0) throw bodyError({ kind: 'overloaded' });
+  waitingBytes += bytes;
+  readyToParse = readyToParse.then(async () => {
+    await new Promise((resolve) => setImmediate(resolve));
+    waitingBytes -= bytes;
+  });
+  return readyToParse;
+}
+
+/** Converts a failure to read a body into an error. */
+export function bodyError(outcome: Exclude<BodyOutcome, { kind: 'body' }>): QuorliteError {
+  switch (outcome.kind) {
+    case 'too-large':
+      return new QuorliteError(
+        'too-large',
+        `the request body is larger than ${outcome.bytesMax} bytes, the limit of this node`,
+      );
+    case 'overloaded':
+      return new QuorliteError('overloaded', 'too many request bodies are arriving at once');
+    case 'gone':
+      return new QuorliteError('invalid-request', 'the client disconnected during its request');
+  }
+}

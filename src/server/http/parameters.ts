@@ -1,0 +1,261 @@
+import { parseDuration } from '../../base/pure/duration.ts';
+import type { ReadLevel } from '../../base/pure/read-level.ts';
+import type { Database } from '../../database/requests/database.ts';
+import type { ReadBounds, WriteRequest } from '../../database/requests/request.ts';
+import {
+  BACKUP_FORMATS,
+  type BackupContent,
+  type BackupFormat,
+} from '../../sqlite/request/backup.ts';
+
+/** The parameters of a request's query string, as rqlite reads them. */
+export interface Parameters {
+  readonly timings: boolean;
+  readonly pretty: boolean;
+  readonly transaction: boolean;
+  readonly associative: boolean;
+  readonly blobArray: boolean;
+  /** quorlite extension: include SQLite's error codes in statement errors. */
+  readonly errorCodes: boolean;
+  readonly qualifyColumns: boolean;
+  /** quorlite extension: return integers as strings. */
+  readonly integerTexts: boolean;
+  readonly queue: boolean;
+  /** Respond to a queued write only after it has been executed. */
+  readonly wait: boolean;
+  readonly redirect: boolean;
+  readonly raftIndex: boolean;
+  readonly noLeader: boolean;
+  readonly nonVoters: boolean;
+  readonly sync: boolean;
+  /** quorlite extension for `/verify`: if true, each node checks its whole database on disk. */
+  readonly full: boolean;
+  readonly level: ReadLevel | 'auto';
+  /** Time limit for the whole request. A zero or negative parameter selects the default. */
+  readonly timeoutMs: number;
+  /** Time limit for a linearizable read, or null if not specified. */
+  readonly linearizableTimeoutMs: number | null;
+  readonly bounds: ReadBounds;
+  /**
+   * quorlite extension: `{ acknowledge: 'head' }` if the query string has `acknowledge=head`,
+   * otherwise `{}`. With this parameter, the server reports success as soon as the first node of
+   * the replication chain has the write.
+   */
+  readonly promise: Pick<WriteRequest, 'acknowledge'>;
+  /** quorlite extension: the database name, or null if not specified. */
+  readonly database: string | null;
+  /** quorlite extension: the new database name for a rename or fork. */
+  readonly to: string;
+  readonly backup: BackupContent;
+  /** The SQL in the `q` parameter, or null if absent. */
+  readonly query: string | null;
+  /** Dotted path that selects part of a status document. Empty selects all of it. */
+  readonly key: string;
+  /** For `/db/changes`: the id of the last transaction that the client received, or empty. */
+  readonly since: string;
+  /** For `/db/changes`: the tables to report. Empty means all tables. */
+  readonly tables: readonly string[];
+  /** For `/db/changes`: `records` for a binary response. Other values select server-sent events. */
+  readonly format: string;
+  /** The response format version. Only `/nodes` uses it. */
+  readonly version: string;
+}
+
+/** The result of parsing a query string: the parameters, or the message for a 400 response. */
+export type ParsedParameters =
+  | { readonly parameters: Parameters; readonly error?: undefined }
+  | { readonly parameters?: undefined; readonly error: string };
+
+/** The default time limit for a request. It equals rqlite's `defaultTimeout`. */
+export const TIMEOUT_MS = 30_000;
+
+/** Timeouts are capped at one hour, so that abandoned requests eventually end. */
+export const TIMEOUT_MS_MAX = 3_600_000;
+
+/**
+ * Maximum number of parsed query strings in the cache. Clients repeat the same few query strings,
+ * except for those that carry SQL in `q`, which are not cached.
+ */
+const REMEMBERED_MAX = 256;
+const REMEMBERED_LENGTH_MAX = 160;
+
+const DURATIONS = ['timeout', 'freshness', 'db_timeout', 'linearizable_timeout'];
+const INTEGERS = ['retries', 'trailing_logs', 'min_index', 'max_lag'];
+const INT64_MAX = 2n ** 63n - 1n;
+
+const remembered = new Map<string, ParsedParameters>();
+
+/** Parses a query string, given without the leading `?`. */
+export function parseParameters(query: string): ParsedParameters {
+  const known = remembered.get(query);
+  if (known !== undefined) return known;
+  const parsed = parseAnew(query);
+  if (query.length <= REMEMBERED_LENGTH_MAX && parsed.parameters?.query === null) {
+    if (remembered.size >= REMEMBERED_MAX) remembered.clear();
+    remembered.set(query, parsed);
+  }
+  return parsed;
+}
+
+function parseAnew(query: string): ParsedParameters {
+  const values = new Map<string, string>();
+  const error = splitQuery(query, values) ?? findProblem(values);
+  return error === null ? { parameters: complete(values) } : { error };
+}
+
+/** Parses like Go's `url.ParseQuery`, keeping each key's first value. Returns an error or null. */
+function splitQuery(query: string, values: Map<string, string>): string | null {
+  let problem: string | null = null;
+  for (const pair of query.split('&')) {
+    if (pair.includes(';')) {
+      // rqlite's message for a URL whose query string contains an unescaped semicolon.
+      problem = 'invalid semicolon separator in query';
+      continue;
+    }
+    if (pair === '') continue;
+    const equals = pair.indexOf('=');
+    const key = unescapeQuery(equals < 0 ? pair : pair.slice(0, equals));
+    const value = equals < 0 ? '' : unescapeQuery(pair.slice(equals + 1));
+    if (key === null || value === null) problem ??= escapeProblem(pair);
+    else if (!values.has(key)) values.set(key, value);
+  }
+  return problem;
+}
+
+/** Decodes form encoding. Returns null if a `%` is not followed by two hexadecimal digits. */
+function unescapeQuery(text: string): string | null {
+  // A client may send non-ASCII bytes without escaping them. node:http decodes those as latin1, so
+  // they must be decoded again as UTF-8 below.
+  // oxlint-disable-next-line no-control-regex -- the control characters are ASCII, too
+  const ascii = /^[\x00-\x7f]*$/.test(text);
+  const escaped = text.includes('%');
+  if (ascii && !escaped) return text.includes('+') ? text.replaceAll('+', ' ') : text;
+  if (escaped && /%(?![\da-fA-F]{2})/.test(text)) return null;
+  const spaced = text.replaceAll('+', ' ');
+  if (ascii) {
+    try {
+      return decodeURIComponent(spaced);
+    } catch {
+      // Invalid UTF-8. The code below replaces it with U+FFFD, as rqlite's JSON output does.
+    }
+  }
+  const bytes = spaced.replaceAll(/%([\da-fA-F]{2})/g, (_, digits: string) =>
+    String.fromCharCode(Number.parseInt(digits, 16)),
+  );
+  return Buffer.from(bytes, 'latin1').toString('utf8');
+}
+
+/** Returns the same message as Go's `url.EscapeError`. */
+function escapeProblem(pair: string): string {
+  const at = pair.search(/%(?![\da-fA-F]{2})/);
+  return `invalid URL escape ${JSON.stringify(pair.slice(at, at + 3))}`;
+}
+
+/**
+ * Validates the parameters in the same order as rqlite does. Returns the error message for an HTTP
+ * 400 response, or null if all parameters are valid.
+ */
+function findProblem(values: ReadonlyMap<string, string>): string | null {
+  if (values.has('freshness_strict') && !values.has('freshness')) {
+    return 'freshness_strict requires freshness';
+  }
+  for (const name of DURATIONS) {
+    const text = values.get(name);
+    if (text !== undefined && parseDuration(text) === null) {
+      return `${name} is not a valid duration`;
+    }
+  }
+  for (const name of INTEGERS) {
+    const text = values.get(name);
+    if (text !== undefined && !isInteger(text)) return `${name} is not a valid integer`;
+  }
+  if (!['head', 'tail'].includes(values.get('acknowledge') ?? 'tail'))
+    return '"acknowledge" must be "head" or "tail"';
+  if (values.has('fmt') && formatOf(values) === undefined)
+    return `the "fmt" parameter must be one of ${BACKUP_FORMATS.join(', ')}`;
+  // rqlite's message for an empty `q`, the parameter that holds the SQL.
+  return values.get('q') === '' ? 'query parameter not set' : null;
+}
+
+function formatOf(values: ReadonlyMap<string, string>): BackupFormat | undefined {
+  return BACKUP_FORMATS.find((format) => format === values.get('fmt'));
+}
+
+/** Returns whether Go's `strconv.Atoi` would accept `text`. */
+function isInteger(text: string): boolean {
+  if (!/^[-+]?\d+$/.test(text)) return false;
+  const value = BigInt(text.startsWith('+') ? text.slice(1) : text);
+  return value <= INT64_MAX && value >= -INT64_MAX - 1n;
+}
+
+function complete(values: ReadonlyMap<string, string>): Parameters {
+  const milliseconds = (name: string): number =>
+    Math.max(parseDuration(values.get(name) ?? '0') ?? 0, 0);
+  const timeout = (name: string): number => Math.min(milliseconds(name), TIMEOUT_MS_MAX);
+  const tables = (values.get('tables') ?? '').split(',').filter((name) => name !== '');
+  return {
+    timings: values.has('timings'),
+    pretty: values.has('pretty'),
+    transaction: values.has('transaction'),
+    associative: values.has('associative'),
+    blobArray: values.has('blob_array'),
+    errorCodes: values.has('error_codes'),
+    qualifyColumns: values.has('qualify_columns'),
+    integerTexts: values.has('integer_strings'),
+    queue: values.has('queue'),
+    wait: values.has('wait'),
+    redirect: values.has('redirect'),
+    raftIndex: values.has('raft_index'),
+    noLeader: values.has('noleader'),
+    nonVoters: values.has('nonvoters'),
+    sync: values.has('sync'),
+    full: values.has('full'),
+    level: parseLevel(values.get('level') ?? ''),
+    timeoutMs: timeout('timeout') || TIMEOUT_MS,
+    linearizableTimeoutMs: timeout('linearizable_timeout') || null,
+    bounds: {
+      statementTimeoutMs: timeout('db_timeout'),
+      freshnessMs: milliseconds('freshness'),
+      isFreshnessStrict: values.has('freshness_strict'),
+      // quorlite extension: the read must see the log up to this index. To read its own write, a
+      // client passes the `raft_index` from the response to that write.
+      minIndex: Math.max(0, Number(values.get('min_index') ?? 0)),
+      ...(values.has('max_lag') ? { maxLag: Number(values.get('max_lag')) } : {}),
+    },
+    promise: values.get('acknowledge') === 'head' ? { acknowledge: 'head' } : {},
+    database: values.get('db') ?? null,
+    to: values.get('to') ?? '',
+    backup: {
+      format: formatOf(values) ?? 'binary',
+      vacuum: values.has('vacuum'),
+      compress: values.has('compress'),
+      tables,
+    },
+    query: values.get('q') ?? null,
+    key: values.get('key') ?? '',
+    since: values.get('since') ?? '',
+    tables,
+    format: values.get('format') ?? '',
+    version: values.get('ver') ?? '',
+  };
+}
+
+/** Resolves the level `auto` to `weak` on a voter and to `none` on a read replica. */
+export function levelOf(level: ReadLevel | 'auto', database: Database): ReadLevel {
+  if (level !== 'auto') return level;
+  return database.status().voter ? 'weak' : 'none';
+}
+
+/** Parses a read level, ignoring case. Unknown values mean `weak`. */
+export function parseLevel(text: string): ReadLevel | 'auto' {
+  const level = text.toLowerCase();
+  switch (level) {
+    case 'none':
+    case 'linearizable':
+    case 'strong':
+    case 'auto':
+      return level;
+    default:
+      return 'weak';
+  }
+}

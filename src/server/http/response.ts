@@ -1,0 +1,316 @@
+import type { Readable } from 'node:stream';
+
+import { withoutScheme } from '../../base/pure/address.ts';
+import type { ErrorCode } from '../../base/pure/errors.ts';
+import type { RequestMeasures } from '../metrics/requests.ts';
+import type { AnswerPort, StreamPort } from './answer-port.ts';
+import { indentJson } from './indent.ts';
+import { SLOW_READER_MS, UnreadResponses } from './unread-responses.ts';
+
+/**
+ * The rqlite version whose API this server implements. Clients use it to detect features.
+ * quorlite's own version is `build.quorlite_version` in `/status`.
+ */
+export const API_VERSION = 'v10.2.7';
+
+/**
+ * A body up to this size is copied into a string, so that it is sent in the same socket write as
+ * the headers. A larger body is written separately, which is cheaper than copying it.
+ */
+const ONE_WRITE_BYTES_MAX = 16_384;
+
+/** JSON responses above this size are not indented, because indenting is slow and bloats them. */
+const PRETTY_BYTES_MAX = 1_048_576;
+
+/** The values of the response headers. */
+export interface HeadFields {
+  readonly contentType: string | null;
+  readonly contentLength: number;
+  readonly servedBy?: string;
+  readonly location?: string;
+  readonly error?: ErrorCode;
+  /** The log index that the response reflects, or 0 if unknown. */
+  readonly index?: number;
+  readonly noSniff?: boolean;
+  readonly retryAfterSeconds?: number;
+  /** Additional headers, as a flat list of alternating names and values. */
+  readonly more?: readonly string[];
+}
+
+/** Settings that apply to all responses. */
+export interface AnswerOptions {
+  /** The `Access-Control-Allow-Origin` header, or null to omit it. */
+  readonly allowOrigin: string | null;
+  /** Returns whether clients must authenticate. */
+  readonly asksUsers: () => boolean;
+  /** Maximum total size of large responses that clients have not read yet. */
+  readonly unreadBytesMax: number;
+  readonly measures: RequestMeasures;
+}
+
+/** The parts of a response to a SQL request. */
+export interface ResultsAnswer {
+  /** The elements of the results array, comma-joined, without brackets. */
+  readonly body: Uint8Array;
+  readonly error: string | null;
+  readonly code?: ErrorCode;
+  /** The elapsed time, or null if the client did not request timings. */
+  readonly timeSeconds: number | null;
+  /** The Raft log index that the results reflect, or 0 to omit the index from the response. */
+  readonly raftIndex: number;
+  readonly servedBy: string;
+  readonly pretty: boolean;
+}
+
+const JSON_TYPE = 'application/json; charset=utf-8';
+const TEXT_TYPE = 'text/plain; charset=utf-8';
+
+/** Writes HTTP responses, using as few socket writes as possible. */
+export class Answers {
+  readonly #open: readonly string[];
+  /** The headers included in every response when authentication is enabled. */
+  readonly #closed: readonly string[];
+  readonly #asksUsers: () => boolean;
+  readonly #unread: UnreadResponses;
+  readonly #measures: RequestMeasures;
+  #closing = false;
+
+  constructor(options: AnswerOptions) {
+    const common = ['X-RQLITE-VERSION', API_VERSION];
+    if (options.allowOrigin !== null) {
+      common.push('Access-Control-Allow-Origin', options.allowOrigin);
+    }
+    common.push('Access-Control-Allow-Methods', 'OPTIONS, GET, POST');
+    const allowHeaders = 'Access-Control-Allow-Headers';
+    this.#open = [...common, allowHeaders, 'Content-Type'];
+    common.push(allowHeaders, 'Content-Type, Authorization');
+    common.push('Access-Control-Allow-Credentials', 'true');
+    this.#closed = common;
+    this.#asksUsers = options.asksUsers;
+    this.#unread = new UnreadResponses(options.unreadBytesMax);
+    this.#measures = options.measures;
+  }
+
+  /** Makes every later response close its connection. */
+  closeAfterAnswers(): void {
+    this.#closing = true;
+  }
+
+  /** Whether connections are closed after their next response. */
+  get closing(): boolean {
+    return this.#closing;
+  }
+
+  /** Total size of large responses that clients have not read yet. */
+  get unreadBytes(): number {
+    return this.#unread.bytes;
+  }
+
+  /**
+   * Returns whether a response of this size fits in the memory for unread responses. To make room,
+   * this may disconnect clients that read too slowly.
+   */
+  hasSpace(bytes: number): boolean {
+    return bytes <= ONE_WRITE_BYTES_MAX || this.#unread.freeSpace(bytes);
+  }
+
+  /**
+   * Counts `bytes` against the memory limit for unread responses. This is for responses that this
+   * class does not write, such as WebSocket messages. Call the returned function once the response
+   * has been sent. If memory runs out before that, `end` is called and must close the connection.
+   */
+  count(bytes: number, end: () => void): () => void {
+    let left = (): void => undefined;
+    if (bytes <= ONE_WRITE_BYTES_MAX) return left;
+    const once = (_event: 'close', then: () => void): void => {
+      left = then;
+    };
+    this.#unread.add({ closed: false, destroy: end, once, setTimeout: () => undefined }, bytes);
+    return () => {
+      left();
+    };
+  }
+
+  /** Sends statement results in rqlite's format and key order. */
+  results(response: AnswerPort, answer: ResultsAnswer): void {
+    const { body, servedBy, code } = answer;
+    const head = '{"results":[';
+    let tail = ']';
+    if (answer.error !== null) tail += `,"error":${escapedJson(answer.error)}`;
+    if (answer.timeSeconds) tail += `,"time":${answer.timeSeconds}`;
+    if (answer.raftIndex > 0) tail += `,"raft_index":${answer.raftIndex}`;
+    tail += '}';
+    const fields: HeadFields = {
+      contentType: JSON_TYPE,
+      contentLength: head.length + body.length + tail.length,
+      servedBy,
+      ...(code === undefined ? undefined : { error: code }),
+    };
+    if (answer.pretty && fields.contentLength <= PRETTY_BYTES_MAX) {
+      const text = indentJson(head + latin1Of(body) + tail);
+      this.#oneWrite(response, 200, { ...fields, contentLength: text.length }, text);
+    } else {
+      this.#write(response, 200, fields, [head, body, tail]);
+    }
+  }
+
+  /** Sends a body made of chunks. String chunks must be ASCII. */
+  pieces(
+    response: AnswerPort,
+    status: number,
+    fields: Omit<HeadFields, 'contentLength'>,
+    pieces: readonly (string | Uint8Array)[],
+  ): void {
+    const contentLength = pieces.reduce((sum, { length }) => sum + length, 0);
+    this.#write(response, status, { ...fields, contentLength }, pieces);
+  }
+
+  /** Streams a body of unknown length. Disconnects a client that stops reading. */
+  stream(
+    response: StreamPort,
+    fields: Omit<HeadFields, 'contentLength'>,
+    pieces: Readable,
+  ): Promise<void> {
+    this.#head(response, 200, fields);
+    response.setTimeout(SLOW_READER_MS);
+    return response.stream(
+      pieces,
+      fields.contentType === 'text/event-stream' ? 'endless' : 'finite',
+    );
+  }
+
+  /** Sends a JSON document. */
+  json(response: AnswerPort, document: unknown, pretty: boolean): void {
+    this.jsonText(response, escapedJson(document), pretty);
+  }
+
+  /** Sends JSON that is already serialized as compact ASCII text. */
+  jsonText(response: AnswerPort, compact: string, pretty: boolean): void {
+    const text = pretty ? indentJson(compact) : compact;
+    this.#oneWrite(response, 200, { contentType: JSON_TYPE, contentLength: text.length }, text);
+  }
+
+  /** Sends a plain text error in the format of Go's `http.Error`. */
+  error(
+    response: AnswerPort,
+    refused: { readonly status: number; readonly text: string; readonly code?: ErrorCode },
+  ): void {
+    const { status, text, code } = refused;
+    this.#text(response, status, `${text}\n`, {
+      noSniff: true,
+      ...(code === undefined ? undefined : { error: code }),
+      ...(status === 503 ? { retryAfterSeconds: 1 } : undefined),
+    });
+  }
+
+  /** Sends plain text unchanged. */
+  text(response: AnswerPort, status: number, text: string): void {
+    this.#text(response, status, text, {});
+  }
+
+  /** Sends a response without a body. */
+  empty(response: AnswerPort, status: number, servedBy?: string): void {
+    const fields: HeadFields = {
+      contentType: null,
+      contentLength: 0,
+      ...(servedBy === undefined ? undefined : { servedBy }),
+    };
+    this.#oneWrite(response, status, fields, '');
+  }
+
+  /** Sends a 301 redirect to `location`. */
+  redirect(response: AnswerPort, location: string): void {
+    this.#oneWrite(response, 301, { contentType: null, contentLength: 0, location }, '');
+  }
+
+  #text(response: AnswerPort, status: number, text: string, more: Partial<HeadFields>): void {
+    const bytes = Buffer.from(text, 'utf8');
+    const fields = { contentType: TEXT_TYPE, contentLength: bytes.length, ...more };
+    this.#oneWrite(response, status, fields, latin1Of(bytes));
+  }
+
+  #write(
+    response: AnswerPort,
+    status: number,
+    fields: HeadFields,
+    pieces: readonly (string | Uint8Array)[],
+  ): void {
+    if (fields.contentLength <= ONE_WRITE_BYTES_MAX) {
+      let text = '';
+      for (const piece of pieces) text += typeof piece === 'string' ? piece : latin1Of(piece);
+      this.#oneWrite(response, status, fields, text);
+      return;
+    }
+    this.#unread.add(response, fields.contentLength);
+    this.#head(response, status, fields);
+    response.cork();
+    let small = '';
+    for (const piece of pieces) {
+      if (typeof piece === 'string') small += piece;
+      else if (piece.length <= ONE_WRITE_BYTES_MAX) small += latin1Of(piece);
+      else {
+        response.write(Buffer.from(small, 'latin1'));
+        response.write(bufferOf(piece));
+        small = '';
+      }
+    }
+    response.end(small, 'latin1');
+    response.uncork();
+  }
+
+  #oneWrite(response: AnswerPort, status: number, fields: HeadFields, text: string): void {
+    if (text.length > ONE_WRITE_BYTES_MAX) this.#unread.add(response, text.length);
+    this.#head(response, status, fields);
+    response.end(text, 'latin1');
+  }
+
+  /** Writes the status line and headers. Streamed responses omit `contentLength`. */
+  #head(
+    response: AnswerPort,
+    status: number,
+    fields: HeadFields | Omit<HeadFields, 'contentLength'>,
+  ): void {
+    const asksUsers = this.#asksUsers();
+    const head = [...(asksUsers ? this.#closed : this.#open)];
+    if (asksUsers && response.omitsChallenge !== true)
+      head.push('WWW-Authenticate', 'Basic realm="rqlite"');
+    if (fields.more !== undefined) head.push(...fields.more);
+    if (status >= 400 || fields.error !== undefined) {
+      response.isError = true;
+      this.#measures.countError(status, fields.error ?? '');
+    }
+    if (fields.contentType !== null) head.push('Content-Type', fields.contentType);
+    if (fields.servedBy) head.push('X-RQLITE-SERVED-BY', withoutScheme(fields.servedBy));
+    if (fields.noSniff === true) head.push('X-Content-Type-Options', 'nosniff');
+    if (fields.error !== undefined) head.push('X-QUORLITE-ERROR', fields.error);
+    if (fields.index) head.push('X-QUORLITE-INDEX', String(fields.index));
+    if (fields.location !== undefined) head.push('Location', fields.location);
+    if (fields.retryAfterSeconds !== undefined) {
+      head.push('Retry-After', String(fields.retryAfterSeconds));
+    }
+    // A 204 response must not have a Content-Length header (RFC 9110 8.6).
+    if (status !== 204 && 'contentLength' in fields)
+      head.push('Content-Length', String(fields.contentLength));
+    if (this.#closing) response.shouldKeepAlive = false;
+    response.writeHead(status, head);
+  }
+}
+
+/**
+ * Serializes JSON with `<`, `>` and `&` escaped, like Go's HTML-safe encoder. Non-ASCII characters
+ * are escaped too, so the string length equals the byte length.
+ */
+export function escapedJson(document: unknown): string {
+  return JSON.stringify(document).replaceAll(
+    /[<>&]|[^\x00-\x7f]/g, // oxlint-disable-line no-control-regex -- all of ASCII
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+function latin1Of(bytes: Uint8Array): string {
+  return bytes.length === 0 ? '' : bufferOf(bytes).toString('latin1');
+}

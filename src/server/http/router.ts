@@ -1,0 +1,195 @@
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { Access } from '../../cluster/users/access.ts';
+import type { Database } from '../../database/requests/database.ts';
+import { findDatabase } from '../find-database.ts';
+import { checkPermissions, type Gate } from '../gate.ts';
+import { reportInternal } from '../internal-error.ts';
+import { type Durations, outcomeOf, type RequestMeasures } from '../metrics/requests.ts';
+import type { AnswerPort } from './answer-port.ts';
+import { refuse } from './error.ts';
+import {
+  type Admitted,
+  type Exchange,
+  type Handler,
+  MAIN,
+  type Route,
+  type Target,
+} from './exchange.ts';
+import { parseParameters } from './parameters.ts';
+import type { Answers } from './response.ts';
+
+/** Dependencies of the router. */
+export interface RouterOptions {
+  /** Routes by path. A trailing `*` matches any suffix, as in rqlite. The longest match wins. */
+  readonly routes: Readonly<Record<string, Route>>;
+  readonly databases: DatabaseRegistry;
+  readonly gate: Gate;
+  readonly answers: Answers;
+  readonly logger: Logger;
+  readonly measures: RequestMeasures;
+}
+
+/** Authorizes each request, calls its handler, and turns thrown errors into responses. */
+export class Router {
+  readonly #options: RouterOptions;
+  readonly #exact = new Map<string, Route>();
+  readonly #durations = new Map<Route, Durations>();
+  readonly #prefixes: readonly (readonly [prefix: string, route: Route])[];
+
+  constructor(options: RouterOptions) {
+    this.#options = options;
+    const prefixes: (readonly [string, Route])[] = [];
+    for (const [path, route] of Object.entries(options.routes)) {
+      const prefix = path.replace(/\*$/, '');
+      this.#exact.set(prefix, route);
+      this.#durations.set(route, options.measures.of(prefix));
+      if (prefix !== path) prefixes.push([prefix, route]);
+    }
+    this.#prefixes = prefixes.sort(([left], [right]) => right.length - left.length);
+  }
+
+  /** Returns the route for `path`, or undefined if none matches. */
+  find(path: string): Route | undefined {
+    return this.#exact.get(path) ?? this.#prefixes.find(([prefix]) => path.startsWith(prefix))?.[1];
+  }
+
+  /** Handles one request. */
+  handle(exchange: Exchange): void {
+    const { gate } = this.#options;
+    const since = performance.now();
+    const { target, namespace } = namespaceOf(exchange);
+    const route = this.find(decodePath(target.path));
+    const { response } = exchange;
+    // The `no_challenge` parameter omits the WWW-Authenticate header from the response. Look for it
+    // in the raw query string, because authentication can fail before the parameters are parsed.
+    if (/(?:^|&)no_challenge(?:[=&]|$)/.test(target.query)) response.omitsChallenge = true;
+    const go = (access: Access): void => {
+      this.#admit(exchange, { access, route, target, namespace, since });
+    };
+    try {
+      const access = gate.admit(exchange.sender, route?.permissions.length === 0);
+      if (!(access instanceof Promise)) go(access);
+      else access.then(go).catch((cause: unknown) => this.#fail(response, cause));
+    } catch (cause) {
+      this.#fail(response, cause);
+    }
+  }
+
+  #admit(
+    exchange: Exchange,
+    {
+      access,
+      route,
+      target,
+      namespace,
+      since,
+    }: {
+      readonly access: Access;
+      readonly route: Route | undefined;
+      readonly target: Target;
+      readonly namespace: string;
+      readonly since: number;
+    },
+  ): void {
+    const { answers, databases, gate } = this.#options;
+    const { method, response } = exchange;
+    if (method === 'OPTIONS') {
+      answers.empty(response, 200);
+      return;
+    }
+    // Validate in rqlite's order: query string, path, user, method.
+    const { parameters, error } = parseParameters(target.query);
+    if (parameters === undefined) {
+      answers.error(response, { status: 400, text: error });
+      return;
+    }
+    // An explicit but empty `db=` is an error; it does not select the default database.
+    const name = parameters.database ?? (namespace || null);
+    if (route !== undefined) checkPermissions(access, route.permissions, name ?? MAIN);
+    const handler = route?.methods[method === 'HEAD' ? 'GET' : method];
+    if (route === undefined || handler === undefined) {
+      answers.empty(response, route === undefined ? 404 : 405);
+      return;
+    }
+    const admitAgain = async (): Promise<Access> => {
+      const current = await gate.admit(exchange.sender, route.permissions.length === 0);
+      checkPermissions(current, route.permissions, name ?? MAIN);
+      return current;
+    };
+    const admitted = { ...exchange, target, parameters, access, admitAgain, since };
+    // A route that requires no permissions ignores the database name in the request.
+    if (name === null || route.permissions.length === 0)
+      this.#run(route, handler, { ...admitted, database: databases.main, name: MAIN });
+    else void this.#runOn(route, handler, { ...admitted, name });
+  }
+
+  async #runOn(
+    route: Route,
+    handler: Handler,
+    exchange: Omit<Admitted, 'database'>,
+  ): Promise<void> {
+    let database: Database;
+    try {
+      database = await findDatabase(this.#options.databases, exchange.name, exchange.access);
+    } catch (cause) {
+      this.#fail(exchange.response, cause);
+      return;
+    }
+    this.#run(route, handler, { ...exchange, database });
+  }
+
+  #run(route: Route, handler: Handler, exchange: Admitted): void {
+    const { response, since } = exchange;
+    const end = (): void => {
+      this.#durations.get(route)?.[outcomeOf(response)].observe(performance.now() - since);
+    };
+    try {
+      const running = handler(exchange);
+      if (running instanceof Promise) {
+        running.then(end, (cause: unknown) => {
+          this.#fail(response, cause);
+          end();
+        });
+      } else end();
+    } catch (cause) {
+      this.#fail(response, cause);
+      end();
+    }
+  }
+
+  #fail(response: AnswerPort, cause: unknown): void {
+    const { answers, logger } = this.#options;
+    const isForeseen = cause instanceof QuorliteError;
+    if (!isForeseen) reportInternal(logger, cause);
+    if (!response.writableEnded) {
+      const internal = { status: 500, text: messageOf(cause) };
+      answers.error(response, isForeseen ? refuse(cause) : internal);
+    }
+  }
+}
+
+/**
+ * Extracts the database name from a `/dev/NAME` path prefix, and removes the prefix from the path.
+ * libSQL's clients select a database this way.
+ */
+export function namespaceOf({ target, namespace }: Pick<Exchange, 'target' | 'namespace'>): {
+  readonly target: Target;
+  readonly namespace: string;
+} {
+  const { path, query } = target;
+  if (!path.startsWith('/dev/')) return { target, namespace };
+  const [, name = '', rest = ''] = /^\/dev\/([^/]*)(.*)$/s.exec(path) ?? [];
+  return { target: { path: rest || '/', query }, namespace: decodePath(name) };
+}
+
+/** Percent-decodes a path. A malformed path is returned unchanged. */
+function decodePath(path: string): string {
+  if (!path.includes('%')) return path;
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    return path;
+  }
+}

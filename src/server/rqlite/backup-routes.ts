@@ -1,0 +1,32 @@
+import { Readable } from 'node:stream';
+
+import { messageOf } from '../../base/pure/errors.ts';
+import { type ClusterRoutesOptions, redirects } from '../admin/cluster-routes.ts';
+import type { Handler, Route } from '../http/exchange.ts';
+
+/** `GET /db/backup` */
+export function backupRoutes(
+  options: Omit<ClusterRoutesOptions, 'server'>,
+): Readonly<Record<string, Route>> {
+  const methods = { GET: backupHandler(options) };
+  return { '/db/backup*': { permissions: ['backup'], methods } };
+}
+
+function backupHandler({ answers, logger }: Omit<ClusterRoutesOptions, 'server'>): Handler {
+  return async (exchange) => {
+    const { method, parameters, response, database } = exchange;
+    const { backup: content, noLeader, timeoutMs } = parameters;
+    if (!noLeader && redirects(answers, exchange)) return;
+    const level = noLeader ? 'none' : 'linearizable';
+    const request = { content, level, timeoutMs, caller: response } as const;
+    const { index, servedBy, pieces } = await database.backup(request);
+    if (method === 'HEAD') pieces.destroy();
+    const contentType = content.format === 'sql' ? 'application/sql' : 'application/octet-stream';
+    const body = method === 'HEAD' ? Readable.from([]) : pieces;
+    try {
+      await answers.stream(response, { contentType, servedBy, index }, body);
+    } catch (error) {
+      logger.info?.('A backup was interrupted', { reason: messageOf(error) });
+    }
+  };
+}

@@ -1,0 +1,197 @@
+import { clientUrl } from '../../base/pure/address.ts';
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeView, Reply } from '../../database/requests/request.ts';
+import type { Statement } from '../../sqlite/request/command.ts';
+import { replyFailure } from '../../sqlite/result/failure.ts';
+import { refuse } from '../http/error.ts';
+import { type Admitted, type Handler, MAIN, type Route } from '../http/exchange.ts';
+import { levelOf } from '../http/parameters.ts';
+import { type Answers, escapedJson } from '../http/response.ts';
+import type { InFlight } from '../in-flight.ts';
+import { type DataKind, readStatements, toRead, toWrite } from './request.ts';
+import type { WriteQueues } from './write-queues.ts';
+
+/** Dependencies of the data routes. */
+export interface DataRoutesOptions {
+  readonly answers: Answers;
+  readonly inFlight: InFlight;
+  readonly queues: WriteQueues;
+}
+
+/** `/db/execute`, `/db/query` and `/db/request`. */
+export class DataRoutes {
+  /** The routes, keyed by path. */
+  readonly routes: Readonly<Record<string, Route>>;
+  readonly #options: DataRoutesOptions;
+
+  constructor(options: DataRoutesOptions) {
+    this.#options = options;
+    const execute = this.#handler('execute');
+    const query = this.#handler('query');
+    const request = this.#handler('request');
+    this.routes = {
+      '/db/execute*': { permissions: ['execute'], methods: { POST: execute }, usesFastPath: true },
+      '/db/query*': {
+        permissions: ['query'],
+        methods: { GET: query, POST: query },
+        usesFastPath: true,
+      },
+      '/db/request*': {
+        permissions: ['execute', 'query'],
+        methods: { POST: request },
+        usesFastPath: true,
+      },
+    };
+  }
+
+  #handler(kind: DataKind): Handler {
+    return async (exchange) => {
+      try {
+        const statements = await readStatements(kind, exchange);
+        if (kind === 'execute' && exchange.parameters.queue) {
+          await this.#queue(exchange, statements);
+          return;
+        }
+        const reply = await this.#options.inFlight.run(() => this.#ask(kind, exchange, statements));
+        // If there is no memory to buffer the response, fail the request. This is done only for
+        // reads, because a client can safely retry a read.
+        if (kind === 'query' && !this.#options.answers.hasSpace(reply.body.length)) {
+          const text = 'too many large responses are waiting to be sent, try again later';
+          throw new QuorliteError('overloaded', text);
+        }
+        this.#answer(exchange, reply);
+      } catch (cause) {
+        if (!(cause instanceof QuorliteError)) throw cause;
+        this.#refuse(exchange, cause);
+      }
+    };
+  }
+
+  #ask(kind: DataKind, exchange: Admitted, statements: readonly Statement[]): Promise<Reply> {
+    const { parameters, response: caller, database } = exchange;
+    const write = (rows: boolean): Promise<Reply> =>
+      database.execute(toWrite(statements, exchange, rows));
+    if (kind === 'execute') return write(false);
+    const rights = exchange.access.rightsOn(exchange.name, 'execute');
+    if (kind === 'query' || database.onlyReads(statements, rights)) {
+      const read = toRead(statements, exchange, levelOf(parameters.level, database));
+      return database.query({ ...read, caller });
+    }
+    return write(true);
+  }
+
+  /**
+   * Queues a write and responds with its sequence number. With the `wait` parameter, the response
+   * is sent only after the write has run.
+   */
+  async #queue(exchange: Admitted, statements: readonly Statement[]): Promise<void> {
+    const { answers, queues } = this.#options;
+    const { access, database, key, name, parameters, response } = exchange;
+    const { noLeader, pretty, timeoutMs, wait } = parameters;
+    if (key !== null)
+      throw new QuorliteError('invalid-request', 'a queued write cannot have an Idempotency-Key');
+    if (!noLeader && database.leader() === null) throw new QuorliteError('no-leader', '');
+    const queue = queues.of(name, database, access.rightsOn(name, 'execute'));
+    const { sequenceNumber, written } = await queue.add(statements, timeoutMs, response);
+    const outcome = wait ? await withinTime(written, timeoutMs) : null;
+    if (outcome === LATE) {
+      answers.error(response, { status: 408, text: 'queue wait timeout' });
+      return;
+    }
+    const error = outcome === null ? '' : `"error":${escapedJson(outcome)},`;
+    const text = `{"results":[],${error}"sequence_number":${sequenceNumber}}`;
+    answers.jsonText(response, text, pretty);
+  }
+
+  #answer(exchange: Admitted, reply: Reply): void {
+    const { answers } = this.#options;
+    const { parameters, response } = exchange;
+    const failure = replyFailure(reply.body);
+    if (failure !== null) {
+      answers.error(response, { status: 500, text: failure });
+      return;
+    }
+    answers.results(response, {
+      body: reply.body,
+      error: null,
+      timeSeconds: parameters.timings ? secondsSince(exchange.since) : null,
+      raftIndex: parameters.raftIndex ? reply.index : 0,
+      servedBy: reply.servedBy,
+      pretty: parameters.pretty,
+    });
+  }
+
+  #refuse(exchange: Admitted, error: QuorliteError): void {
+    const { answers } = this.#options;
+    const { parameters, response } = exchange;
+    const isElsewhere = parameters.redirect && error.code === 'not-leader';
+    if (isElsewhere && this.#redirect(exchange)) return;
+    // The client asked for a redirect but no leader is reachable: report `no-leader`.
+    const refused = refuse(isElsewhere ? new QuorliteError('no-leader', '') : error);
+    if (!refused.inResults) {
+      answers.error(response, refused);
+      return;
+    }
+    answers.results(response, {
+      body: NO_BYTES,
+      error: refused.text,
+      code: refused.code,
+      timeSeconds: parameters.timings ? secondsSince(exchange.since) : null,
+      raftIndex: 0,
+      servedBy: '',
+      pretty: parameters.pretty,
+    });
+  }
+
+  /** Redirects the client to the leader. Returns false if the leader's address is unknown. */
+  #redirect(exchange: Admitted): boolean {
+    const leader = exchange.database.leader();
+    if (!isReachable(leader)) return false;
+    const { answers } = this.#options;
+    answers.redirect(exchange.response, locationOn(leader.clientAddress, exchange));
+    return true;
+  }
+}
+
+/**
+ * Returns whether clients can connect to `node`. A node that runs as a library inside an
+ * application may have no address for clients.
+ */
+export function isReachable(node: NodeView | null): node is NodeView {
+  return node !== null && node.clientAddress !== '';
+}
+
+/**
+ * Returns the URL for redirecting this request to the node at `clientAddress`. A database name that
+ * the client gave in the path or in a header is moved to the query parameter `db`.
+ */
+export function locationOn(
+  clientAddress: string,
+  { target, name, parameters }: Pick<Admitted, 'target' | 'name' | 'parameters'>,
+): string {
+  const isNamed = parameters.database !== null || name === MAIN;
+  const parts = [isNamed ? '' : `db=${encodeURIComponent(name)}`, target.query];
+  const query = parts.filter((part) => part !== '').join('&');
+  return clientUrl(clientAddress) + target.path + (query === '' ? '' : `?${query}`);
+}
+
+const LATE = Symbol('late');
+
+/** Returns the result of `promise`, or `LATE` after `timeoutMs`. */
+async function withinTime<T>(promise: Promise<T>, timeoutMs: number): Promise<T | typeof LATE> {
+  const late = Promise.withResolvers<typeof LATE>();
+  const timer = setTimeout(() => {
+    late.resolve(LATE);
+  }, timeoutMs);
+  try {
+    return await Promise.race([promise, late.promise]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function secondsSince(since: number): number {
+  // Round to whole nanoseconds, like rqlite's timings.
+  return Math.max(1, Math.round((performance.now() - since) * 1e6)) / 1e9;
+}

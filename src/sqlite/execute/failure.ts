@@ -1,0 +1,53 @@
+import type { StatementFailure } from '../result/rows-writer.ts';
+import { RESULT, SqliteError } from '../wasm/errors.ts';
+import type { ConnectionState } from './connection-state.ts';
+import { OverBudget } from './watch.ts';
+import type { Budget } from './work.ts';
+
+/** The error message that rqlite returns for a write in a read-only request. */
+const WRITE_REFUSED = 'attempt to change database via query operation';
+
+/** SQLITE_CONSTRAINT_TRIGGER, the result code when a trigger calls RAISE with its own message. */
+const RAISED = 1811;
+
+/**
+ * Converts the error that a statement threw into the failure that is reported to the client. The
+ * failure has no SQLite result code if quorlite itself stopped the statement.
+ *
+ * @throws {OverBudget} if the statement is valid but exceeds `budget`
+ * @throws `cause` if it is not a statement error; the connection must not be used again
+ */
+export function describeFailure(
+  cause: unknown,
+  session: ConnectionState,
+  budget: Budget | null,
+): StatementFailure {
+  // The time budget ran out while SQLite was reading a page. Unwrap the original exception.
+  if (cause instanceof SqliteError && cause.cause instanceof OverBudget) throw cause.cause;
+  if (!(cause instanceof SqliteError) || cause.cause !== undefined) throw cause;
+  const { code, primary } = cause;
+  if (primary === RESULT.ioerr) throw cause;
+  // If quorlite stopped the statement, report why. SQLite's own message would only say
+  // "interrupted" or "not authorized".
+  const { reason } = session.watch;
+  if (reason instanceof OverBudget) throw reason;
+  if (reason !== null) return { message: reason, code: null };
+  if (budget !== null && (primary === RESULT.nomem || primary === RESULT.toobig))
+    throw new OverBudget();
+  return { message: messageOf(cause, session), code };
+}
+
+function messageOf(
+  { code, message, primary }: SqliteError,
+  { guard, valueBytesMax }: ConnectionState,
+): string {
+  if (primary === RESULT.nomem)
+    return 'out of memory: the statement exceeded its memory limit; process less data at once';
+  if (primary === RESULT.toobig)
+    return `${message}: the limit is ${valueBytesMax} bytes; split the value into smaller ones`;
+  if (primary === RESULT.full)
+    return `${message}: the database has reached its size limit; delete data or raise the limit`;
+  if (primary === RESULT.readonly) return WRITE_REFUSED;
+  if (primary === RESULT.constraint && code !== RAISED) return guard.describeConstraint(message);
+  return guard.reason ?? message;
+}

@@ -1,0 +1,331 @@
+/**
+ * Executes one client request on one connection. A request is a list of SQL texts, and each SQL
+ * text may contain several statements.
+ *
+ * A request can be suspended, for example because it takes too long for the main thread. A worker
+ * thread then continues from the "resume point": the most recent position in the request where no
+ * transaction was open. All work before that point is committed, and all work after it can still be
+ * rolled back.
+ */
+
+import { must } from '../../base/pure/assert.ts';
+import type { Statement } from '../request/command.ts';
+import { createRowsWriter } from '../result/create-writer.ts';
+import { formatFromNumber } from '../result/format.ts';
+import type { RowsWriter, StatementFailure } from '../result/rows-writer.ts';
+import { SqliteError } from '../wasm/errors.ts';
+import type { ConnectionState } from './connection-state.ts';
+import { Executor } from './executor.ts';
+import { describeFailure } from './failure.ts';
+import { Outcomes } from './outcomes.ts';
+import { type Compiled, SHORT_TEXT_LENGTH } from './statements.ts';
+import { OverBudget } from './watch.ts';
+import {
+  type Done,
+  type Limits,
+  NO_CHANGES,
+  type Counters,
+  type Place,
+  type Unfinished,
+  type ConnectionWork,
+} from './work.ts';
+
+/** A placeholder for the position of a transaction's BEGIN, if that was in an earlier request. */
+const EARLIER = { text: -1, length: 0 };
+
+/** SQLITE_CONSTRAINT_FOREIGNKEY. If COMMIT fails with this code, the transaction stays open. */
+const FOREIGN_KEY = 787;
+
+const LEFT_OPEN: StatementFailure = {
+  message:
+    'Cannot leave a transaction open at the end of a request. It was rolled back. ' +
+    'Send BEGIN and COMMIT in the same request, or set the "transaction" option of the request',
+  code: null,
+};
+const WAS_OPEN: StatementFailure = {
+  message: 'rolled back: the transaction was left open at the end of the request',
+  code: null,
+};
+
+/** A point outside any transaction from which the request can resume. */
+interface ResumePoint {
+  readonly place: Place;
+  /** Length of the results written so far. */
+  readonly length: number;
+  readonly numbers: Counters;
+  readonly pragmas: readonly string[];
+}
+
+/** A request being executed. */
+export class Request {
+  readonly #session: ConnectionState;
+  readonly #work: ConnectionWork;
+  readonly #limits: Limits;
+  readonly #writer: RowsWriter;
+  readonly #executor: Executor;
+  readonly #outcomes: Outcomes;
+  readonly #timings: boolean;
+  /** Whether the request is wrapped in one transaction, for atomicity or for a consistent read. */
+  readonly #isAtomic: boolean;
+  /** The position in the request where execution began, or resumed, on this connection. */
+  readonly #start: Place;
+  /** The index of the current SQL text in the request. */
+  #text = 0;
+  /** The character offset of the next statement in the current SQL text. */
+  #from = 0;
+  /** How many positional parameter values the current SQL text has consumed. */
+  #used = 0;
+  /** The number of result bytes that were written before the current SQL text started. */
+  #length = 0;
+  /** Where execution resumes if the request is suspended, for example to move to a worker. */
+  #resumePoint: ResumePoint | null = null;
+  /**
+   * Where the client's open transaction began, or null if none is open. `text` is the index of the
+   * SQL text that began it, and `length` is the number of result bytes written before that text.
+   */
+  #opened: { readonly text: number; readonly length: number } | null;
+  #isStopped = false;
+
+  constructor(
+    session: ConnectionState,
+    work: ConnectionWork,
+    limits: Limits,
+    from: Unfinished | null,
+  ) {
+    const format = formatFromNumber(work.format);
+    this.#session = session;
+    this.#work = work;
+    this.#limits = limits;
+    this.#writer = createRowsWriter(format, limits.send);
+    this.#executor = new Executor(session, work, limits, this.#writer);
+    this.#outcomes = new Outcomes(from?.unsuccessful ?? []);
+    this.#timings = format.timings;
+    this.#isAtomic = work.mode === 'write' ? work.transaction : work.statements.length > 1;
+    const isOpen = session.connection.inTransaction || session.isAborted;
+    this.#opened = isOpen ? EARLIER : null;
+    if (from !== null) this.#resume(from);
+    else if (work.rights !== undefined && !isOpen) session.resetCounters();
+    this.#start = this.#here().place;
+  }
+
+  run(): Done | Unfinished {
+    try {
+      this.#runAll();
+      this.#end();
+    } catch (cause) {
+      if (!(cause instanceof OverBudget)) throw cause;
+      return this.#giveUp();
+    }
+    const results = this.#writer.finish();
+    const isOpen = this.#opened !== null;
+    return { kind: 'done', results, settings: this.#executor.settings, isOpen };
+  }
+
+  #resume({ numbers, place, results, settings }: Unfinished): void {
+    this.#text = place.text;
+    this.#from = place.from;
+    this.#used = place.used;
+    this.#writer.resume(results);
+    if (this.#work.mode === 'write') this.#session.restoreCounters(numbers);
+    if (settings === null) return;
+    this.#session.set(settings);
+    this.#executor.settings = settings;
+  }
+
+  #giveUp(): Unfinished {
+    const { length, numbers, place, pragmas } = must(
+      this.#resumePoint,
+      () => 'Cannot suspend the request: no position was saved from which to resume it',
+    );
+    this.#session.rollback();
+    this.#session.restorePragmas(pragmas);
+    this.#writer.rewind(length);
+    const results = this.#writer.finish().slice();
+    const unsuccessful = this.#outcomes.before(place.text);
+    const { settings } = this.#executor;
+    return { kind: 'unfinished', place, results, numbers, unsuccessful, settings };
+  }
+
+  #here(): ResumePoint {
+    return {
+      place: { text: this.#text, from: this.#from, used: this.#used },
+      length: this.#length,
+      numbers: this.#session.numbers,
+      pragmas: this.#session.pragmas,
+    };
+  }
+
+  #runAll(): void {
+    const { statements } = this.#work;
+    if (this.#isAtomic) {
+      this.#length = this.#writer.length;
+      this.#resumePoint = this.#here();
+      this.#session.begin();
+    }
+    for (const given of this.#text === 0 ? statements : statements.slice(this.#text)) {
+      if (this.#isWanted(given)) this.#runText(given);
+      else this.#skip();
+      if (this.#isStopped) return;
+      this.#text++;
+      this.#from = 0;
+      this.#used = 0;
+    }
+  }
+
+  /** Whether to run the statement. A client can attach a condition that must hold for it to run. */
+  #isWanted({ condition }: Statement): boolean {
+    // `#from > 0` means that this SQL text has partly run, so its condition was already checked.
+    if (condition === undefined || this.#from > 0) return true;
+    const isAutocommit = this.#opened === null;
+    return this.#outcomes.meet(condition, { next: this.#text, isAutocommit });
+  }
+
+  #skip(): void {
+    this.#length = this.#writer.length;
+    this.#writer.skipped();
+    this.#outcomes.note(this.#text, 'skipped');
+  }
+
+  /**
+   * Runs the statements of one SQL text until one fails. Writes a single result for the whole text,
+   * which is either the error or the result of the last statement.
+   */
+  #runText(given: Statement): void {
+    const { guard } = this.#session;
+    const { sql } = given;
+    this.#length = this.#writer.length;
+    if (this.#timings) this.#executor.startClock();
+    let compiled: Compiled | null = null;
+    guard.enter();
+    try {
+      let next = this.#next(sql);
+      if (next === null) this.#executor.writeNone(NO_CHANGES);
+      while (next !== null) {
+        compiled = next;
+        this.#writer.rewind(this.#length);
+        this.#runStatement(compiled, given);
+        next = this.#from < sql.length ? this.#next(sql) : null;
+      }
+    } catch (cause) {
+      this.#fail(cause, compiled);
+    } finally {
+      guard.leave();
+    }
+  }
+
+  /** Prepares the next statement of `sql`. Returns null if none is left. */
+  #next(sql: string): Compiled | null {
+    const { budget } = this.#limits;
+    if (!this.#isAtomic && this.#opened === null) this.#resumePoint = this.#here();
+    if (budget !== null) {
+      if (sql.length > SHORT_TEXT_LENGTH) throw new OverBudget();
+      if (this.#from === 0) this.#session.watch.countStatement(budget);
+    }
+    const { statements, watch } = this.#session;
+    watch.enter(this.#limits, this.#work.mode === 'read', null);
+    try {
+      return statements.get(sql, this.#from);
+    } finally {
+      watch.leave();
+    }
+  }
+
+  #runStatement(compiled: Compiled, given: Statement): void {
+    try {
+      this.#execute(compiled, given);
+    } catch (cause) {
+      const renewed = this.#renew(given.sql);
+      if (renewed === null) throw cause;
+      this.#execute(renewed, given);
+    }
+    this.#from = compiled.end;
+    if (this.#isAtomic || compiled.isRead) return;
+    if (!this.#session.connection.inTransaction) this.#opened = null;
+    else this.#opened ??= { text: this.#text, length: this.#length };
+  }
+
+  #execute(compiled: Compiled, given: Statement): void {
+    const { statements, watch } = this.#session;
+    const { budget } = this.#limits;
+    try {
+      if (budget !== null && this.#from > 0) watch.countStatement(budget);
+      this.#used = this.#executor.execute(compiled, given, this.#used);
+    } finally {
+      statements.release(compiled);
+    }
+  }
+
+  /**
+   * Prepares the current statement again if it failed because the schema had changed. Returns null
+   * if it failed for another reason.
+   */
+  #renew(sql: string): Compiled | null {
+    const { guard, statements } = this.#session;
+    if (!guard.isStale || (this.#limits.budget === null && guard.rights === null)) return null;
+    guard.isStale = false;
+    statements.clear();
+    return this.#next(sql);
+  }
+
+  /** Reports an error for the current SQL text; `compiled` is its last prepared statement. */
+  #fail(cause: unknown, compiled: Compiled | null): void {
+    const failure = describeFailure(cause, this.#session, this.#limits.budget);
+    const isRead = this.#work.mode === 'read';
+    this.#outcomes.note(this.#text, 'error');
+    this.#writer.rewind(this.#length);
+    this.#writer.error(failure, isRead || (this.#work.rows && compiled?.isRead === true));
+    if (isRead) return;
+    this.#session.countChanges();
+    if (this.#isAtomic) {
+      this.#isStopped = true;
+      return;
+    }
+    const isForeignKey = cause instanceof SqliteError && cause.code === FOREIGN_KEY;
+    const isCommit = isForeignKey && compiled !== null && compiled.control !== null;
+    if (isCommit || this.#opened?.text === this.#text) this.#session.rollback();
+    else if (this.#opened !== null && !this.#session.connection.inTransaction) {
+      this.#session.isAborted = true;
+      return;
+    }
+    if (!this.#session.connection.inTransaction) this.#opened = null;
+  }
+
+  #end(): void {
+    const { connection } = this.#session;
+    if (this.#opened !== null) this.#endOpen(this.#opened);
+    if (!this.#isAtomic || !connection.inTransaction) return;
+    try {
+      if (!this.#isStopped) this.#session.commit(this.#limits);
+    } catch (cause) {
+      // The commit failed, for example on a deferred foreign key. Replace the result of the last
+      // statement with this error.
+      this.#writer.rewind(this.#length);
+      this.#writer.error(describeFailure(cause, this.#session, this.#limits.budget), false);
+    }
+    this.#session.rollback();
+  }
+
+  /** Handles a client transaction that is still open at the end of the request. */
+  #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
+    const { budget } = this.#limits;
+    if (this.#work.mayStayOpen === true) {
+      // The transaction can stay open only if both of these conditions hold:
+      // - This is a worker thread (`budget` is null).
+      // - Execution started or resumed at the BEGIN, so no earlier write still awaits replication.
+      // Otherwise, throwing `OverBudget` rolls the transaction back. A worker thread then resumes
+      // the request at the BEGIN.
+      const place = this.#resumePoint?.place ?? this.#start;
+      const isFirst = place.text === this.#start.text && place.from === this.#start.from;
+      if (budget !== null || !isFirst) throw new OverBudget();
+      return;
+    }
+    this.#opened = null;
+    const { isAborted } = this.#session;
+    this.#session.rollback();
+    if (isAborted) return;
+    this.#writer.rewind(length);
+    this.#writer.error(LEFT_OPEN, false);
+    for (let next = Math.max(0, text) + 1; next < this.#text; next++)
+      this.#writer.error(WAS_OPEN, false);
+  }
+}

@@ -1,0 +1,105 @@
+import type { Statement } from '../request/command.ts';
+import type { TableRights } from '../request/table-rights.ts';
+import type { Connection } from '../wasm/connection.ts';
+import type { ChangeRecorder } from './change-recorder.ts';
+import { ConnectionState } from './connection-state.ts';
+import { Request } from './request.ts';
+import { SHORT_TEXT_LENGTH } from './statements.ts';
+import type { Done, Limits, Settings, Unfinished, ConnectionWork } from './work.ts';
+
+/**
+ * The fixed cost of preparing one statement, expressed in characters of SQL. The total cost of
+ * preparing a statement is estimated as this number plus the length of its SQL.
+ */
+const STATEMENT_LENGTH = 20;
+
+/** Options of `Runner`. */
+export interface RunnerOptions {
+  /** Returns the time of a monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  /** Receives the rows that requests change; null if recording is off. */
+  readonly recorder: ChangeRecorder | null;
+  /**
+   * Returns a number that changes whenever another connection has changed the database, or NaN if
+   * that is unknown. The database must not change while a request runs.
+   */
+  readonly version: () => number;
+}
+
+/**
+ * Runs clients' requests on a connection. The runner installs its own SQLite authorizer, progress
+ * handler and limits on that connection. If a request exceeds its time or size budget, `run`
+ * returns it unfinished, and another runner (`other` below) can resume it.
+ *
+ * ```ts
+ * const runner = new Runner(sqlite.open('main.db', { readOnly: false }), options);
+ * const outcome = runner.run(work, { ...DEFAULT_LIMITS, budget });
+ * if (outcome.kind === 'done') reply(outcome.results);
+ * else other.run(work, DEFAULT_LIMITS, outcome);
+ * ```
+ */
+export class Runner {
+  /** Whether the previous request has ended, and left the connection unfit for other clients. */
+  isSpoiled = false;
+  readonly #session: ConnectionState;
+  readonly #versionOf: () => number;
+  /** The version of the database during the previous request. */
+  #version = NaN;
+
+  constructor(connection: Connection, options: RunnerOptions) {
+    this.#session = new ConnectionState(connection, options.now, options.recorder);
+    this.#versionOf = options.version;
+  }
+
+  /** Applies database settings, such as `foreign_keys`, to this connection. */
+  set settings(settings: Settings) {
+    this.#session.set(settings);
+  }
+
+  /**
+   * Runs a request, or resumes an unfinished one at `from`. A resumed request has the same results
+   * as an uninterrupted one. Statement errors are returned as results. If the previous request left
+   * a transaction open, this request runs inside it.
+   *
+   * @throws if the storage fails. The caller must then close the connection, and cannot know
+   *   whether the latest changes were written.
+   */
+  run(work: ConnectionWork, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
+    this.#enter(limits, work.rights);
+    const outcome = new Request(this.#session, work, limits, from).run();
+    // Keep the client's temporary tables and PRAGMAs if its work continues on this connection. That
+    // is so if a transaction is still open, or if the request will resume here. A request with a
+    // `budget` (a limit on its use of the main thread) resumes on a worker thread instead.
+    const continuesHere = outcome.kind === 'unfinished' ? limits.budget === null : outcome.isOpen;
+    if (continuesHere) return outcome;
+    if (work.mode === 'write') this.#session.shareStatistics();
+    this.#session.leave();
+    this.isSpoiled = this.#session.isSpoiled;
+    return outcome;
+  }
+
+  /**
+   * Whether all `statements` are read-only, so that any connection may run them. Returns false if
+   * that is unknown: the SQL is too long to check, or cannot be prepared (it may be valid for a
+   * newer schema), or uses objects that `rights` do not allow.
+   */
+  onlyReads(statements: readonly Statement[], limits: Limits, rights?: TableRights): boolean {
+    const length = statements.reduce((sum, { sql }) => sum + STATEMENT_LENGTH + sql.length, 0);
+    if (length > SHORT_TEXT_LENGTH) return false;
+    const { statements: prepared, watch } = this.#session;
+    this.#enter(limits, rights);
+    watch.enter(limits, true, null);
+    try {
+      return statements.every(({ sql }) => prepared.onlyReads(sql));
+    } finally {
+      watch.leave();
+    }
+  }
+
+  #enter({ budget }: Limits, rights: TableRights | undefined): void {
+    const version = this.#versionOf();
+    if (version !== this.#version) this.#session.statements.recheckSchema();
+    this.#version = version;
+    this.#session.enter(budget, rights ?? null);
+  }
+}

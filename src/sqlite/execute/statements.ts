@@ -1,0 +1,210 @@
+import { HASHED_LENGTH_MAX } from '../../base/pure/bytes.ts';
+import type { Connection, Prepared } from '../wasm/connection.ts';
+import { RESULT, SqliteError } from '../wasm/errors.ts';
+import type { Statement } from '../wasm/statement.ts';
+import { safeValueBytes } from './cost.ts';
+import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
+import { SchemaCheck } from './schema-check.ts';
+import { schemaOf } from './schema.ts';
+import type { Watch } from './watch.ts';
+
+/**
+ * Memory limit for the cached statements of one connection, including their SQL. A statement takes
+ * 1 to 5 KB, so a few thousand fit.
+ */
+const BYTES_MAX = 8_388_608;
+
+/**
+ * Maximum length of SQL that is prepared on the main thread. Preparing longer SQL would block that
+ * thread for milliseconds.
+ */
+export const SHORT_TEXT_LENGTH = 20_000;
+
+/** One prepared statement from a client's SQL text. */
+export interface Compiled extends Readonly<Observed> {
+  readonly statement: Statement;
+  /** Offset in the SQL text where the next statement starts. */
+  readonly end: number;
+  /** Whether the statement is read-only, and so can run on any connection. */
+  readonly isRead: boolean;
+  /**
+   * The size of the largest text or blob that the statement may process on the main thread. If 0,
+   * the statement must always run on a worker thread.
+   */
+  readonly valueBytesMax: number;
+  /** Memory that the statement takes in the cache; 0 if it is not cached. */
+  readonly bytes: number;
+}
+
+/**
+ * Prepares client statements, and caches those whose SQL text has only one statement. The cache
+ * consists of a recent and an older generation. When the recent generation reaches half the memory
+ * limit, it replaces the older one, whose statements are freed.
+ */
+export class Statements {
+  readonly #connection: Connection;
+  readonly #guard: Guard;
+  readonly #watch: Watch;
+  readonly #schema: SchemaCheck;
+  #recent = new Map<string, Compiled>();
+  #older = new Map<string, Compiled>();
+  #recentBytes = 0;
+
+  constructor(connection: Connection, guard: Guard, watch: Watch) {
+    this.#connection = connection;
+    this.#guard = guard;
+    this.#watch = watch;
+    this.#schema = new SchemaCheck(connection);
+  }
+
+  /** Call when any connection may have changed the schema. The next `get` then checks it. */
+  recheckSchema(): void {
+    this.#schema.isDue = true;
+  }
+
+  /**
+   * Returns the prepared statement that starts at offset `from` of `sql`, or null if only white
+   * space and comments are left. Call `release` after use.
+   *
+   * @throws {SqliteError} if the statement is invalid, or the client may not run it
+   */
+  get(sql: string, from: number): Compiled | null {
+    if (this.#schema.isDue) this.#checkSchema();
+    if (this.#guard.rights !== null) return this.#compileRestricted(sql, from);
+    if (from > 0) return this.#compile(sql, from);
+    const recent = this.#recent.get(sql);
+    if (recent !== undefined) return recent;
+    const older = this.#older.get(sql);
+    if (older !== undefined) this.#older.delete(sql);
+    const compiled = older ?? this.#compile(sql, 0);
+    if (compiled !== null && compiled.bytes > 0) this.#keep(sql, compiled);
+    return compiled;
+  }
+
+  /** Resets a cached statement, or finalizes an uncached one. */
+  release({ bytes, statement }: Compiled): void {
+    if (bytes > 0) statement.reset();
+    else statement.finalize();
+  }
+
+  /** Empties the cache. */
+  clear(): void {
+    for (const kept of [this.#recent, this.#older]) {
+      for (const { statement } of kept.values()) statement.finalize();
+      kept.clear();
+    }
+    this.#recentBytes = 0;
+  }
+
+  /** Whether all statements of `sql` can be prepared and change nothing. */
+  onlyReads(sql: string): boolean {
+    this.#guard.enter();
+    try {
+      let from = 0;
+      do {
+        const compiled = this.get(sql, from);
+        if (compiled === null) return true;
+        this.release(compiled);
+        if (!compiled.isRead) return false;
+        from = compiled.end;
+      } while (from < sql.length);
+      return true;
+    } catch (cause) {
+      if (cause instanceof SqliteError) return false;
+      throw cause;
+    } finally {
+      this.#guard.leave();
+    }
+  }
+
+  /**
+   * Prepares a statement for a client with per-table rights. The cache is not used, because rights
+   * are checked only while a statement is being prepared.
+   */
+  #compileRestricted(sql: string, from: number): Compiled | null {
+    if (from === 0) this.#guard.checkText(sql);
+    return this.#compile(sql, from);
+  }
+
+  /** An interrupted reload would start again for every request, so it is exempt from the limits. */
+  #checkSchema(): void {
+    if (this.#watch.exempt(() => this.#guard.asOwner(() => this.#schema.run()))) this.clear();
+  }
+
+  #compile(sql: string, from: number): Compiled | null {
+    const nul = from === 0 ? sql.indexOf('\0') : -1;
+    // SQLite would silently ignore everything after the NUL.
+    if (nul >= 0) {
+      const remedy = 'Pass the value as a parameter, or write the character as char(0)';
+      const message = `Cannot execute a statement with a NUL character at offset ${nul}. ${remedy}`;
+      throw new SqliteError(RESULT.error, message);
+    }
+    const { result, observed } = this.#prepare(sql, from);
+    const { end, statement } = result;
+    if (statement === null) return null;
+    // EXPLAIN does not execute the statement, so ignore the effects that the authorizer saw.
+    const done = statement.isExplain ? NOTHING_OBSERVED : observed;
+    const { control, pragma } = done;
+    if (pragma?.kind === 'answer') {
+      statement.finalize();
+      const answer = this.#compile(pragma.sql, 0);
+      return answer === null ? null : { ...answer, end, bytes: 0 };
+    }
+    const isAlone = from === 0 && sql.slice(end).trim() === '';
+    // PRAGMAs are never cached, because SQLite executes parts of them while preparing.
+    const isKept =
+      isAlone && pragma === null && sql.length <= HASHED_LENGTH_MAX && this.#guard.rights === null;
+    const isChange = control !== null || pragma?.kind === 'setting' || pragma?.kind === 'upkeep';
+    return {
+      ...done,
+      statement,
+      end: isAlone ? sql.length : end,
+      isRead: statement.isExplain || (statement.isReadOnly && !isChange),
+      valueBytesMax: safeValueBytes(statement.program),
+      bytes: isKept ? statement.heapBytes + 2 * sql.length : 0,
+    };
+  }
+
+  /** Prepares a statement, and checks that the client may access the tables that it uses. */
+  #prepare(sql: string, from: number): { result: Prepared; observed: Observed } {
+    const prepared = this.#prepareAndCheck(sql, from);
+    if (!this.#guard.usesForbiddenTables) return prepared;
+    prepared.result.statement?.finalize();
+    this.#connection.takesDoubleQuotedTexts = false;
+    try {
+      this.#guard.checkViews((view) => this.#connection.prepare(view).statement?.finalize());
+    } finally {
+      this.#connection.takesDoubleQuotedTexts = true;
+    }
+    this.#connection.keepsViewsApart = true;
+    try {
+      return this.#prepareAndCheck(sql, from);
+    } finally {
+      this.#connection.keepsViewsApart = false;
+    }
+  }
+
+  #prepareAndCheck(sql: string, from: number): { result: Prepared; observed: Observed } {
+    const prepared = this.#guard.observe(() => this.#connection.prepare(sql, from));
+    const { end, statement } = prepared.result;
+    if (statement === null) return prepared;
+    try {
+      const own = sql.slice(from, end);
+      this.#guard.check(own, statement.isExplain, () => schemaOf(this.#connection));
+      return prepared;
+    } catch (cause) {
+      statement.finalize();
+      throw cause;
+    }
+  }
+
+  #keep(sql: string, compiled: Compiled): void {
+    this.#recent.set(sql, compiled);
+    this.#recentBytes += compiled.bytes;
+    if (this.#recentBytes <= BYTES_MAX / 2) return;
+    for (const { statement } of this.#older.values()) statement.finalize();
+    this.#older = this.#recent;
+    this.#recent = new Map();
+    this.#recentBytes = 0;
+  }
+}

@@ -1,0 +1,122 @@
+import type { Work } from '../request/command.ts';
+import type { SendPiece } from '../result/rows-writer.ts';
+import type { Unsuccessful } from './outcomes.ts';
+
+/** A client's request, as it is executed on one connection. */
+export interface ConnectionWork extends Work {
+  /** In mode `read`, statements that would change the database are rejected. */
+  readonly mode: 'write' | 'read';
+  /** Whether the request may leave a transaction open. By default that is an error. */
+  readonly mayStayOpen?: boolean;
+}
+
+/** Resource limits of a request. A statement that exceeds one fails and is rolled back. */
+export interface Limits {
+  /** Time limit of one statement. */
+  readonly statementMs: number;
+  /** Maximum size of all results together. */
+  readonly resultBytesMax: number;
+  /** Maximum number of rows in one result. */
+  readonly rowsMax: number;
+  /** Polled during execution. Returns an error message to stop the statement, or null. */
+  readonly stop: () => string | null;
+  /** Additional limits for the main thread; null if only the limits above apply. */
+  readonly budget: Budget | null;
+  /**
+   * If set, rows are streamed to this callback, and the result may have any size. If null, the
+   * whole result is buffered.
+   */
+  readonly send: SendPiece | null;
+}
+
+/**
+ * Limits for a request on the main thread. A request that exceeds them does not fail. It is
+ * returned as `Unfinished`, so that a worker thread can resume it.
+ */
+export interface Budget {
+  /** Maximum number of SQLite bytecode steps. Each statement counts as 50 extra steps. */
+  readonly steps: number;
+  /** Time limit for the whole request. */
+  readonly ms: number;
+  /** The largest text or blob that statements may handle. */
+  readonly valueBytesMax: number;
+  readonly resultBytesMax: number;
+  /**
+   * Whether a page read was aborted because the budget ran out. This must be checked explicitly,
+   * because SQLite does not always report a failed read as an error.
+   */
+  readonly isSpent: () => boolean;
+}
+
+/**
+ * The default limits of a request. Results are buffered in memory, so they are limited to 64 MiB
+ * and ten million rows. A statement may run for 30 seconds.
+ */
+export const DEFAULT_LIMITS: Limits = {
+  statementMs: 30_000,
+  resultBytesMax: 67_108_864,
+  rowsMax: 10_000_000,
+  stop: () => null,
+  budget: null,
+  send: null,
+};
+
+/** Database-wide PRAGMAs. The state machine stores them and applies them to every connection. */
+export interface Settings {
+  readonly foreignKeys: boolean;
+  readonly recursiveTriggers: boolean;
+}
+
+/** The outcome of a request that ran to its end. Individual statements may have failed. */
+export interface Done {
+  readonly kind: 'done';
+  /** The encoded results, from `RowsWriter.finish`. */
+  readonly results: Uint8Array;
+  /** The new database settings, or null if the request has not changed them. */
+  readonly settings: Settings | null;
+  /** Whether a transaction is still open. The next request on the same connection continues it. */
+  readonly isOpen: boolean;
+}
+
+/** The position in a request at which a statement starts. */
+export interface Place {
+  /** The index of the SQL text in `Work.statements`. One SQL text may hold several statements. */
+  readonly text: number;
+  /** The character offset of the statement in the SQL text. */
+  readonly from: number;
+  /** The number of positional parameter values used by earlier statements in this SQL text. */
+  readonly used: number;
+}
+
+/** The values of `last_insert_rowid()` and `changes()` on a connection. */
+export interface Counters {
+  readonly lastInsertRowid: bigint;
+  readonly changes: number;
+}
+
+/** The counters of a statement that changed nothing. */
+export const NO_CHANGES: Counters = { lastInsertRowid: 0n, changes: 0 };
+
+/**
+ * A request that was paused and must be resumed. A request pauses when it exceeds its `Budget`. It
+ * also pauses before it begins a transaction that it will leave open.
+ *
+ * The statements before `place` are committed, and the rest have had no effect. Any thread can
+ * resume the request at `place`.
+ */
+export interface Unfinished {
+  readonly kind: 'unfinished';
+  readonly place: Place;
+  /**
+   * The encoded results so far. They have their own buffer, which can be sent to another thread.
+   */
+  readonly results: Uint8Array;
+  readonly numbers: Counters;
+  /**
+   * Records which parts of the request have failed or been skipped so far. A client can make a
+   * later part run only if an earlier one succeeded or failed.
+   */
+  readonly unsuccessful: Unsuccessful;
+  /** The new database settings, or null if the request has not changed them. */
+  readonly settings: Settings | null;
+}

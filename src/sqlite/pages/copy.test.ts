@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { test } from 'node:test';
+
+import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import {
+  checkPages,
+  clock,
+  factsOf,
+  openState,
+  record,
+  RecordedVersions,
+  save,
+  settle,
+  someImages,
+  stateDisk,
+  temporaryDirectory,
+} from './state.suite.ts';
+
+const IMAGES = someImages(2, 6);
+const COPY = '/data/copy';
+
+/**
+ * Creates a database on an in-memory disk, and checkpoints it at each version in `saved`. Then
+ * writes a snapshot of `version` to the file `COPY`, and returns the disk.
+ */
+function diskWithCopy(saved: readonly number[], version: number): MemoryDisk {
+  const disk = stateDisk();
+  const main = openState(disk);
+  const versions = new RecordedVersions(IMAGES);
+  for (const checkpoint of saved) save(main, versions, checkpoint);
+  versions.committed = version;
+  const facts = factsOf(version);
+  const written = settle((done) => main.writeCopy(COPY, { versions, facts }, done));
+  const bytes = disk.readAll(COPY).length;
+  assert.deepEqual([written, versions.pins], [{ index: version, bytes }, 0]);
+  return disk;
+}
+
+test('MainFile.writeCopy() writes a durable file independent of earlier checkpoints', () => {
+  const disk = diskWithCopy([1, 4], 5);
+  disk.crash(() => true);
+  assert.deepEqual(disk.readAll(COPY), diskWithCopy([3], 5).readAll(COPY));
+});
+
+test('MainFile.writeCopy() makes a file that a plain SQLite opens', () => {
+  const path = `${temporaryDirectory()}/copy.db`;
+  fs.writeFileSync(path, diskWithCopy([1], 5).readAll(COPY));
+  const database = new DatabaseSync(path);
+  const check = database.prepare('PRAGMA integrity_check').all();
+  const rows = database.prepare('SELECT number FROM version').all();
+  database.close();
+  assert.deepEqual([Object(check[0]).integrity_check, Object(rows[0]).number], ['ok', 5]);
+});
+
+test('MainFile.writeCopy() removes its partial file when the disk is full', () => {
+  const disk = diskWithCopy([1], 5);
+  const main = openState(disk);
+  const versions = new RecordedVersions(IMAGES);
+  disk.capacityBytes = disk.readAll(COPY).length * 2.5;
+  const write = (): unknown =>
+    settle((done) => main.writeCopy('/data/other', { versions, facts: factsOf(5) }, done));
+  versions.committed = 5;
+  assert.throws(write, { code: 'disk-full' });
+  assert.equal(disk.exists('/data/other'), false);
+  assert.equal(checkPages(main, versions), 1);
+});
+
+test('MainFile.installCopy() resets the versions, and later checkpoints work', () => {
+  const disk = diskWithCopy([1, 2], 5);
+  const versions = new RecordedVersions(IMAGES);
+  const main = openState(disk);
+  versions.committed = 3;
+  // The checkpoint waits for the snapshot install. It must then fail, because the install has
+  // replaced the database that it was going to save.
+  const lost: unknown[] = [];
+  main.installCopy(COPY, versions, ({ error }) => void lost.push(error));
+  main.checkpoint(versions, factsOf(3), ({ error }) => void lost.push(Object(error).code));
+  clock.drain();
+  assert.deepEqual(lost, [null, 'not-ready']);
+  assert.deepEqual([checkPages(main, versions), versions.committed, versions.pins], [5, 5, 0]);
+  save(main, versions, 6);
+  assert.equal(checkPages(openState(disk), versions), 6);
+});
+
+test('MainFile.installCopy() rejects a copy with any byte changed, and changes nothing', () => {
+  const images = record(['CREATE TABLE t (a)']);
+  const versions = new RecordedVersions(images);
+  const disk = stateDisk();
+  const main = openState(disk);
+  save(main, versions, 1);
+  settle((done) => main.writeCopy(COPY, { versions, facts: factsOf(1) }, done));
+  const before = disk.paths();
+  const { length } = disk.readAll(COPY);
+  for (let at = 0; at < length; at += at < length - 200 ? 7 : 1) {
+    disk.flip(COPY, at, 1 << (at % 8));
+    assert.throws(
+      () => settle((done) => main.installCopy(COPY, versions, done)),
+      (error) => /^(corrupt|wrong-version)$/.test(String(Object(error).code)),
+    );
+    disk.flip(COPY, at, 1 << (at % 8));
+  }
+  assert.deepEqual(disk.paths(), before);
+  assert.equal(checkPages(main, versions), 1);
+  settle((done) => main.installCopy(COPY, versions, done));
+});

@@ -1,0 +1,203 @@
+import type { DiskFile } from '../../base/disk/disk.ts';
+import type { Task } from '../../base/disk/task.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
+import { moveLog, writeChanges, writePages } from './checkpoint.ts';
+import { PageSums } from './page-sums.ts';
+import { PieceWriter } from './piece-writer.ts';
+import type { Recovered } from './recovery.ts';
+import type { StateDirectory } from './state-directory.ts';
+import { type StateMark, type StoredState, writeState } from './state-record.ts';
+import { StoredPages } from './stored-pages.ts';
+
+/**
+ * A checkpoint either writes only the changed pages or rewrites all of `main.db`, whichever costs
+ * less. Only a rewrite removes unused pages from the end of the file. In the cost comparison,
+ * keeping one unused page counts as this many page writes.
+ */
+const UNUSED_WEIGHT = 4;
+
+/** The file that each kind of checkpoint writes. It has a temporary name until it is complete. */
+const TARGETS = { log: 'main.db-wal', whole: 'main.db', none: null } as const;
+
+/** The new database state that a checkpoint writes. */
+export interface Change {
+  readonly mark: StateMark;
+  readonly pages: BaseFile;
+  /** Numbers of the changed pages, ascending, or null if any page may have changed. */
+  readonly changed: readonly number[] | null;
+}
+
+/** A checkpoint that was committed, but that `finish` has not completed yet. */
+interface Unfinished extends StoredState {
+  readonly log: DiskFile | null;
+}
+
+/**
+ * Manages a database's files, `main.db` and `main.state`. `commit` writes a checkpoint to new files
+ * and commits it with one rename. `finish` then moves the data into place and cleans up.
+ * docs/state.md lists the steps and the effect of a crash at each.
+ */
+export class LiveState implements BaseFile {
+  readonly sums: PageSums = new PageSums();
+  mark: StateMark | null = null;
+  /** Why the database files are unusable, or null if there is no problem. */
+  problem: string | null = null;
+  readonly #directory: StateDirectory;
+  #main: DiskFile | null = null;
+  #pages: StoredPages | null = null;
+  #unfinished: Unfinished | null = null;
+
+  constructor(directory: StateDirectory, found: Recovered) {
+    this.#directory = directory;
+    if (found.kind === 'unusable') this.problem = found.reason;
+    if (found.kind === 'found') this.#use(found.main, found.state);
+  }
+
+  get pageCount(): number {
+    return this.sums.pageCount;
+  }
+
+  read(page: number, into: Uint8Array, at: number): void {
+    if (this.#pages === null) throw new DamagedPage(page);
+    this.#pages.read(page, into, at);
+  }
+
+  /**
+   * Writes and commits a checkpoint. If the checkpoint replaces the whole of `main.db`,
+   * `onReplaced` is called during the switch, while other threads are blocked from reading the
+   * file.
+   */
+  *commit(change: Change, onReplaced = (): void => {}): Task<void> {
+    const directory = this.#directory;
+    const kind = this.#chooseKind(change);
+    const target = TARGETS[kind];
+    const file = target === null ? null : directory.create(`${target}.tmp`);
+    let isCommitted = false;
+    try {
+      const state = { mark: change.mark, sums: yield* this.#writePages(file, change, kind) };
+      yield* this.#writeState(state);
+      const rename = (): void => {
+        if (target !== null) directory.rename(`${target}.tmp`, target);
+        isCommitted = true;
+        this.#unfinished = { ...state, log: kind === 'log' ? file : null };
+      };
+      if (kind === 'whole' && file !== null) {
+        const old = this.#main;
+        this.sums.replaceFile(() => {
+          rename();
+          this.#use(file, state);
+          onReplaced();
+        });
+        old?.close();
+      } else rename();
+    } finally {
+      if (!isCommitted) {
+        file?.close();
+        directory.remove(['main.db.tmp', 'main.db-wal.tmp', 'main.state.next']);
+      }
+    }
+  }
+
+  /**
+   * Completes the checkpoint that `commit` wrote, and returns the checkpoint's Raft index and
+   * metadata. Returns null if no checkpoint is pending. The call can be retried if the disk was
+   * full.
+   */
+  *finish(): Task<StateMark | null> {
+    const directory = this.#directory;
+    const next = this.#unfinished;
+    const main = this.#main;
+    if (next === null || main === null) return null;
+    // Remove any WAL index that a sqlite3 shell has left, because it would not match the new WAL.
+    directory.remove(['main.db-shm']);
+    yield directory.synced();
+    if (next.log !== null) yield* this.#moveLog(next.log, next.sums, main);
+    if (directory.exists('main.state.next')) directory.rename('main.state.next', 'main.state');
+    directory.remove(['main.db-wal', 'main.db-shm']);
+    yield directory.synced();
+    next.log?.close();
+    this.sums.adopt(next.sums, Math.min(this.pageCount, next.sums.pageCount));
+    this.mark = next.mark;
+    this.#unfinished = null;
+    return next.mark;
+  }
+
+  *#moveLog(log: DiskFile, next: PageSums, main: DiskFile): Task<void> {
+    try {
+      yield* moveLog(log, next, { main, sums: this.sums }, this.#directory.clock);
+    } catch (error) {
+      // If the WAL is damaged, abandon this checkpoint. main.db now has a mix of old and new pages.
+      // They remain readable, because `this.sums` has the right checksum for each of them. The next
+      // checkpoint writes all changed pages again.
+      if (error instanceof QuorliteError && error.code === 'corrupt') {
+        this.#unfinished = null;
+        log.close();
+      }
+      throw error;
+    }
+  }
+
+  close(): void {
+    this.#main?.close();
+    this.#unfinished?.log?.close();
+  }
+
+  /** Switches to a new `main.db`. The caller must close the old file. */
+  #use(main: DiskFile, { mark, sums }: StoredState): void {
+    this.#main = main;
+    this.#pages = new StoredPages(main, this.sums);
+    this.mark = mark;
+    this.problem = null;
+    this.sums.adopt(sums, 0);
+  }
+
+  /** Chooses the kind of checkpoint that writes the fewest bytes. */
+  #chooseKind({ pages: { pageCount }, changed }: Change): keyof typeof TARGETS {
+    if (this.#main === null || this.pageCount === 0 || changed === null) return 'whole';
+    if (changed.length === 0 && pageCount === this.pageCount) return 'none';
+    // A WAL checkpoint writes each changed page twice, to the WAL and to main.db. Rewriting the
+    // whole file writes every page once, and also reclaims unused space at its end.
+    const unused = Math.floor(this.#main.size() / PAGE_BYTES) - pageCount;
+    return 2 * changed.length + UNUSED_WEIGHT * unused >= pageCount ? 'whole' : 'log';
+  }
+
+  /**
+   * Durably writes a checkpoint's pages to `file`, which is either a WAL or a new database file. In
+   * the case of a WAL, pages that extend the database are appended directly to `main.db` instead.
+   */
+  *#writePages(
+    file: DiskFile | null,
+    { pages, changed }: Change,
+    kind: keyof typeof TARGETS,
+  ): Task<PageSums> {
+    const main = this.#main;
+    if (file === null) return this.sums;
+    const writer = new PieceWriter(file, this.#directory.clock);
+    const next = { pages, stamp: (this.sums.firstPage.stamp + 1) % 2 ** 32 };
+    let sums = new PageSums();
+    if (kind === 'log' && main !== null) {
+      sums = yield* writeChanges(writer, next, changed ?? [], { main, sums: this.sums });
+    } else {
+      yield* writePages(writer, sums, next, 1);
+      // Remove old journals, which SQLite would apply to the new file.
+      this.#directory.remove(['main.db-wal', 'main.db-shm', 'main.db-journal']);
+    }
+    yield* writer.finish();
+    return sums;
+  }
+
+  /** Writes `main.state.next`, then syncs the directory so that all new files survive a crash. */
+  *#writeState(state: StoredState): Task<void> {
+    const directory = this.#directory;
+    const file = directory.create('main.state.next');
+    try {
+      const writer = new PieceWriter(file, directory.clock);
+      yield* writeState(writer, state);
+      yield* writer.finish();
+    } finally {
+      file.close();
+    }
+    yield directory.synced();
+  }
+}

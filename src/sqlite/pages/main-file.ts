@@ -1,0 +1,243 @@
+import type { Cancellation } from '../../base/disk/hash-file.ts';
+import { type Done, pause, runTask, type Task, TaskMutex } from '../../base/disk/task.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { type BaseFile, DamagedPage } from './base-file.ts';
+import { openCopy, writeCopy, type WrittenCopy } from './copy.ts';
+import { hashPages } from './hash-pages.ts';
+import { LiveState } from './live-state.ts';
+import { recover } from './recovery.ts';
+import { StateDirectory, type StatePlace } from './state-directory.ts';
+import type { CheckpointInfo, StateMark } from './state-record.ts';
+import { PinnedPages, type VersionedPages } from './versioned-pages.ts';
+
+/**
+ * Before a checkpoint overwrites pages, their old content is saved for reads that still need it.
+ * This is the number of pages saved per event loop turn.
+ */
+const PRESERVED_PER_TURN = 256;
+
+/** What a thread needs to read `main.db`; see `MainFileReader`. */
+export interface SharedMainFile {
+  readonly path: string;
+  readonly sums: SharedArrayBuffer;
+}
+
+/** The result of `MainFile.hash`. */
+export interface StateHash {
+  /** The Raft index of the checkpoint that was hashed. */
+  readonly index: number;
+  /** SHA-256 of all pages, 64 hexadecimal digits. */
+  readonly hash: string;
+}
+
+/**
+ * The state of a database on disk: `main.db`, a plain SQLite file as of the last checkpoint, with
+ * the checksums of its pages. Each database has one instance, which only one thread may use.
+ *
+ * ```ts
+ * MainFile.open({ disk, clock, path: 'databases/main' }, ({ error, result: main }) => {
+ *   if (error !== null) throw error;
+ *   // If main.mark is null, there is no usable checkpoint: replay the log or install a snapshot.
+ *   main.checkpoint(versions, { digest, metadata }, ({ error, result: mark }) => {});
+ * });
+ * ```
+ *
+ * All operations are asynchronous. After an error with the code `disk` the node must
+ * stop; after `disk-full` the last checkpoint stays valid, and the next one may succeed.
+ */
+export class MainFile implements BaseFile {
+  /**
+   * Runs before each checkpoint. Use it to make related files durable, so that they are not behind
+   * `main.db` after a crash.
+   */
+  beforeCheckpoint: () => Task<void> = function* nothing() {};
+  readonly #directory: StateDirectory;
+  readonly #state: LiveState;
+  readonly #changes: TaskMutex;
+  #failure: QuorliteError | null = null;
+  readonly #closing: Cancellation = { cancelled: false };
+  /** Cancelled when a snapshot replaces the database, to abort work that reads the old pages. */
+  #replacement: Cancellation = { cancelled: false };
+
+  /** Do not call this directly; use `MainFile.open`. */
+  constructor(directory: StateDirectory, state: LiveState) {
+    this.#directory = directory;
+    this.#state = state;
+    this.#changes = new TaskMutex(directory.clock);
+  }
+
+  /**
+   * Opens the database files in the directory `place.path`, which must exist. It first completes or
+   * rolls back any checkpoint that a crash interrupted.
+   *
+   * @throws {QuorliteError} passed to `done`: `disk`
+   */
+  static open(place: StatePlace, done: Done<MainFile>): void {
+    const directory = new StateDirectory(place);
+    runTask(recover(directory), { cancelled: false }, (outcome) => {
+      if (outcome.error !== null) {
+        done(outcome);
+        return;
+      }
+      const state = new LiveState(directory, outcome.result);
+      done({ error: null, result: new MainFile(directory, state) });
+    });
+  }
+
+  /** Raft index, digest and metadata of the last checkpoint, or null if none is usable. */
+  get mark(): StateMark | null {
+    return this.#state.mark;
+  }
+
+  /** Why the database files are unusable and must be restored, or null if there is no problem. */
+  get problem(): string | null {
+    return this.#state.problem;
+  }
+
+  /** The directory that contains the database files. */
+  get place(): StatePlace {
+    return this.#directory;
+  }
+
+  get share(): SharedMainFile {
+    return { path: this.#directory.pathOf('main.db'), sums: this.#state.sums.buffer };
+  }
+
+  get pageCount(): number {
+    return this.#state.pageCount;
+  }
+
+  read(page: number, into: Uint8Array, at: number): void {
+    this.#state.read(page, into, at);
+  }
+
+  /**
+   * Writes the newest committed version of the database to disk, together with `facts` (its digest
+   * and metadata). Other threads can keep reading meanwhile. `done` receives the checkpoint's Raft
+   * index and metadata.
+   */
+  checkpoint(versions: VersionedPages, facts: CheckpointInfo, done: Done<StateMark>): void {
+    const pages = new PinnedPages(versions, this.#replacement);
+    const mark = { index: pages.version, ...facts };
+    this.#run(
+      this.#change(() => this.#save(versions, pages, mark), pages),
+      done,
+    );
+  }
+
+  /**
+   * Durably writes a snapshot of the newest committed version to the new file `path`. Checkpoints
+   * can run at the same time.
+   */
+  writeCopy(
+    path: string,
+    { versions, facts }: { readonly versions: VersionedPages; readonly facts: CheckpointInfo },
+    done: Done<WrittenCopy>,
+  ): void {
+    const pages = new PinnedPages(versions, this.#replacement);
+    const mark = { index: pages.version, ...facts };
+    this.#run(writeCopy(this.#placeOf(path), pages, mark), (outcome) => {
+      pages.release();
+      done(outcome);
+    });
+  }
+
+  /**
+   * Replaces the database with the snapshot file at `path`, and resets `versions` to match. The
+   * snapshot file is fully verified, and is not deleted. A crash or a disk error leaves either the
+   * old or the new database; `this.mark` shows which.
+   *
+   * @throws {QuorliteError} passed to `done`: `corrupt` or `wrong-version` if the snapshot is
+   *   unusable. In that case the old database is kept.
+   */
+  installCopy(path: string, versions: VersionedPages, done: Done<StateMark>): void {
+    this.#run(
+      this.#change(() => this.#install(path, versions)),
+      done,
+    );
+  }
+
+  /** Verifies and hashes all of `main.db`. Checkpoints wait until it is done. */
+  hash(done: Done<StateHash>): void {
+    const { clock } = this.#directory;
+    const hash = function* (this: MainFile): Task<StateHash> {
+      return { index: this.mark?.index ?? 0, hash: yield* hashPages(this, clock) };
+    };
+    this.#run(this.#change(hash.bind(this)), done);
+  }
+
+  /** Closes the file. Running operations are cancelled, and their callbacks are not called. */
+  close(): void {
+    this.#closing.cancelled = true;
+    this.#state.close();
+  }
+
+  #run<T>(task: Task<T>, done: Done<T>): void {
+    runTask(task, this.#closing, done);
+  }
+
+  /** Runs changes to the files one at a time, and rejects them after a disk failure. */
+  *#change<T>(task: () => Task<T>, pages: PinnedPages | null = null): Task<T> {
+    try {
+      return yield* this.#changes.pass(() => {
+        if (this.#failure !== null) throw this.#failure;
+        return task();
+      });
+    } catch (error) {
+      if (error instanceof QuorliteError && error.code === 'disk') this.#failure = error;
+      throw error;
+    } finally {
+      pages?.release();
+    }
+  }
+
+  *#save(versions: VersionedPages, pages: PinnedPages, mark: StateMark): Task<StateMark> {
+    yield* this.beforeCheckpoint();
+    yield* this.#finish(versions);
+    pages.check();
+    const changed = versions.changedSince(this.mark?.index ?? 0, pages.version);
+    yield* this.#preserve(versions, changed, pages.pageCount);
+    yield* this.#state.commit({ mark, pages, changed });
+    yield* this.#finish(versions);
+    return mark;
+  }
+
+  *#install(path: string, versions: VersionedPages): Task<StateMark> {
+    yield* this.#finish(versions);
+    const { mark, pages, file } = yield* openCopy(this.#placeOf(path));
+    try {
+      yield* this.#state.commit({ mark, pages, changed: null }, () => {
+        this.#replacement.cancelled = true;
+        this.#replacement = { cancelled: false };
+        versions.reset({ committed: mark.index });
+      });
+    } catch (error) {
+      if (!(error instanceof DamagedPage)) throw error;
+      throw new QuorliteError('corrupt', `Cannot install ${path}: page ${error.page} is damaged`);
+    } finally {
+      file.close();
+    }
+    yield* this.#finish(versions);
+    return mark;
+  }
+
+  *#finish(versions: VersionedPages): Task<void> {
+    const mark = yield* this.#state.finish();
+    if (mark !== null) versions.checkpointed(mark.index);
+  }
+
+  /** Lets `versions` save the old content of pages that the checkpoint overwrites or truncates. */
+  *#preserve(versions: VersionedPages, changed: readonly number[], pageCount: number): Task<void> {
+    const pages = changed.filter((page) => page <= pageCount);
+    for (let page = pageCount + 1; page <= this.pageCount; page++) pages.push(page);
+    for (const [at, page] of pages.entries()) {
+      versions.preserve(page);
+      if (at % PRESERVED_PER_TURN === PRESERVED_PER_TURN - 1) yield pause(this.#directory.clock);
+    }
+  }
+
+  #placeOf(path: string): StatePlace {
+    const { disk, clock } = this.#directory;
+    return { disk, clock, path };
+  }
+}

@@ -1,0 +1,78 @@
+import fs from 'node:fs';
+
+import { QuorliteError, messageOf } from '../../base/pure/errors.ts';
+
+/**
+ * A temporary file for data that does not fit in memory. Nothing in it outlives the process, so it
+ * is never synced. It is created by the first write and may be opened by path on any thread.
+ */
+export class SpillFile {
+  /**
+   * If true, the file is unlinked right after it is created. Other threads then cannot open it, and
+   * a crash does not leave it behind.
+   */
+  isPrivate = false;
+  readonly #path: string;
+  #descriptor: number | null = null;
+  #length = 0;
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** Reads up to `length` bytes from file offset `position` to offset `at` of the buffer `into`. */
+  read(position: number, length: number, into: Uint8Array, at: number): void {
+    this.#descriptor ??= this.#attempt('open', () => fs.openSync(this.#path, 'r'));
+    const descriptor = this.#descriptor;
+    this.#attempt('read', () => fs.readSync(descriptor, into, at, length, position));
+  }
+
+  /** Writes `length` bytes from offset `at` of the buffer `from` to file offset `position`. */
+  write(position: number, length: number, from: Uint8Array, at: number): void {
+    this.#descriptor ??= this.#attempt('create', () => this.#create());
+    const descriptor = this.#descriptor;
+    this.#attempt('write', () => {
+      let done = 0;
+      while (done < length) {
+        done += fs.writeSync(descriptor, from, at + done, length - done, position + done);
+      }
+    });
+    this.#length = Math.max(this.#length, position + length);
+  }
+
+  /** Shrinks the file toward `length` bytes, by at most `bytesMax`. */
+  trim(length: number, bytesMax: number): void {
+    const descriptor = this.#descriptor;
+    if (descriptor === null || this.#length <= length) return;
+    this.#length = Math.max(length, this.#length - bytesMax);
+    this.#attempt('truncate', () => fs.ftruncateSync(descriptor, this.#length));
+  }
+
+  /** Closes this thread's file descriptor. */
+  close(): void {
+    if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
+    this.#descriptor = null;
+  }
+
+  /** Removes the file, even if an earlier process created it. */
+  remove(): void {
+    this.close();
+    fs.rmSync(this.#path, { force: true });
+  }
+
+  #create(): number {
+    const descriptor = fs.openSync(this.#path, 'w+', 0o600);
+    if (this.isPrivate) fs.unlinkSync(this.#path);
+    return descriptor;
+  }
+
+  #attempt<T>(what: string, act: () => T): T {
+    try {
+      return act();
+    } catch (error) {
+      const isFull = error instanceof Error && 'code' in error && error.code === 'ENOSPC';
+      const message = `Cannot ${what} the temporary file ${this.#path}: ${messageOf(error)}`;
+      throw new QuorliteError(isFull ? 'disk-full' : 'disk', message, { cause: error });
+    }
+  }
+}

@@ -1,0 +1,71 @@
+import type { Cancellation } from '../../base/disk/hash-file.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { BaseFile } from './base-file.ts';
+
+/** A database version that stays readable until `release` is called. */
+export interface PinnedVersion {
+  readonly version: number;
+  /** Number of pages in this version of the database. */
+  readonly pageCount: number;
+  release(): void;
+}
+
+/** Access to current and older versions of database pages, for checkpoints and snapshots. */
+export interface VersionedPages {
+  /** Keeps the newest committed version readable until `release`. */
+  pin(): PinnedVersion;
+  /** Copies a page as of a pinned version. A page that was never written reads as zeros. */
+  readPage(page: number, version: number, into: Uint8Array, at: number): void;
+  /** Returns the pages changed after `version` and up to version `until`, in ascending order. */
+  changedSince(version: number, until: number): readonly number[];
+  /** Call before overwriting `page` in `main.db`. Keeps its old content if readers need it. */
+  preserve(page: number): void;
+  /** Reports that `main.db` now contains every page as of `version`. */
+  checkpointed(version: number): void;
+  /** Discards all versions. Call it after a snapshot has replaced `main.db`. */
+  reset(state: { readonly committed: number }): void;
+}
+
+/** All pages as of the version that was committed when this object was created. */
+export class PinnedPages implements BaseFile {
+  readonly #versions: VersionedPages;
+  readonly #pin: PinnedVersion;
+  readonly #cancellation: Cancellation;
+
+  /**
+   * If a snapshot replaces the database, these pages become invalid. The caller must then signal
+   * that through `cancellation`.
+   */
+  constructor(versions: VersionedPages, cancellation: Cancellation) {
+    this.#versions = versions;
+    this.#pin = versions.pin();
+    this.#cancellation = cancellation;
+  }
+
+  get version(): number {
+    return this.#pin.version;
+  }
+
+  get pageCount(): number {
+    return this.#pin.pageCount;
+  }
+
+  read(page: number, into: Uint8Array, at: number): void {
+    this.check();
+    this.#versions.readPage(page, this.version, into, at);
+  }
+
+  /** @throws {QuorliteError} `not-ready` if a snapshot has replaced the database */
+  check(): void {
+    if (this.#cancellation.cancelled) {
+      throw new QuorliteError(
+        'not-ready',
+        'Cannot save the database: a snapshot replaced its contents while it was being saved',
+      );
+    }
+  }
+
+  release(): void {
+    this.#pin.release();
+  }
+}

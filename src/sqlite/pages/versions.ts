@@ -1,0 +1,469 @@
+import { assert } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Heap } from '../wasm/files.ts';
+import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
+import { BodyReader, isBody } from './body.ts';
+import { Draft } from './draft.ts';
+import type { SharedContents } from './page-contents.ts';
+import { PAGES_MAX, PageIndex, type SharedIndex, makeIndex } from './page-index.ts';
+import { NO_GUARD, PageView } from './page-view.ts';
+import type { Pin } from './pins.ts';
+import { Pruner } from './pruner.ts';
+import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
+import { WRITER_SETTINGS } from './settings.ts';
+import { Slots } from './slots.ts';
+import { WriterFile } from './writer-file.ts';
+
+/** Options of `PageVersions`. */
+export interface PageVersionsOptions {
+  /** The database file, `main.db`, as of the last checkpoint. */
+  readonly base: BaseFile;
+  /** The Raft index of the last log entry that `base` includes. */
+  readonly committed: number;
+  /** Temporary file for pages that do not fit in memory. An existing file is removed. */
+  readonly spillPath: string;
+  /** Bytes of memory to reserve for pages. Only the part in use takes physical memory. */
+  readonly memoryBytes: number;
+  /** When the temporary file exceeds this size, the oldest reads are aborted to free space. */
+  readonly spillBytesMax: number;
+}
+
+/** The data that another thread needs to read page versions; it can be sent with `postMessage`. */
+export interface SharedPages extends SharedIndex, SharedContents {
+  readonly control: SharedArrayBuffer;
+}
+
+/** Statistics for deciding whether a checkpoint is due. */
+export interface PageUsage {
+  /** Number of pages whose newest committed version is not in `main.db` yet. */
+  readonly unsavedPages: number;
+  /** The fraction of page memory that is in use, from 0 to 1. */
+  readonly memoryShare: number;
+  readonly spilledBytes: number;
+}
+
+/** The pages that one log entry changed, with the resulting database version and page count. */
+interface Entry extends State {
+  readonly pages: readonly number[];
+}
+
+/**
+ * Maximum number of snapshots kept for read transactions. Each snapshot and each reader thread
+ * needs a slot in a table of fixed size. This limit keeps snapshots from taking all the slots.
+ */
+const KEPT_MAX = 64;
+
+/**
+ * Offset of the page count in SQLite's file header; see
+ * https://www.sqlite.org/fileformat.html#in_header_database_size.
+ */
+const PAGE_COUNT_AT = 28;
+
+/**
+ * Holds the recent versions of a database's pages. All other pages are in `main.db`. A version is
+ * the Raft index of the log entry that made the change. Only one thread, the *owner*, may use this
+ * object. Other threads read through a `PageReader`.
+ *
+ * On the leader, SQLite writes to the file that `openWriter` returns. Then `seal` encodes the
+ * changes as the body of a log entry, and `sealed` records that entry's index. On followers,
+ * `apply` replays the entry. Readers see the changes only after `commit`. Until then, `dropAfter`
+ * can undo them.
+ *
+ *     const body = versions.seal();
+ *     if (body.length > 0) versions.sealed(propose(body));
+ */
+export class PageVersions {
+  readonly share: SharedPages;
+  readonly readers: Readers = new Readers();
+  readonly #base: BaseFile;
+  readonly #index: PageIndex;
+  readonly #slots: Slots;
+  readonly #pruner: Pruner;
+  readonly #newest: PageView;
+  readonly #view: PageView;
+  readonly #draft: Draft;
+  readonly #spilledMax: number;
+  #committed: State;
+  /** Uncommitted entries, oldest first. */
+  readonly #entries: Entry[] = [];
+  /** The version of the last checkpoint. `main.db` contains all changes up to it. */
+  #saved: number;
+  /** Pages of `main.db` that are being overwritten with a newer version. */
+  readonly #overwritten = new Set<number>();
+  readonly #integer = Buffer.alloc(4);
+  /** Number of snapshots that `keep` has returned and that have not been released. */
+  #keptCount = 0;
+  /**
+   * Incremented whenever pages change other than through SQLite's write connection. A connection
+   * that was opened before an increment has a stale page cache.
+   */
+  #changes = 0;
+
+  constructor(options: PageVersionsOptions) {
+    const { base, committed, spillPath, memoryBytes, spillBytesMax } = options;
+    this.share = {
+      ...makeIndex(),
+      memory: new SharedArrayBuffer(Math.floor(memoryBytes / PAGE_BYTES) * PAGE_BYTES),
+      spillPath,
+      control: this.readers.control,
+    };
+    this.#base = base;
+    this.#index = new PageIndex(this.share);
+    this.#slots = new Slots(this.share, this.#index, {
+      reclaim: () => this.#reclaim(),
+      evict: (slot) => this.#evict(slot),
+      vacate: (slot) => this.#vacate(slot),
+      forceFree: () => this.#pruner.forceFree(),
+    });
+    const { contents } = this.#slots;
+    this.#pruner = new Pruner({ index: this.#index, readers: this.readers, slots: this.#slots });
+    const sources = { index: this.#index, contents, base };
+    this.#newest = new PageView(sources, NO_GUARD);
+    this.#view = new PageView(sources, NO_GUARD);
+    this.#draft = new Draft(this.#slots, {
+      read: this.#newest.read.bind(this.#newest),
+      slotOf: (page) => this.#index.head(page),
+    });
+    this.#spilledMax = Math.floor(spillBytesMax / PAGE_BYTES);
+    this.#committed = { version: committed, pageCount: base.pageCount };
+    this.#saved = committed;
+    this.#publish(this.#committed);
+    this.#draft.restart(base.pageCount);
+  }
+
+  /** The version that new readers see. */
+  get committed(): number {
+    return this.#committed.version;
+  }
+
+  /** Number of pages in the newest database version, committed or not. */
+  get pageCount(): number {
+    return this.#last.pageCount;
+  }
+
+  /**
+   * Opens the database file for SQLite's single write connection. Close that connection before
+   * calling `apply`, `discard`, `dropAfter` or `reset`, because these methods make its page cache
+   * stale. If the connection is left open, its later writes fail.
+   */
+  openWriter(heap: Heap): WriterFile {
+    const opened = this.#changes;
+    return new WriterFile(heap, this.#draft, WRITER_SETTINGS, () => this.#changes === opened);
+  }
+
+  /** Whether any written page is not yet part of a log entry. */
+  get hasChanges(): boolean {
+    return !this.#draft.isEmpty;
+  }
+
+  /**
+   * Encodes the changes made since the last log entry as the body of a new entry. Call it only
+   * between transactions. The body is empty if nothing changed.
+   *
+   * If the changes do not fit in `bytesMax`, further calls return the rest. All the resulting
+   * entries must then be committed together.
+   */
+  seal(bytesMax: number = Number.POSITIVE_INFINITY): Uint8Array<ArrayBuffer> {
+    return this.#draft.seal(bytesMax);
+  }
+
+  /**
+   * Call after `seal` has encoded the pending page changes as a log entry. Stores those changes as
+   * a new, uncommitted database version. `version` is the index of that log entry.
+   */
+  sealed(version: number): void {
+    this.#append(version, (take) => this.#draft.release(take));
+  }
+
+  /** Discards changes that are not yet in a log entry. Close the write connection first. */
+  discard(): void {
+    this.#changes++;
+    this.#draft.restart(this.pageCount);
+    this.#pruner.reclaim();
+  }
+
+  /**
+   * Applies the log entry with index `version`, which becomes the newest uncommitted version. If a
+   * transaction spans several entries, apply them one by one, and commit them together. A call that
+   * throws changes nothing.
+   *
+   * @throws {QuorliteError} `corrupt` if `body` is malformed
+   * @throws {DamagedPage} if a page that the entry modifies is damaged on disk
+   */
+  apply(version: number, body: Uint8Array): void {
+    assert(
+      this.#draft.isEmpty,
+      () => `Cannot apply log entry ${version}: this node has changes that are not yet in the log`,
+    );
+    const malformed = `Cannot apply entry ${version}: its body is malformed`;
+    if (!isBody(body, this.pageCount)) throw new QuorliteError('corrupt', malformed);
+    const draft = this.#draft;
+    const reader = new BodyReader(body);
+    try {
+      while (!reader.isAtEnd) {
+        reader.next();
+        reader.apply(this.#slots.contents.bytes, draft.edit(reader.page, reader.isNew));
+      }
+      const first = draft.slotOf(1);
+      if (first !== 0 && this.#pageCountIn(first) > PAGES_MAX) {
+        throw new QuorliteError('corrupt', malformed);
+      }
+    } catch (error) {
+      draft.restart(this.pageCount);
+      throw error;
+    }
+    this.#changes++;
+    this.#append(version, (take) => draft.releaseAll(take));
+    draft.restart(this.pageCount);
+  }
+
+  /** Makes all versions up to `version` permanent, and visible to new readers. */
+  commit(version: number): void {
+    const { version: before, pageCount: pagesBefore } = this.#committed;
+    assert(
+      version >= before,
+      () => `Version ${version} was committed after newer version ${before}`,
+    );
+    let count = 0;
+    while ((this.#entries[count]?.version ?? Number.POSITIVE_INFINITY) <= version) count++;
+    const entries = this.#entries.splice(0, count);
+    const pageCount = entries.at(-1)?.pageCount ?? pagesBefore;
+    this.#publish({ version, pageCount });
+    for (const { pages } of entries) for (const page of pages) this.#pruner.prune(page);
+    // If the database shrank, also free unneeded versions of the pages that were cut off. The loop
+    // above covers only pages that the log entries wrote.
+    for (let page = pageCount + 1; page <= pagesBefore; page++) {
+      if (this.#index.head(page) !== 0) this.#pruner.prune(page);
+    }
+    this.#pruner.reclaim();
+    this.#slots.trim();
+  }
+
+  /**
+   * Discards all versions after `version`. Also discards the changes that are not yet in a log
+   * entry. The caller must close SQLite's write connection first.
+   */
+  dropAfter(version: number): void {
+    const { version: committed } = this.#committed;
+    assert(
+      version >= committed,
+      () => `Cannot roll back to version ${version}: version ${committed} is already committed`,
+    );
+    this.readers.revoke(version + 1, Number.POSITIVE_INFINITY);
+    while (this.#last.version > version) {
+      for (const page of this.#entries.pop()?.pages ?? []) {
+        this.#pruner.remove(this.#index.head(page));
+      }
+    }
+    this.discard();
+  }
+
+  /**
+   * Keeps a snapshot of the committed version for later reads. The caller must release the snapshot
+   * exactly once. The snapshot may be discarded earlier if space runs out.
+   *
+   * At most `KEPT_MAX` snapshots can be open. Pass a `share` below 1 to apply a lower limit.
+   *
+   * @throws {QuorliteError} `overloaded` if `share * KEPT_MAX` snapshots are already open
+   */
+  keep(share: number = 1): KeptState {
+    if (this.#keptCount >= share * KEPT_MAX) {
+      const message = `Cannot start a read transaction: too many are open (${this.#keptCount})`;
+      throw new QuorliteError('overloaded', message);
+    }
+    this.#keptCount++;
+    const number = this.readers.add();
+    const pin = new ReaderPin(this.readers.control, number);
+    pin.begin();
+    return {
+      version: pin.version,
+      pageCount: pin.pageCount,
+      get isHeld() {
+        return pin.isHeld;
+      },
+      release: () => {
+        this.#keptCount--;
+        this.readers.remove(number);
+      },
+    };
+  }
+
+  /** Keeps the newest committed version readable until the pin is released. */
+  pin(): Pin {
+    return this.#pruner.pins.pin(this.#committed);
+  }
+
+  /** Keeps the newest version, committed or not, readable until the pin is released. */
+  pinNewest(): Pin {
+    return this.#pruner.pins.pin(this.#last);
+  }
+
+  /**
+   * Copies `page`, as of database version `version`, into the buffer `into` at offset `at`. The
+   * caller must keep that version readable with a pin. An unwritten page reads as zeros.
+   *
+   * @throws {DamagedPage}
+   */
+  readPage(page: number, version: number, into: Uint8Array, at: number): void {
+    this.#view.version = version;
+    this.#view.read((page - 1) * PAGE_BYTES, PAGE_BYTES, into, at);
+  }
+
+  /** Returns the pages changed after `version` and up to version `until`, in ascending order. */
+  changedSince(version: number, until: number): number[] {
+    const pages: number[] = [];
+    const index = this.#index;
+    for (let slot = 1; slot < this.#slots.end; slot++) {
+      const page = index.page(slot);
+      if (page === 0 || index.version(slot) <= version || this.#draft.slotOf(page) === slot) {
+        continue;
+      }
+      if (index.find(page, until) === slot) pages.push(page);
+    }
+    return pages.sort((a, b) => a - b);
+  }
+
+  /**
+   * Call before `page` of `main.db` is overwritten or truncated. Copies its old content to memory
+   * if a reader still needs it. If that content is damaged, the affected reads are aborted.
+   *
+   * @throws {DamagedPage} if an affected read uses `pin()`, because such a read cannot be aborted
+   */
+  preserve(page: number): void {
+    this.#overwritten.add(page);
+    let oldest = Number.POSITIVE_INFINITY;
+    for (let slot = this.#index.head(page); slot !== 0; slot = this.#index.older(slot)) {
+      this.#index.setSaved(slot, false);
+      oldest = this.#index.version(slot);
+    }
+    this.#pruner.observe(this.#committed);
+    if (page > this.#base.pageCount || this.#pruner.pins.find(page, 0, oldest) === -1) return;
+    const slot = this.#slots.take(page);
+    try {
+      this.#base.read(page, this.#slots.contents.bytes, slot * PAGE_BYTES);
+    } catch (error) {
+      this.#slots.free(slot);
+      if (!(error instanceof DamagedPage)) throw error;
+      this.#pruner.revokeBefore(oldest, error);
+      return;
+    }
+    this.#index.linkOldest(slot);
+    this.#pruner.prune(page);
+  }
+
+  /**
+   * Called when a checkpoint has written all changes up to `version` to `main.db`. The written
+   * pages may then be evicted from memory.
+   */
+  checkpointed(version: number): void {
+    this.#saved = version;
+    this.#pruner.observe(this.#committed);
+    for (const page of this.#overwritten) {
+      const slot = this.#index.find(page, version);
+      if (slot !== 0 && page <= this.#base.pageCount) this.#index.setSaved(slot, true);
+      this.#pruner.prune(page);
+    }
+    this.#overwritten.clear();
+    this.#slots.onSaved();
+    this.#pruner.reclaim();
+  }
+
+  /**
+   * Discards all page versions after a snapshot has replaced `main.db`. Reads in progress fail, and
+   * reader threads must open the new file.
+   */
+  reset({ committed }: { readonly committed: number }): void {
+    this.readers.revoke(0, Number.POSITIVE_INFINITY);
+    this.#draft.restart(0);
+    for (let slot = 1; slot < this.#slots.end; slot++) {
+      if (this.#index.page(slot) !== 0) this.#pruner.remove(slot);
+    }
+    this.#entries.length = 0;
+    this.#overwritten.clear();
+    this.#saved = committed;
+    this.#publish({ version: committed, pageCount: this.#base.pageCount });
+    this.discard();
+  }
+
+  /** Statistics for deciding whether a checkpoint is due. Scans every page in memory. */
+  get usage(): PageUsage {
+    const { contents, freeMemory, spilled } = this.#slots;
+    return {
+      unsavedPages: this.changedSince(this.#saved, this.committed).length,
+      memoryShare: 1 - freeMemory / contents.memorySlots,
+      spilledBytes: spilled * PAGE_BYTES,
+    };
+  }
+
+  /** Removes the temporary file. */
+  close(): void {
+    this.#slots.contents.spill.remove();
+  }
+
+  /** The newest state, committed or not. */
+  get #last(): State {
+    return this.#entries.at(-1) ?? this.#committed;
+  }
+
+  #publish(state: State): void {
+    this.#committed = state;
+    this.readers.publish(state);
+    this.#pruner.observe(state);
+  }
+
+  /**
+   * Adds an uncommitted version to the page index. The `release` function supplies the changed
+   * pages. It must call `take` with each page number and the slot that stores the new content.
+   */
+  #append(version: number, release: (take: (page: number, slot: number) => void) => void): void {
+    const { version: before } = this.#last;
+    assert(version > before, () => `Entry ${version} is out of order: it follows entry ${before}`);
+    let { pageCount } = this.#last;
+    const pages: number[] = [];
+    release((page, slot) => {
+      this.#index.link(slot, version);
+      pages.push(page);
+      if (page === 1) pageCount = this.#pageCountIn(slot);
+    });
+    this.#entries.push({ version, pageCount, pages });
+  }
+
+  /** Reads the page count from the header of page 1, which is stored in `slot`. */
+  #pageCountIn(slot: number): number {
+    this.#slots.contents.read(slot * PAGE_BYTES + PAGE_COUNT_AT, 4, this.#integer, 0);
+    return this.#integer.readUInt32BE();
+  }
+
+  #reclaim(): void {
+    this.#pruner.observe(this.#committed);
+    this.#pruner.reclaim();
+    // If the temporary file is too large, abort the reads of the oldest version to free its pages.
+    // Do this only once per call. The space may not be freed at once, so repeating until the file
+    // is small enough could abort more reads than necessary.
+    if (this.#slots.spilled > this.#spilledMax) this.#pruner.revokeOldest();
+  }
+
+  #evict(slot: number): boolean {
+    const index = this.#index;
+    const page = index.page(slot);
+    if (page === 0 || this.#draft.slotOf(page) === slot) return false;
+    // Do not evict page 1, which every transaction reads, or content that is not in main.db yet. Do
+    // not evict a page version while an older one is in memory either: readers would then find the
+    // older version instead of reading main.db.
+    if (page === 1 || !index.isSaved(slot) || index.older(slot) !== 0) return false;
+    this.#pruner.remove(slot);
+    return true;
+  }
+
+  #vacate(slot: number): void {
+    const index = this.#index;
+    const page = index.page(slot);
+    if (this.#draft.slotOf(page) === slot) {
+      this.#draft.spill(slot);
+      return;
+    }
+    if (this.#evict(slot) || (page === 1 && index.head(1) === slot)) return;
+    index.replace(slot, this.#slots.spill(slot));
+    this.#pruner.retire(slot);
+  }
+}

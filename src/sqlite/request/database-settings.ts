@@ -1,0 +1,128 @@
+import { type ChainPolicy, checkPolicy, type Protocol } from '../../base/pure/chain-policy.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { checkSinks, type SinkSettings } from './sink-settings.ts';
+
+/** The settings of one database. They apply on every node. */
+export interface DatabaseSettings {
+  /** The replication protocol. */
+  readonly protocol: Protocol;
+  /** How the nodes of the chain are chosen. Used only if `protocol` is `chain`. */
+  readonly chain: Partial<ChainPolicy>;
+  /** Maximum size of the database. 0, or a value above 64 GiB, means 64 GiB. */
+  readonly maxBytes: number;
+  /** Time limit for one statement. 0 uses the node's limit. */
+  readonly statementTimeoutMs: number;
+  /**
+   * How often SQLite's query planner statistics are updated; 0 means never. The update runs only
+   * when no write is running.
+   */
+  readonly optimizeIntervalMs: number;
+  /**
+   * How often free space in the database file is reclaimed; 0 means never. This runs only when no
+   * write is running.
+   */
+  readonly vacuumIntervalMs: number;
+  /** Whether row changes are recorded for subscribers (change capture). */
+  readonly changes: boolean;
+  /** Approximate size limit of the change history. */
+  readonly changesMaxBytes: number;
+  /** How long recorded changes are retained. */
+  readonly changesMaxAgeMs: number;
+  /**
+   * The id of the preferred leader node, or empty for no preference. Used only in sidecar mode,
+   * where each database replicates one shard of the rows in an application's own SQLite file.
+   */
+  readonly shardLeader: string;
+  /**
+   * External systems that receive this database's row changes, keyed by sink name. Omitted fields
+   * take their values from `DEFAULT_SINK`.
+   */
+  readonly sinks: Readonly<Record<string, Partial<SinkSettings>>>;
+}
+
+/** The settings that affect how each request is executed. */
+export type DatabaseLimits = Omit<
+  DatabaseSettings,
+  'optimizeIntervalMs' | 'vacuumIntervalMs' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'
+>;
+
+const DAY_MS = 86_400_000;
+
+/** The default settings of a database. */
+export const DEFAULT_SETTINGS: DatabaseSettings = {
+  maxBytes: 0,
+  statementTimeoutMs: 0,
+  optimizeIntervalMs: DAY_MS,
+  vacuumIntervalMs: 0,
+  changes: false,
+  changesMaxBytes: 1_073_741_824,
+  changesMaxAgeMs: DAY_MS,
+  shardLeader: '',
+  sinks: {},
+  protocol: 'raft',
+  chain: {},
+};
+
+/** The minimum and maximum of each numeric setting. 0 is always allowed as well. */
+const RANGES: Readonly<
+  Record<
+    Exclude<keyof DatabaseSettings, 'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'>,
+    readonly [number, number]
+  >
+> = {
+  maxBytes: [65_536, Number.MAX_SAFE_INTEGER],
+  statementTimeoutMs: [10, DAY_MS],
+  optimizeIntervalMs: [1000, 1000 * DAY_MS],
+  vacuumIntervalMs: [1000, 1000 * DAY_MS],
+  changesMaxBytes: [65_536, Number.MAX_SAFE_INTEGER],
+  changesMaxAgeMs: [1000, 1000 * DAY_MS],
+};
+
+/**
+ * Validates and returns settings that a client sent.
+ *
+ * @throws {QuorliteError} `invalid-request` if a setting is unknown or its value is invalid
+ *
+ * @example
+ * checkSettings({ maxBytes: 1_000_000_000 });
+ */
+export function checkSettings(given: unknown): Partial<DatabaseSettings> {
+  const names = Object.keys(DEFAULT_SETTINGS).join(', ');
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw refusal(`expected a JSON object with any of these fields: ${names}`);
+  for (const [name, value] of Object.entries(given)) {
+    if (name === 'sinks') {
+      checkSinks(value);
+      continue;
+    }
+    if (name === 'chain') {
+      checkPolicy(value);
+      continue;
+    }
+    if (name === 'protocol') {
+      if (value !== 'raft' && value !== 'chain')
+        throw refusal('protocol must be "raft" or "chain"');
+      continue;
+    }
+    if (name === 'changes') {
+      if (typeof value !== 'boolean') throw refusal('the "changes" setting must be true or false');
+      continue;
+    }
+    if (name === 'shardLeader') {
+      if (typeof value !== 'string' || value.length > 255)
+        throw refusal('shardLeader must be a node id');
+      continue;
+    }
+    const range = Object.hasOwn(RANGES, name) ? RANGES[name as keyof typeof RANGES] : undefined;
+    if (range === undefined) throw refusal(`unknown setting "${name}"; use ${names}`);
+    const [min, max] = range;
+    const isInside = Number.isInteger(value) && value >= min && value <= max;
+    if (!isInside && value !== 0)
+      throw refusal(`${name} must be 0 or an integer from ${min} to ${max}`);
+  }
+  return given;
+}
+
+function refusal(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot change the settings: ${reason}`);
+}

@@ -1,0 +1,133 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+
+/** Settings of a sink: an external destination for the changes of a database. */
+export interface SinkSettings {
+  /** The destination URL: `http://…`, `https://…`, `nats://…`, `file:NAME` or `stdout:`. */
+  readonly url: string;
+  readonly envelope: Envelope;
+  /** The tables whose changes are sent. Empty means all tables. */
+  readonly tables: readonly string[];
+  /** Send changes only for table names that match this regular expression. Empty matches all. */
+  readonly match: string;
+  /** Send only rowids, without column values. */
+  readonly rowidsOnly: boolean;
+  /** A label sent with the changes, so that the receiver can tell where they came from. */
+  readonly service: string;
+  /** Maximum number of log entries per batch. */
+  readonly batchSize: number;
+  /** How long to wait for more messages before sending a batch that is not full. */
+  readonly batchDelayMs: number;
+  /** Time limit for one attempt to send a batch. */
+  readonly timeoutMs: number;
+  /** The delay before the first retry of a failed batch. It doubles with each failure. */
+  readonly retryMs: number;
+  /** The longest delay between retries. */
+  readonly retryMaxMs: number;
+  /** A batch is dropped after this many failed attempts. 0 means no limit. */
+  readonly triesMax: number;
+  /** Path, on each node, of the PEM file with the CA that signed the receiver's certificate. */
+  readonly caFile: string;
+  /** Path, on each node, of the PEM file with the client certificate. */
+  readonly certFile: string;
+  /** Path, on each node, of the PEM file with the client certificate's private key. */
+  readonly keyFile: string;
+  /** The name expected in the receiver's certificate. If empty, the URL's host is used. */
+  readonly serverName: string;
+  /** Whether to skip verification of the receiver's certificate. */
+  readonly insecure: boolean;
+  /**
+   * The id of the last transaction delivered to this sink, or empty if there is none. The cluster
+   * updates this field itself.
+   */
+  readonly position: string;
+}
+
+/** The message format of a sink. */
+export type Envelope = 'quorlite' | 'rqlite' | 'debezium';
+
+/** Defaults for all sink settings except the URL. */
+export const DEFAULT_SINK: Omit<SinkSettings, 'url'> = {
+  envelope: 'quorlite',
+  tables: [],
+  match: '',
+  rowidsOnly: false,
+  service: '',
+  batchSize: 100,
+  batchDelayMs: 0,
+  timeoutMs: 5000,
+  retryMs: 100,
+  retryMaxMs: 30_000,
+  triesMax: 0,
+  caFile: '',
+  certFile: '',
+  keyFile: '',
+  serverName: '',
+  insecure: false,
+  position: '',
+};
+
+const ENVELOPES: readonly string[] = ['quorlite', 'rqlite', 'debezium'] satisfies Envelope[];
+const PROTOCOLS = /^(?:https?:\/\/[^/]|nats:\/\/[^/]|file:\w[\w.-]*$|stdout:$)/;
+const DAY_MS = 86_400_000;
+
+/**
+ * Validates a request to change the sinks. `given` must map each sink name to its new settings, or
+ * to null to remove that sink.
+ *
+ * @throws {QuorliteError} `invalid-request`
+ */
+export function checkSinks(given: unknown): void {
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw refusal('expected an object that maps sink names to settings');
+  for (const [name, sink] of Object.entries(given as Record<string, unknown>)) {
+    if (!/^[\w-]{1,64}$/.test(name))
+      throw refusal(`invalid name "${name}". Use 1 to 64 letters, digits, underscores or hyphens`);
+    if (sink !== null) checkSink(name, sink);
+  }
+}
+
+function checkSink(name: string, given: unknown): void {
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw refusal(`sink "${name}" must be an object, such as {"url":"https://example.com"}`);
+  const known: Readonly<Record<string, unknown>> = { url: '', ...DEFAULT_SINK };
+  for (const [field, value] of Object.entries(given as Record<string, unknown>)) {
+    const usual = Object.hasOwn(known, field) ? known[field] : undefined;
+    if (usual === undefined)
+      throw refusal(
+        `unknown field "${field}" in sink "${name}"; use ${Object.keys(known).join(', ')}`,
+      );
+    const problem = problemOf(field, value, usual, name);
+    if (problem !== null) throw refusal(problem);
+  }
+}
+
+function problemOf(field: string, value: unknown, usual: unknown, sink: string): string | null {
+  const option = `"${field}" of sink "${sink}"`;
+  if (field === 'tables') {
+    const isList = Array.isArray(value) && value.every((one) => typeof one === 'string');
+    return isList ? null : `${option} must be a list of table names`;
+  }
+  if (typeof value !== typeof usual) return `${option} must be a ${typeof usual}`;
+  if (typeof value === 'number')
+    return Number.isInteger(value) && value >= 0 && value <= DAY_MS
+      ? null
+      : `${option} must be an integer from 0 to ${DAY_MS}`;
+  if (field === 'url' && !PROTOCOLS.test(String(value)))
+    return `${option} must begin with http://, https:// or nats://, or be "file:NAME" or "stdout:"`;
+  if (field === 'envelope' && !ENVELOPES.includes(String(value)))
+    return `${option} must be one of ${ENVELOPES.join(', ')}`;
+  return field === 'match' ? problemOfPattern(option, String(value)) : null;
+}
+
+function problemOfPattern(option: string, pattern: string): string | null {
+  try {
+    return new RegExp(pattern).source === '' ? `${option} is empty` : null;
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : '';
+    return `${option} is not a regular expression (${reason})`;
+  }
+}
+
+function refusal(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot change the sinks: ${reason}`);
+}

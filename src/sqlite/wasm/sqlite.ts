@@ -1,0 +1,151 @@
+import { randomFillSync } from 'node:crypto';
+
+import { assert } from '../../base/pure/assert.ts';
+import { Connection } from './connection.ts';
+import type { FileSystem, Heap } from './files.ts';
+import { Hooks } from './hooks.ts';
+import { Instance } from './instance.ts';
+import { SOURCE_ID } from './module.ts';
+import { openDatabase, type OpenOptions } from './open-database.ts';
+import type { OpenFiles } from './open-files.ts';
+import { testValueLayout } from './self-test.ts';
+import { type SqlFunction, SqlFunctions } from './sql-functions.ts';
+import { registerVfs } from './vfs.ts';
+
+/** Options of `Sqlite`. */
+export interface SqliteOptions {
+  /** The result of `loadModule()`, which may come from another thread. */
+  readonly module: WebAssembly.Module;
+  /**
+   * Maximum heap size, from 8 MiB to 2 GiB. A statement that needs more fails with SQLITE_NOMEM and
+   * is rolled back. The heap never shrinks.
+   */
+  readonly heapBytesMax: number;
+  readonly files: FileSystem;
+  /**
+   * Returns the time for SQL's 'now', in milliseconds since 1970. SQL's 'localtime' modifier always
+   * uses UTC.
+   */
+  readonly clock: () => number;
+  /** Source of random bytes. Default: the operating system's. */
+  readonly random?: (into: Uint8Array) => void;
+  /** User-defined functions, which are added to every connection. */
+  readonly functions?: readonly SqlFunction[];
+  /**
+   * Whether SQLite tracks its memory use. This is slower, but `PRAGMA hard_heap_limit` needs it.
+   */
+  readonly countsMemory?: boolean;
+}
+
+/** SQLITE_CONFIG_MEMSTATUS: memory statistics, which slow down every allocation. */
+const CONFIG_MEMORY_STATISTICS = 9;
+
+/**
+ * One instance of SQLite, with a heap of its own, for one thread:
+ *
+ *     const sqlite = new Sqlite({
+ *       module: loadModule(),
+ *       heapBytesMax: 2 ** 28,
+ *       files: new MemoryFiles(),
+ *       clock: Date.now,
+ *     });
+ *     const connection = sqlite.open('main.db', { readOnly: false });
+ */
+export class Sqlite {
+  readonly #options: SqliteOptions;
+  #running: Running;
+
+  constructor(options: SqliteOptions) {
+    this.#options = options;
+    this.#running = start(options);
+  }
+
+  /** SQLite's WebAssembly memory. A new heap is created when SQLite restarts after a crash. */
+  get heap(): Heap {
+    return this.#running.instance.heap;
+  }
+
+  /**
+   * The first exception that a callback (a file method, the clock or a hook) has thrown, or null.
+   * SQLite itself received only an error code, such as SQLITE_IOERR. The exception is also the
+   * `cause` of the statement's error. A write may have been left incomplete.
+   */
+  get failure(): Error | null {
+    return this.#running.instance.failure;
+  }
+
+  /** Makes SQLite reseed its random number generator from the `random` option on next use. */
+  reseed(): void {
+    this.#running.instance.c.sqlite3_randomness(0, 0);
+  }
+
+  /** Clears `failure` after the caller has handled it. */
+  forgetFailure(): void {
+    this.#running.instance.forgetFailure();
+  }
+
+  /**
+   * Whether SQLite was aborted during a call, for example by a V8 stack overflow. All connections
+   * are then lost. `open` closes their files, which may hold uncommitted data, and restarts SQLite.
+   */
+  get crashed(): boolean {
+    return this.#running.instance.crashed;
+  }
+
+  /**
+   * Opens a database. One that does not exist is created, unless `readOnly`.
+   *
+   * @throws {SqliteError}
+   */
+  open(name: string, options: OpenOptions): Connection {
+    if (this.crashed) {
+      this.#running.openFiles.closeAll();
+      this.#running = start(this.#options);
+    }
+    return connect(this.#running, name, options);
+  }
+}
+
+/** The parts of `Sqlite` that are recreated after a crash. */
+interface Running {
+  readonly instance: Instance;
+  readonly openFiles: OpenFiles;
+  readonly hooks: Hooks;
+  /** Null if there are no user-defined functions. */
+  readonly functions: SqlFunctions | null;
+}
+
+function start(options: SqliteOptions): Running {
+  const { module, heapBytesMax, files, clock, random = randomFillSync } = options;
+  const { functions = [] } = options;
+  const instance = new Instance(module, heapBytesMax);
+  const { c, heap } = instance;
+  const sourceId = heap.cString(c.sqlite3_sourceid());
+  assert(sourceId === SOURCE_ID, () => `Expected SQLite build ${SOURCE_ID}, found ${sourceId}`);
+  c.sqlite3__wasm_config_i(CONFIG_MEMORY_STATISTICS, options.countsMemory === true ? 1 : 0);
+  c.sqlite3_initialize();
+  const openFiles = registerVfs(instance, { files, clock, random });
+  const running = {
+    instance,
+    openFiles,
+    hooks: new Hooks(instance),
+    functions: functions.length === 0 ? null : new SqlFunctions(instance, functions),
+  };
+  const connection = connect(running, ':memory:', { readOnly: false });
+  testValueLayout(instance, connection);
+  connection.close();
+  return running;
+}
+
+function connect(running: Running, name: string, options: OpenOptions): Connection {
+  const { instance, hooks, functions } = running;
+  const db = openDatabase(instance, name, options);
+  const connection = new Connection(instance, hooks, db);
+  try {
+    functions?.addTo(db);
+  } catch (error) {
+    connection.close();
+    throw error;
+  }
+  return connection;
+}
