@@ -2,8 +2,8 @@
 //
 //   npm test                          unit and simulator tests, test/{cluster,library,releases}
 //   npm run test:long                 all other tests in test/
-//   npm test -- src/replication/raft              only the tests in the given folder or file
-//   npm test -- --test-only src/replication/raft  flags go to `node --test`
+//   npm test -- src/sdk               only the tests in the given folder or file
+//   npm test -- --test-only src/sdk   flags go to `node --test`
 
 import { spawn } from 'node:child_process';
 import { constants, getPriority, setPriority } from 'node:os';

@@ -11,10 +11,10 @@ const findings = (files: Record<string, string>): string[] =>
 const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   bugs: { 'docs/regressions.md': '| X1 | a bug that no test names |' },
   changelog: { 'CHANGELOG.md': '# Changes' },
-  comments: { 'src/cli/main.ts': 'export const a = 1;' },
-  dead: { 'src/raft/a.ts': '' },
+  comments: { 'src/apps/cli/main.ts': 'export const a = 1;' },
+  dead: { 'src/base/a.ts': '' },
   functions: { 'sim/a.ts': `function f() {\n${'a();\n'.repeat(70)}}` },
-  imports: { 'src/cli/main.ts': "import '../raft/raft.ts';" },
+  imports: { 'src/apps/cli/main.ts': "import '../../../sim/a.ts';" },
   packages: { 'package.json': '{ "bin": { "a": "bin/a.js" } }' },
   places: { 'README.md': ['..', 'shared'].join('/') },
   sizes: { 'sim/a.ts': 'a;\n'.repeat(501) },

@@ -1,7 +1,7 @@
 // npm run tidy: checks the project rules that no linter covers, in about a second.
 //
 //   npm run tidy               the whole repository
-//   npm run tidy -- src/replication/raft   only one folder or file
+//   npm run tidy -- src/sdk    only one folder or file
 
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -38,7 +38,9 @@ export class MachineClock {
   }
 }
 
-/** The clock of one simulated process. The real implementation is in `src/base/system/system.ts`. */
+/**
+ * The clock of one simulated process. The real implementation is in `src/base/system/system.ts`.
+ */
 export class SimulatedClock implements Clock {
   readonly #events: Events;
   readonly #lifetime: Lifetime;

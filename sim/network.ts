@@ -133,7 +133,10 @@ export class Network {
   }
 }
 
-/** The transport of one simulated process. The real implementation is in `src/replication/peer/tcp.ts`. */
+/**
+ * The transport of one simulated process. The real implementation is in
+ * `src/replication/peer/tcp.ts`.
+ */
 export class SimulatedTransport implements Transport {
   readonly lifetime: Lifetime;
   readonly #network: Network;

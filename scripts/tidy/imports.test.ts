@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { LAYERS } from '../layers.ts';
 import { checkImports } from './imports.ts';
 import { makeRepository } from './repository.ts';
 
@@ -10,55 +9,40 @@ const findings = (path: string, text: string): string[] =>
     ({ file, line, message }) => `${file}:${line}: ${message}`,
   );
 
-test('checkImports() lets a layer import itself and its declared dependencies', () => {
-  const text = "import './a.ts';\nimport '../raft/b.ts';\nimport '../base/c.ts';\n";
-  assert.deepEqual(findings('src/storage/x.ts', text), []);
-  assert.deepEqual(findings('src/serve/http/x.ts', "import '../../db/d.ts';"), []);
+test('checkImports() lets an area import itself and the areas before it', () => {
+  const text = "import './a.ts';\nimport '../raft/b.ts';\nimport '../../base/disk/c.ts';\n";
+  assert.deepEqual(findings('src/replication/journal/x.ts', text), []);
+  assert.deepEqual(findings('src/server/x.ts', "import '../database/d.ts';"), []);
+  assert.deepEqual(findings('src/index.ts', "import './node/open.ts';"), []);
 });
 
-test('checkImports() rejects an import of an undeclared layer', () => {
-  assert.deepEqual(findings('src/raft/x.ts', "\nimport '../storage/disk.ts';"), [
-    'src/raft/x.ts:2: raft may not import storage: declare what it needs as an interface in ' +
-      'raft, or allow the import in scripts/layers.ts',
+test('checkImports() rejects an import of a later area, also of types and in tests', () => {
+  assert.deepEqual(findings('src/database/x.ts', "\nimport '../cluster/a.ts';"), [
+    'src/database/x.ts:2: database may not import cluster: declare what it needs as an ' +
+      'interface in database',
   ]);
-  assert.equal(findings('src/db/x.ts', "import type { T } from '../storage/t.ts';").length, 1);
-  assert.equal(findings('src/db/x.ts', "let t: import('../storage/t.ts').T;").length, 1);
-  assert.equal(findings('src/raft/x.ts', "import '../index.ts';").length, 1);
+  assert.equal(findings('src/sdk/x.ts', "import type { T } from '../node/t.ts';").length, 1);
+  assert.equal(findings('src/sdk/x.ts', "let t: import('../node/t.ts').T;").length, 1);
+  assert.equal(findings('src/node/x.ts', "import '../index.ts';").length, 1);
+  assert.equal(findings('src/index.ts', "import './apps/a.ts';").length, 1);
+  assert.equal(findings('src/base/x.test.ts', "import '../sqlite/a.ts';").length, 1);
 });
 
 test('checkImports() rejects imports of files outside src/', () => {
   for (const target of ['../../sim/disk.ts', '../../test/a.ts', '../../scripts/root.ts']) {
-    assert.match(findings('src/cli/x.ts', `import '${target}';`).join(), /must not import/);
+    assert.match(findings('src/apps/x.ts', `import '${target}';`).join(), /must not import/);
   }
 });
 
-test('checkImports() applies the same rules to tests, but always allows the base layer', () => {
-  assert.deepEqual(findings('src/index.test.ts', "import './base/errors.ts';"), []);
-  assert.equal(findings('src/index.ts', "import './raft/raft.ts';").length, 1);
-  assert.equal(findings('src/raft/x.test.ts', "import '../storage/disk.ts';").length, 1);
-  assert.equal(findings('src/storage/x.suite.ts', "import '../db/a.ts';").length, 1);
+test('checkImports() lets a pure folder import only pure folders, except in its tests', () => {
+  for (const target of ['node:fs', 'pino', '../journal/a.ts', '../../base/disk/disk.ts'])
+    assert.match(findings('src/replication/raft/x.ts', `import '${target}';`).join(), /is pure/);
+  assert.deepEqual(findings('src/replication/chain/x.ts', "import '../raft/log.ts';"), []);
+  assert.deepEqual(findings('src/replication/raft/x.test.ts', "import 'node:test';"), []);
+  assert.deepEqual(findings('src/replication/journal/x.ts', "import 'node:fs';"), []);
 });
 
-test('checkImports() keeps packages out of the pure layers, but not out of their tests', () => {
-  assert.match(findings('src/raft/x.ts', "import 'node:fs';").join(), /is pure/);
-  assert.match(findings('src/sql/x.ts', "import 'pino';").join(), /is pure/);
-  assert.deepEqual(findings('src/raft/x.test.ts', "import 'node:test';"), []);
-  assert.deepEqual(findings('src/storage/x.ts', "import 'node:fs';"), []);
-});
-
-test('checkImports() refuses a folder that is not a layer', () => {
-  assert.match(findings('src/utils/x.ts', '').join(), /src\/utils is not a layer/);
-  assert.match(findings('src/helpers.ts', '').join(), /src\/helpers.ts is not a layer/);
-});
-
-test('LAYERS names only layers that are listed earlier', () => {
-  const names = Object.keys(LAYERS);
-  for (const [name, layer] of Object.entries(LAYERS)) {
-    const above = names.slice(0, names.indexOf(name));
-    assert.deepEqual(
-      layer.imports.filter((other) => !above.includes(other)),
-      [],
-      `${name} may import only layers listed before it`,
-    );
-  }
+test('checkImports() refuses a file outside the areas', () => {
+  assert.match(findings('src/utils/x.ts', '').join(), /src\/utils\/x.ts is in no area/);
+  assert.match(findings('src/helpers.ts', '').join(), /src\/helpers.ts is in no area/);
 });

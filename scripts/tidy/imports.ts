@@ -1,4 +1,4 @@
-import { LAYERS, TEST_IMPORTS } from '../layers.ts';
+import { AREAS, PURE } from '../areas.ts';
 import {
   type Finding,
   type Repository,
@@ -7,47 +7,45 @@ import {
   resolveFrom,
 } from './repository.ts';
 
-/** Checks that each file in src/ imports only what scripts/layers.ts allows for its folder. */
+/** Checks that each file in src/ imports only what scripts/areas.ts allows. */
 export function checkImports(repository: Repository): Finding[] {
   return repository.sources.filter((file) => file.path.startsWith('src/')).flatMap(checkFile);
 }
 
-function checkFile(file: SourceFile): Finding[] {
-  const name = layerOf(file.path);
-  const layer = LAYERS[name];
-  if (layer === undefined) {
-    const message = `src/${name} is not a layer: add it to scripts/layers.ts, or move the file`;
-    return [{ file: file.path, line: 1, message }];
+function checkFile({ path, imports }: SourceFile): Finding[] {
+  if (rankOf(path) < 0) {
+    const message = `${path} is in no area: move it to one of ${AREAS.join(', ')}`;
+    return [{ file: path, line: 1, message }];
   }
-  const test = isTest(file.path);
-  const allowed = [name, ...layer.imports, ...(test ? TEST_IMPORTS : [])];
-  return file.imports.flatMap(({ specifier, line }) => {
-    const message = specifier.startsWith('.')
-      ? checkLocalImport(name, allowed, resolveFrom(file.path, specifier))
-      : layer.pure && !test
-        ? `${name} is pure and may not import '${specifier}': pass the dependency in as an argument`
-        : undefined;
-    return message === undefined ? [] : [{ file: file.path, line, message }];
+  return imports.flatMap(({ specifier, line }) => {
+    const message = problemOf(path, specifier);
+    return message === null ? [] : [{ file: path, line, message }];
   });
 }
 
-function checkLocalImport(
-  name: string,
-  allowed: readonly string[],
-  target: string,
-): string | undefined {
-  if (!target.startsWith('src/')) {
+function problemOf(path: string, specifier: string): string | null {
+  const target = specifier.startsWith('.') ? resolveFrom(path, specifier) : null;
+  if (target !== null && !target.startsWith('src/'))
     return `src/ must not import ${target}, which is outside src/`;
+  if (target !== null && rankOf(target) > rankOf(path)) {
+    const [own, other] = [areaOf(path), areaOf(target)];
+    return `${own} may not import ${other}: declare what it needs as an interface in ${own}`;
   }
-  const other = layerOf(target);
-  if (allowed.includes(other)) return undefined;
-  return (
-    `${name} may not import ${other}: declare what it needs as an interface in ${name}, ` +
-    `or allow the import in scripts/layers.ts`
-  );
+  if (isPure(path) && !isTest(path) && (target === null || !isPure(target)))
+    return `this folder is pure and may not import '${specifier}': pass it in as an argument`;
+  return null;
 }
 
-/** Returns a file's layer: its folder in src/. A file directly in src/ is its own layer. */
-function layerOf(path: string): string {
-  return (path.split('/')[1] ?? '').replace(/\.(?:test|suite)\.ts$/, '.ts');
+function areaOf(path: string): string {
+  return path.split('/')[1] ?? '';
+}
+
+/** Returns the position of a file's area, or -1. The package's entry point comes after `node`. */
+function rankOf(path: string): number {
+  const isEntry = /^src\/index(?:\.test)?\.ts$/.test(path);
+  return isEntry ? AREAS.indexOf('node') + 0.5 : AREAS.indexOf(areaOf(path));
+}
+
+function isPure(path: string): boolean {
+  return PURE.some((folder) => path.startsWith(`src/${folder}/`));
 }

@@ -41,7 +41,7 @@ const ALLOWED: readonly (readonly [string, string?])[] = [
   ['const enumerable = { private: true, public: any.thing(), any: 1 };'],
   ["const text = 'enum A { private b: any }'; // enum A {, private b: any"],
   ['/** any of these, or any */ let anyone: string; if (a) any();'],
-  ['console.log(1);', 'src/cli/main.ts'],
+  ['console.log(1);', 'src/apps/cli/main.ts'],
   ['console.log(1);', 'bench/write.ts'],
   ['await setTimeout(50);', 'src/db/a.ts'],
   ['list.only(1);', 'src/db/a.ts'],

@@ -30,7 +30,10 @@ const BANNED: readonly Banned[] = [
     pattern: /\bconsole\s*\./g,
     instead: 'do not use console: use the Logger you were given',
     part: 'code',
-    where: (path) => path.startsWith('src/') && !path.startsWith('src/apps/cli/') && !isTest(path),
+    where: (path) =>
+      path.startsWith('src/') &&
+      !/^src\/apps\/(?:cli|shell|demo|compat)\//.test(path) &&
+      !isTest(path),
   },
   {
     pattern: /\.only\(|\bonly:\s*true/g,

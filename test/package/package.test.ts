@@ -39,8 +39,8 @@ const REMEDY = /^configuration .*bundle.*--external:quorlite/;
 
 /** The folders whose types an application must not load. */
 const INTERNAL = new RegExp(
-  'quorlite/dist/(?:sqlite/(?:wasm|pages|execute)|database/(?:state|requests)|replication/replica|' +
-    'cluster/catalog|server|base/system/tracer|apps/sidecar)[/.].*',
+  'quorlite/dist/(?:sqlite/(?:wasm|pages|execute)|database/(?:state|requests)|' +
+    'replication/replica|cluster/catalog|server|base/system/tracer|apps/sidecar)[/.].*',
   'g',
 );
 

@@ -41,8 +41,8 @@ const VERSION_LEAST = 1;
 
 /**
  * How long a forwarding node keeps waiting for the leader's response after the request's timeout.
- * Clients wait 250 ms past the timeout (sdk/remote/sender.ts). This value is lower, to leave time to
- * pass the response on to the client.
+ * Clients wait 250 ms past the timeout (sdk/remote/sender.ts). This value is lower, to leave time
+ * to pass the response on to the client.
  */
 export const ANSWER_MS = 200;
 

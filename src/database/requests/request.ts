@@ -70,9 +70,9 @@ export interface ReadRequest extends ReadBounds {
   /** Signals that the client disconnected, which cancels the read. */
   readonly caller?: Caller;
   /**
-   * A shared buffer for streaming the result in chunks (see database/state/piece-channel.ts). All chunks
-   * except the last go through this buffer. The last is returned in the reply. The buffer is used
-   * only if the read runs on this node, at consistency level `none` or `linearizable`.
+   * A shared buffer for streaming the result in chunks (see database/state/piece-channel.ts). All
+   * chunks except the last go through this buffer. The last is returned in the reply. The buffer is
+   * used only if the read runs on this node, at consistency level `none` or `linearizable`.
    */
   readonly channel?: SharedArrayBuffer;
   readonly work: Work;

@@ -7,7 +7,7 @@ import type { SnapshotOutcome } from '../../replication/replica/machine.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import { plainState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
-import { PageVersions } from '../../sqlite/pages/versions.ts';
+import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import { failureOf } from './failure.ts';
 import { HeldStates } from './held-states.ts';
 import type { LongBackup, LongWork } from './long-work.ts';

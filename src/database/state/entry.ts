@@ -16,7 +16,8 @@
  *       varint group               group id of the replacement database; only if `settings & 4`
  *       u8     compression         compression of the changed rows; absent if not recorded
  *       rows                       a varint length, then the changed rows (sqlite/rows/layout.ts)
- *     body                         changed byte ranges (sqlite/pages/ranges.ts), possibly compressed
+ *     body                         changed byte ranges (sqlite/pages/ranges.ts), possibly
+ * compressed
  *
  * The digest of an entry is the first half of the SHA-256 of its bytes, 32 hexadecimal digits. As
  * each entry holds the previous digest, two logs that end with the same digest are identical.

@@ -1,7 +1,7 @@
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock } from '../../base/pure/clock.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Settle } from '../../base/pure/settle.ts';

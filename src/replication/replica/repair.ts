@@ -1,8 +1,8 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { SnapshotMark, Write } from '../raft/effects.ts';
 import type { Index } from '../raft/entry.ts';
-import { Applier } from './applier.ts';
-import { Compaction } from './compaction.ts';
+import type { Applier } from './applier.ts';
+import type { Compaction } from './compaction.ts';
 import type { ReplicaOptions } from './options.ts';
 
 /** The parts of a replica that `Repair` uses. */

@@ -33,8 +33,8 @@ export const KIND = { changes: 1, rows: 2, error: 3 } as const;
 export const MARK = { end: 0, row: 1 } as const;
 
 /**
- * The type tag of a value. An INTEGER uses the variable-length `small` encoding of base/pure/bytes.ts if
- * it fits, and eight bytes otherwise.
+ * The type tag of a value. An INTEGER uses the variable-length `small` encoding of
+ * base/pure/bytes.ts if it fits, and eight bytes otherwise.
  */
 export const TAG = { null: 0, small: 1, int64: 2, real: 3, text: 4, blob: 5 } as const;
 

@@ -21,8 +21,8 @@
  * A table index is a 0-based position in the list of table descriptions. Readers must ignore the
  * values of generated columns.
  *
- * Values and rowids are encoded as described in sqlite/result/typed-layout.ts. If a transaction spans
- * several log entries, only the last entry has its `end` item.
+ * Values and rowids are encoded as described in sqlite/result/typed-layout.ts. If a transaction
+ * spans several log entries, only the last entry has its `end` item.
  */
 
 /** The encoding version that this build writes for row changes, and the newest that it can read. */

@@ -13,7 +13,7 @@ import {
   type NodePorts,
   type RestoredGroup,
 } from '../node-ports.ts';
-import { Contacts } from './contacts.ts';
+import type { Contacts } from './contacts.ts';
 import { foundedGroup, foundingWrite, foundingWriteOfOne } from './founding.ts';
 import type { JoinPlan } from './join-plan.ts';
 import { Joiner } from './joiner.ts';

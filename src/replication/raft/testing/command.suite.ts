@@ -1,4 +1,4 @@
-import { Cluster } from './cluster.suite.ts';
+import type { Cluster } from './cluster.suite.ts';
 
 /** A parsed script command, such as `deliver n1 kind=vote`. */
 export class Words {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { LAYERS } from './layers.ts';
+import { PURE } from './areas.ts';
 import { ROOT } from './root.ts';
 
 /** Reads a JSON file that has comments on lines of their own. */
@@ -11,14 +11,13 @@ function readSettings(name: string) {
   return JSON.parse(readFileSync(join(ROOT, name), 'utf8').replaceAll(/^\s*\/\/.*$/gm, ''));
 }
 
-test('the compiler and the linter check the purity of every pure layer', () => {
-  const pure = Object.keys(LAYERS).filter((name) => LAYERS[name]?.pure === true);
+test('the compiler and the linter check the purity of every pure folder', () => {
   assert.deepEqual(readSettings('tsconfig.pure.json').include, [
     'pure-globals.d.ts',
-    ...pure.map((name) => `src/${name}`),
+    ...PURE.map((name) => `src/${name}`),
   ]);
   assert.deepEqual(
     readSettings('.oxlintrc.json').overrides[0].files,
-    pure.map((name) => `src/${name}/**/*.ts`),
+    PURE.map((name) => `src/${name}/**/*.ts`),
   );
 });
