@@ -1,7 +1,7 @@
-import timers from 'node:timers/promises';
-
 import { messageOf } from '../base/pure/errors.ts';
 import type { Logger } from '../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../base/system/system.ts';
+import { sleep } from '../base/system/waiting.ts';
 import type { RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveredNode, Discovery } from '../cluster/discovery/discovery.ts';
 import { EMPTY_JOIN_PLAN } from '../replication/host/membership/founding.ts';
@@ -42,7 +42,7 @@ export async function guide(options: GuideOptions, signal: AbortSignal): Promise
       const reason = messageOf(error);
       if (!signal.aborted) logger.warn?.('Cannot find other nodes yet', { reason });
     }
-    await timers.setTimeout(POLL_MS, undefined, { signal }).catch(() => {});
+    await sleep(SYSTEM_CLOCK, POLL_MS, signal);
   }
 }
 

@@ -3,6 +3,7 @@ import { getEventListeners, once } from 'node:events';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
+import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import type { DatabaseRegistry } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type {
@@ -68,6 +69,8 @@ function open(): { readonly db: Quorlite; readonly port: NodePort; readonly aske
   const port = new NodePort(databases, {
     name: 'main',
     forward: true,
+    clock: SYSTEM_CLOCK,
+    random: new SystemRandom(),
     users: {} as unknown as UserDirectory,
     stop: () => Promise.resolve(),
   });

@@ -1,4 +1,6 @@
 import type { Caller } from '../base/pure/caller.ts';
+import type { Clock } from '../base/pure/clock.ts';
+import type { Random } from '../base/pure/prng.ts';
 import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
@@ -25,6 +27,8 @@ export interface NodePortOptions {
   readonly forward: boolean;
   /** The cluster's users. */
   readonly users: UserDirectory;
+  readonly clock: Clock;
+  readonly random: Random;
   /** Stops the node. */
   readonly stop: () => Promise<void>;
 }
@@ -32,16 +36,19 @@ export interface NodePortOptions {
 /** Access to one database of a node that runs in this process. */
 export class NodePort implements Port {
   index = 0;
+  readonly clock: Clock;
   readonly cluster: Cluster;
   readonly databases: Databases;
   readonly users: Users;
   readonly #databases: NodeDatabases;
   readonly #options: NodePortOptions;
-  readonly #names = new IdempotencyKeys(() => this.#newestIndex());
+  readonly #names: IdempotencyKeys;
 
   constructor(databases: NodeDatabases, options: NodePortOptions) {
     this.#databases = databases;
     this.#options = options;
+    this.clock = options.clock;
+    this.#names = new IdempotencyKeys(options.random, () => this.#newestIndex());
     this.databases = databasesOf(databases);
     this.users = usersOf(options.users);
     this.cluster = clusterOf(() => this.#find());

@@ -13,6 +13,7 @@ import type { Address } from '../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../base/pure/logger.ts';
 import type { Role } from '../base/pure/role.ts';
 import { abortable } from '../base/system/abortable.ts';
+import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
 import type { DiscoveryMode } from '../cluster/discovery/discovery.ts';
 import type { TransportFactory, TransportName } from '../replication/peer/transports.ts';
@@ -189,6 +190,8 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   const port = new NodePort(node.databases, {
     name: MAIN,
     forward,
+    clock: SYSTEM_CLOCK,
+    random: new SystemRandom(),
     users: node.users,
     stop: () => node.stop(),
   });

@@ -3,12 +3,14 @@ import { clientUrl } from '../base/pure/address.ts';
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import type { Address } from '../base/pure/ids.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
+import { SYSTEM_CLOCK } from '../base/system/system.ts';
 import { Archive } from '../cluster/backups/archive.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { Discovery } from '../cluster/discovery/discovery.ts';
 import { parseDiscovery } from '../cluster/discovery/parse.ts';
 import { keepReporting } from '../cluster/discovery/reporting.ts';
 import { readCdcConfig } from '../cluster/sinks/cdc-config.ts';
+import { openTarget } from '../cluster/sinks/open-target.ts';
 import { Sinks } from '../cluster/sinks/sinks.ts';
 import { readAuthFile } from '../cluster/users/auth-file.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
@@ -49,7 +51,7 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
   const archive = new Archive(settings, process.env);
   const { cdcConfig, directory } = settings;
   const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);
-  const sinks = new Sinks({ directory, own, logger });
+  const sinks = new Sinks({ clock: SYSTEM_CLOCK, open: openTarget, directory, own, logger });
   const databases = makeDatabases({ logger, users });
   const discovery = discoveryOf(settings);
   const sections = (): Readonly<Record<string, unknown>> => ({

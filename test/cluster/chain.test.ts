@@ -4,7 +4,9 @@ import { after, before, describe, test } from 'node:test';
 
 import type { ChainView } from '../../src/base/pure/chain-policy.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { workOf } from '../../src/cluster/catalog/ask.ts';
+import { openTarget } from '../../src/cluster/sinks/open-target.ts';
 import { Sinks } from '../../src/cluster/sinks/sinks.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { NO_BOUNDS, type ReadRequest } from '../../src/database/requests/request.ts';
@@ -124,7 +126,7 @@ describe('a database on a chain', () => {
     const end = new AbortController();
     const sinks = [0, 1, 2].map((at) => {
       const options = { directory: `${cluster.root}/sink-${at}`, own: null, logger: silentLogger };
-      return new Sinks(options);
+      return new Sinks({ ...options, clock: SYSTEM_CLOCK, open: openTarget });
     });
     const running = sinks.map((each, at) => each.run(cluster.node(at), end.signal));
     const sql = 'SELECT x FROM t WHERE x IN (0, 1)';

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
+import { openTarget } from '../../src/cluster/sinks/open-target.ts';
 import { Sinks } from '../../src/cluster/sinks/sinks.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { TestCluster, until } from './nodes.ts';
@@ -74,7 +76,13 @@ test('a position is saved only if its sink and its database are still the same',
     await (await databases.find('a')).caughtUp(20_000);
     const known = t.mock.method(databases, 'known', () => [before]);
     const end = new AbortController();
-    const sinks = new Sinks({ directory: cluster.root, own: null, logger: silentLogger });
+    const sinks = new Sinks({
+      clock: SYSTEM_CLOCK,
+      open: openTarget,
+      directory: cluster.root,
+      own: null,
+      logger: silentLogger,
+    });
     const running = sinks.run(node, end.signal);
     end.abort();
     await running;

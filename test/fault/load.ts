@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 
 import { judge } from '../../src/apps/cli/verify/verify.ts';
-import { pause } from '../../src/apps/cli/wait.ts';
 import { checkAtRest } from '../../src/apps/demo/audit.ts';
 import { type Audit, Ledger, type Outcome } from '../../src/apps/demo/ledger.ts';
 import { Outages } from '../../src/apps/demo/outages.ts';
 import { setUp } from '../../src/apps/demo/traffic.ts';
 import { runWriter } from '../../src/apps/demo/writer.ts';
+import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
+import { sleep as pause } from '../../src/base/system/waiting.ts';
 import { portTo } from '../../src/sdk/remote/connect.ts';
 import { until } from '../cluster/nodes.ts';
 import { isAcknowledged, write as sendWrite } from './sql.ts';
@@ -87,7 +88,8 @@ export class Load implements AsyncDisposable {
       failures = isAcknowledged(answer) ? 0 : failures + 1;
       if (failures === 0) return 'acknowledged';
       node++;
-      if (failures % urls.length === 0) await pause(OUTAGE_PAUSE_MS, this.#end.signal);
+      if (failures % urls.length === 0)
+        await pause(SYSTEM_CLOCK, OUTAGE_PAUSE_MS, this.#end.signal);
       return answer.status === 0 || answer.code === 'unknown-outcome' ? 'unknown' : 'refused';
     };
     const { ledger } = this;

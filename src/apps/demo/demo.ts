@@ -3,10 +3,11 @@ import { randomInt } from 'node:crypto';
 import type { Protocol } from '../../base/pure/chain-policy.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { Sfc32 } from '../../base/pure/prng.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import { makeLocalCluster, type LocalCluster } from '../cli/local-cluster.ts';
 import { setMainProtocol } from '../cli/main-protocol.ts';
 import type { DemoOptions } from '../cli/options.ts';
-import { pause } from '../cli/wait.ts';
 import { checkAtRest } from './audit.ts';
 import { heal, runKiller, wholeChain } from './killer.ts';
 import { Ledger } from './ledger.ts';
@@ -137,7 +138,7 @@ async function traffic({ cluster, record, signals, seconds, seed, protocol }: Ru
 async function showProgress(record: RunRecord, signal: AbortSignal): Promise<void> {
   const startedMs = performance.now();
   for (;;) {
-    await pause(PROGRESS_MS, signal);
+    await sleep(SYSTEM_CLOCK, PROGRESS_MS, signal);
     if (signal.aborted) return;
     const seconds = Math.round((performance.now() - startedMs) / 1000);
     const { ledger, reads, kills, outages } = record;

@@ -1,8 +1,9 @@
 import type { ChainView, Protocol } from '../../base/pure/chain-policy.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import { chainOf, isReady, leaderOf } from '../cli/ask.ts';
 import type { NodeProcess } from '../cli/processes.ts';
-import { pause } from '../cli/wait.ts';
 import type { Outages, Role } from './outages.ts';
 import { drawMember, type Position, positionsOf } from './positions.ts';
 
@@ -62,7 +63,7 @@ export async function runKiller(settings: KillerSettings): Promise<void> {
     await gone;
     await recovered(settings);
     await heal([victim.node], signal);
-    await pause(below(random, PAUSE_MS_MAX), enough);
+    await sleep(SYSTEM_CLOCK, below(random, PAUSE_MS_MAX), enough);
   }
 }
 
@@ -146,7 +147,7 @@ async function inChain(
 async function recovered({ outages, signal }: KillerSettings): Promise<void> {
   const over = new AbortController();
   const waiting = AbortSignal.any([signal, over.signal]);
-  await Promise.race([outages.recovered(), pause(RECOVERY_MS_MAX, waiting)]);
+  await Promise.race([outages.recovered(), sleep(SYSTEM_CLOCK, RECOVERY_MS_MAX, waiting)]);
   over.abort();
 }
 
@@ -171,6 +172,6 @@ export async function until(
     if (performance.now() > deadlineMs) {
       throw new Error(`Timed out after ${RECOVERY_MS_MAX / 1000} s waiting until ${what}`);
     }
-    await pause(POLL_MS, signal);
+    await sleep(SYSTEM_CLOCK, POLL_MS, signal);
   }
 }

@@ -1,6 +1,7 @@
 import { below, type Random } from '../../base/pure/prng.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import { readRows } from '../cli/ask.ts';
-import { pause } from '../cli/wait.ts';
 import type { Ledger } from './ledger.ts';
 import { missingStatement, MONEY, MONEY_TOTAL, TOTAL } from './schema.ts';
 
@@ -49,7 +50,7 @@ export async function runReader(settings: ReaderSettings): Promise<void> {
     } catch {
       // A read may fail while the node is down or has no leader. Only wrong results are violations.
     }
-    await pause(PAUSE_MS, signal);
+    await sleep(SYSTEM_CLOCK, PAUSE_MS, signal);
   }
 }
 

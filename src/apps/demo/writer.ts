@@ -1,4 +1,5 @@
-import { pause } from '../cli/wait.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { Ledger, Outcome } from './ledger.ts';
 import type { Outages } from './outages.ts';
 import { writeStatements } from './schema.ts';
@@ -33,6 +34,6 @@ export async function runWriter(settings: WriterSettings): Promise<void> {
     if (outcome === 'acknowledged') {
       outages.onAcknowledged({ sentMs, answeredMs: performance.now() });
     }
-    await pause(PAUSE_MS, signal);
+    await sleep(SYSTEM_CLOCK, PAUSE_MS, signal);
   }
 }

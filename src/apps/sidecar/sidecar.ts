@@ -5,6 +5,8 @@ import { MessageChannel, Worker } from 'node:worker_threads';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { programFile } from '../../base/system/package-files.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { RunningNode } from '../../cluster/catalog/node-options.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import type { Exposition } from '../../server/metrics/exposition.ts';
@@ -156,7 +158,7 @@ export class Sidecar {
           reason: messageOf(error),
         });
       }
-      await delay(pauseMs, null, { signal }).catch(() => {});
+      await sleep(SYSTEM_CLOCK, pauseMs, signal);
     }
   }
 

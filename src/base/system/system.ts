@@ -34,6 +34,9 @@ export class SystemClock implements Clock {
   }
 }
 
+/** The clock for code that never runs in the simulator. */
+export const SYSTEM_CLOCK: Clock = new SystemClock();
+
 /** Random numbers of the operating system, fetched in blocks. */
 export class SystemRandom implements Random {
   readonly #block = new Uint32Array(256);

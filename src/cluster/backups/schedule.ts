@@ -1,13 +1,15 @@
 import { rm, statfs, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout } from 'node:timers/promises';
 
 import { formatDuration } from '../../base/pure/duration.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { pauseAfter } from '../../base/pure/polling.ts';
 import { LargeFile } from '../../base/system/large-file.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
@@ -106,7 +108,7 @@ export class BackupSchedule {
     await this.#removeFile();
     while (!signal.aborted) {
       await this.#runDueJobs(signal);
-      await setTimeout(checkIntervalMs, undefined, { signal }).catch(() => {});
+      await sleep(SYSTEM_CLOCK, checkIntervalMs, signal);
     }
   }
 
@@ -137,7 +139,7 @@ export class BackupSchedule {
       job.failures = 0;
       job.error = '';
     } catch (error) {
-      pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** job.failures++);
+      pauseMs = pauseAfter(job.failures++, { pauseMs: PAUSE_MS, pauseMsMax: PAUSE_MS_MAX });
       job.error = messageOf(error);
       if (!signal.aborted) {
         this.#counts.failed++;

@@ -3,13 +3,18 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 
 import { silentLogger } from '../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { Cleaning } from './cleaning.ts';
 import type { MakingParts } from './making.ts';
 
 test('stop() during a check prevents further checks', async ({ mock }) => {
   mock.timers.enable({ apis: ['setTimeout'] });
   const isConnected = mock.fn(() => true);
-  const parts = { node: { isConnected }, followed: { unfinished: [{ id: 2, maker: 'b' }] } };
+  const parts = {
+    clock: SYSTEM_CLOCK,
+    node: { isConnected },
+    followed: { unfinished: [{ id: 2, maker: 'b' }] },
+  };
   const cleaning = new Cleaning(parts as unknown as MakingParts, silentLogger);
   cleaning.look();
   mock.timers.runAll();
@@ -25,6 +30,7 @@ test('a cleanup that fails does not block the cleanup of other databases', async
   const reopen = (by: number): Promise<number> =>
     by === 4 ? Promise.reject(new Error('no leader')) : Promise.resolve(reopened.push(by));
   const parts = {
+    clock: SYSTEM_CLOCK,
     node: { isConnected: () => false },
     table: { change: () => Promise.resolve() },
     catchUp: () => Promise.resolve(),

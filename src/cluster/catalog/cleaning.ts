@@ -1,3 +1,4 @@
+import type { Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -15,7 +16,7 @@ export class Cleaning {
   readonly #logger: Logger;
   /** The half-created databases that no node seemed to be working on at the previous check. */
   #abandoned = new Set<GroupId>();
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   #isStopped = false;
 
   constructor(parts: MakingParts, logger: Logger) {
@@ -29,19 +30,19 @@ export class Cleaning {
    */
   look(): void {
     if (this.#isStopped || this.#parts.followed.unfinished.length === 0) return;
-    this.#timer ??= setTimeout(() => {
+    this.#timer ??= this.#parts.clock.after(CHECK_INTERVAL_MS, () => {
       this.#clean()
         .catch((error: unknown) => this.#warn(error))
         .finally(() => {
           this.#timer = null;
           this.look();
         });
-    }, CHECK_INTERVAL_MS);
+    });
   }
 
   stop(): void {
     this.#isStopped = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer?.cancel();
   }
 
   async #clean(): Promise<void> {

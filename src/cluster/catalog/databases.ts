@@ -94,6 +94,7 @@ export class NodeDatabases implements DatabaseRegistry {
     const table = new CatalogTable(catalog, this.#random);
     const catchUp = (timeoutMs: number): Promise<void> => this.#catchUp(timeoutMs);
     const parts = {
+      clock: this.#clock,
       node,
       table,
       followed: this.#followed,

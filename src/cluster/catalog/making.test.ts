@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { dropDatabase, makeDatabase, type MakingParts, type Source } from './making.ts';
 
 const NEW_ID = 3;
@@ -37,6 +38,7 @@ class Fixture {
     },
   };
   readonly parts = {
+    clock: SYSTEM_CLOCK,
     node: {
       incarnation: 'a',
       members: [{ id: 'a' }],

@@ -1,7 +1,9 @@
 import type { Caller } from '../../base/pure/caller.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { DatabaseGate } from '../../database/requests/database-gate.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import { ask, type Change } from './ask.ts';
@@ -49,6 +51,7 @@ const UNFINISHED = 'WHERE id = ? AND name IS NULL';
 
 /** The dependencies for creating a database. */
 export interface MakingParts {
+  readonly clock: Clock;
   readonly node: DatabaseNode;
   readonly table: CatalogTable;
   readonly followed: FollowedDatabases;
@@ -235,13 +238,13 @@ function givenUp(): QuorliteError {
  * meantime, transfers leadership back to this node.
  */
 async function whenReplicated(
-  { node, followed }: MakingParts,
+  { clock, node, followed }: MakingParts,
   { record: { id }, group }: Followed,
   limits: { readonly timeoutMs: number; readonly throwIfCancelled: () => void },
 ): Promise<void> {
   await group.caughtUp(CHECK_MS);
   const sendingMs = group.status().databaseBytes / SLOW_BYTES_PER_MS;
-  const deadline = performance.now() + limits.timeoutMs + sendingMs;
+  const deadline = clock.now() + limits.timeoutMs + sendingMs;
   let since: number | null = null;
   for (;;) {
     limits.throwIfCancelled();
@@ -256,13 +259,13 @@ async function whenReplicated(
     if (leader !== null && leader.id !== node.id)
       await group.transferLeadership(node.id, STEP_MS).catch(() => {});
     const share = node.replicated(id);
-    since = share > 0.5 ? (since ?? performance.now()) : null;
-    if (share === 1 || (since !== null && performance.now() - since > OTHERS_MS)) return;
-    if (since === null && performance.now() > deadline) {
+    since = share > 0.5 ? (since ?? clock.now()) : null;
+    if (share === 1 || (since !== null && clock.now() - since > OTHERS_MS)) return;
+    if (since === null && clock.now() > deadline) {
       const text = 'Cannot create the database: the other nodes did not receive its data in time';
       throw new QuorliteError('timeout', `${text}. Check their logs and their disk space`);
     }
-    await new Promise((resolve) => setTimeout(resolve, CHECK_INTERVAL_MS));
+    await sleep(clock, CHECK_INTERVAL_MS);
   }
 }
 

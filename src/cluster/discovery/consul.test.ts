@@ -82,7 +82,7 @@ test('a request to an unresponsive service times out', async (context) => {
   const server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
-  context.mock.timers.enable({ apis: ['AbortSignal.timeout' as 'setTimeout'] });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
   const failed = assert.rejects(open('a', { address: `127.0.0.1:${port}` }).find(signal), {
     message: 'Cannot read the key a/leader in consul-kv: timed out after 5 s',
   });

@@ -50,8 +50,7 @@ test('find() runs only one lookup while the server is unresponsive', async (cont
   const left = assert.rejects(discovery.find(leaving.signal), reason);
   leaving.abort(reason);
   await left;
-  // The cast is needed because Node's type declarations do not list this mockable API yet.
-  context.mock.timers.enable({ apis: ['AbortSignal.timeout' as 'setTimeout'] });
+  context.mock.timers.enable({ apis: ['setTimeout'] });
   const late = assert.rejects(discovery.find(signal), {
     code: 'not-ready',
     message: 'Cannot look up a: timed out after 10 s',

@@ -2,11 +2,11 @@ import { parseAddress } from '../../base/pure/address.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Environment, Fields } from '../../base/pure/fields.ts';
 import type { Address } from '../../base/pure/ids.ts';
-import { abortable } from '../../base/system/abortable.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { withTimeout } from '../../base/system/waiting.ts';
 import { Contact } from './contact.ts';
 import type { Discovery, Found } from './discovery.ts';
 import { addressesOf, addressesOfServices } from './look-up.ts';
-import { within } from './within.ts';
 
 /** The DNS lookup timeout. It allows the system resolver to try two servers for 5 s each. */
 const LOOKUP_TIMEOUT_MS = 10_000;
@@ -85,10 +85,10 @@ export class DnsDiscovery implements Discovery {
   async find(signal: AbortSignal): Promise<Found> {
     const { about } = this.#source;
     const task = `look up ${about['dns_name'] ?? about['name']}`;
-    const wait = (limited: AbortSignal) => abortable(() => this.#lookOnce(), limited);
+    const limit = { clock: SYSTEM_CLOCK, timeoutMs: LOOKUP_TIMEOUT_MS, signal };
     const found = await this.#contact.make(
       task,
-      () => within(LOOKUP_TIMEOUT_MS, signal, wait),
+      () => withTimeout(limit, () => this.#lookOnce()),
       signal,
     );
     this.#addresses = found.addresses;

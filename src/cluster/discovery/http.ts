@@ -2,7 +2,8 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import type { SecureContext } from 'node:tls';
 
-import { within } from './within.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { withTimeout } from '../../base/system/waiting.ts';
 
 /** Timeout of one request, including reading the response. */
 const REQUEST_MS = 5000;
@@ -31,7 +32,8 @@ export interface HttpRequest {
 
 /** Sends a request and returns the response body; null for status 404. */
 export async function ask(asked: HttpRequest, signal: AbortSignal): Promise<string | null> {
-  const { status, text } = await within(REQUEST_MS, signal, (limited) => exchange(asked, limited));
+  const limit = { clock: SYSTEM_CLOCK, timeoutMs: REQUEST_MS, signal };
+  const { status, text } = await withTimeout(limit, (limited) => exchange(asked, limited));
   if (status === 404) return null;
   if (status === 200) return text;
   const reason = text.trim().slice(0, REASON_CHARACTERS_MAX);

@@ -4,12 +4,14 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import { splitChanges } from '../../database/changes/records.suite.ts';
 import { DEFAULT_SINK } from '../../sqlite/request/sink-settings.ts';
 import { ChangesWriter } from '../../sqlite/rows/writer.ts';
 import { Delivery } from './delivery.ts';
 import { ENVELOPES } from './envelopes.ts';
+import { openTarget } from './open-target.ts';
 
 test('run() sends all rows of a transaction that spans several log entries', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/quorlite-delivery-`);
@@ -17,6 +19,8 @@ test('run() sends all rows of a transaction that spans several log entries', asy
   const end = new AbortController();
   const sink = { ...DEFAULT_SINK, url: 'file:out' };
   await new Delivery({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
     changes: (request) => {
       if (request.after === 3) end.abort();
       return splitChanges(request);
@@ -39,6 +43,8 @@ test('run() ends a batch after 4 MiB of changes', async () => {
   // This test sends only schema changes. The rqlite format omits those, so the sink prints nothing.
   const sink = { ...DEFAULT_SINK, url: 'stdout:', envelope: 'rqlite' } as const;
   const delivery = new Delivery({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
     changes: ({ after }) => {
       const indexes = [1, 2, 3].map((offset) => (after ?? 0) + offset);
       const records = indexes.map((index) => ({ index, clockMs: 0, compression: 0, bytes }));
@@ -64,6 +70,8 @@ test('run() waits a minute for an unreachable node before it skips changes', asy
   const cause = new QuorliteError('unavailable', 'node b did not answer');
   const asked: (number | null)[] = [];
   await new Delivery({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
     changes: ({ after }) => {
       asked.push(after);
       nowMs += 40_000;
@@ -95,6 +103,8 @@ test('run() splits a backlog into batches of batchSize, and reads it only once',
   const sink = { ...DEFAULT_SINK, url: 'stdout:', envelope: 'rqlite', batchSize: 2 } as const;
   const asked: (number | null)[] = [];
   await new Delivery({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
     changes: ({ after }) => {
       if (asked.push(after) > 1) end.abort();
       return Promise.resolve(historyOf(after === 0 ? 5 : 0));
@@ -115,6 +125,8 @@ test('run() does not count database errors as attempts to send a batch', async (
   let reads = 0;
   let attempts = 0;
   await new Delivery({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
     changes: () =>
       reads++ < 2 ? Promise.reject(new Error('not ready')) : Promise.resolve(historyOf(1)),
     sink,

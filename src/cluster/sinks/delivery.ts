@@ -1,7 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises';
-
 import { WaitingCaller } from '../../base/pure/caller.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { pauseAfter } from '../../base/pure/polling.ts';
+import { sleep, withTimeout } from '../../base/system/waiting.ts';
 import { mayBeKeptElsewhere } from '../../database/changes/changes.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import {
@@ -14,8 +15,7 @@ import type { Database } from '../../database/requests/database.ts';
 import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import type { Change } from '../../sqlite/rows/reader.ts';
 import { type Encoded, ENVELOPES, type EntryChanges, type Source } from './envelopes.ts';
-import { openTarget } from './open-target.ts';
-import type { Place, Target } from './target.ts';
+import type { OpenTarget, Place, Target } from './target.ts';
 
 /** Timeout for each database request that waits for new changes or saves the sink's position. */
 const WAIT_MS = 5000;
@@ -55,6 +55,8 @@ interface Batch {
 
 /** The options of a `Delivery`. */
 export interface DeliveryOptions {
+  readonly clock: Clock;
+  readonly open: OpenTarget;
   readonly changes: Database['changes'];
   readonly sink: SinkSettings;
   readonly source: Source;
@@ -120,11 +122,11 @@ export class Delivery {
         const batch = await this.#collect(signal);
         this.#skipAtMs = null;
         for (let attempt = 1; batch.encoded !== null && !signal.aborted; attempt++) {
-          const { sink, place } = this.#options;
+          const { clock, open, sink, place } = this.#options;
           try {
-            target ??= await openTarget(sink, place);
-            const limit = AbortSignal.any([signal, AbortSignal.timeout(sink.timeoutMs)]);
-            await target.send(batch.encoded, limit);
+            const [opened, encoded] = [(target ??= await open(sink, place)), batch.encoded];
+            const limit = { clock, timeoutMs: sink.timeoutMs, signal };
+            await withTimeout(limit, (limited) => opened.send(encoded, limited));
             break;
           } catch (error) {
             await target?.close().catch(() => {});
@@ -144,7 +146,7 @@ export class Delivery {
 
   /** Collects the next batch of whole transactions. It is empty if no change arrives in time. */
   async #collect(signal: AbortSignal): Promise<Batch> {
-    const { changes, sink, source } = this.#options;
+    const { changes, clock, sink, source } = this.#options;
     const transactions = new TransactionReader(this.#position, this.#wants);
     const entries: EntryChanges[] = [];
     /** The parts of the current transaction, collected until its last part has been read. */
@@ -156,7 +158,7 @@ export class Delivery {
       return { encoded, through };
     };
     for (let after = this.#position.index - 1; ;) {
-      const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - performance.now())));
+      const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - clock.now())));
       const request = { after, timeoutMs: leftMs, caller: this.#caller };
       const { records, through } = this.#rest ?? (await changes(request));
       this.#rest = null;
@@ -175,8 +177,8 @@ export class Delivery {
         return batch;
       }
       after = through;
-      if (until === Infinity) until = performance.now() + sink.batchDelayMs;
-      const isFull = entries.length >= sink.batchSize || performance.now() >= until;
+      if (until === Infinity) until = clock.now() + sink.batchDelayMs;
+      const isFull = entries.length >= sink.batchSize || clock.now() >= until;
       // Never end a batch in the middle of a transaction. The history holds only complete
       // transactions, so the rest of this one is available immediately.
       if (transactions.isInTransaction && records.length > 0) continue;
@@ -217,20 +219,22 @@ export class Delivery {
    */
   #waitsForNode(error: QuorliteError): boolean {
     if (!mayBeKeptElsewhere(error)) return false;
-    this.#skipAtMs ??= performance.now() + UNREACHABLE_MS;
-    return performance.now() < this.#skipAtMs;
+    this.#skipAtMs ??= this.#options.clock.now() + UNREACHABLE_MS;
+    return this.#options.clock.now() < this.#skipAtMs;
   }
 
   async #pause(error: unknown, signal: AbortSignal): Promise<void> {
-    const { retryMs, retryMaxMs } = this.#options.sink;
-    const pauseMs = Math.min(retryMs * 2 ** Math.min(this.#counts.failures, 30), retryMaxMs);
-    this.#counts.failures++;
+    const { clock, sink } = this.#options;
+    const pauseMs = pauseAfter(this.#counts.failures++, {
+      pauseMs: sink.retryMs,
+      pauseMsMax: sink.retryMaxMs,
+    });
     this.#counts.error = messageOf(error);
-    await delay(pauseMs, undefined, { signal }).catch(() => {});
+    await sleep(clock, pauseMs, signal);
   }
 
   async #save(everyMs: number, timeoutMs: number = WAIT_MS): Promise<void> {
-    const now = performance.now();
+    const now = this.#options.clock.now();
     const position = String(this.#position.index - 1);
     if (position === this.#saved || now - this.#savedMs < everyMs) return;
     this.#savedMs = now;

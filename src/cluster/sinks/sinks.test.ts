@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { RunningNode } from '../catalog/node-options.ts';
+import { openTarget } from './open-target.ts';
 import { Sinks } from './sinks.ts';
 
 test('run() saves no position for a sink that was removed', async (t) => {
@@ -23,7 +25,13 @@ test('run() saves no position for a sink that was removed', async (t) => {
     saveSinkPosition: t.mock.fn(),
   };
   const node = { id: 'a', databases } as unknown as RunningNode;
-  await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
+  await new Sinks({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
+    directory: '',
+    own: null,
+    logger: silentLogger,
+  }).run(node, end.signal);
   assert.equal(databases.saveSinkPosition.mock.callCount(), 0);
 });
 
@@ -45,7 +53,13 @@ test('run() starts the sinks of a database when another database has no leader',
     saveSinkPosition: t.mock.fn(),
   };
   const node = { id: 'a', databases } as unknown as RunningNode;
-  await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
+  await new Sinks({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
+    directory: '',
+    own: null,
+    logger: silentLogger,
+  }).run(node, end.signal);
   assert.equal(changes.mock.callCount(), 1);
 });
 
@@ -69,6 +83,12 @@ test('run() restarts a sink that was given another position between two checks',
     saveSinkPosition: () => end.abort(),
   };
   const node = { id: 'a', databases } as unknown as RunningNode;
-  await new Sinks({ directory: '', own: null, logger: silentLogger }).run(node, end.signal);
+  await new Sinks({
+    clock: SYSTEM_CLOCK,
+    open: openTarget,
+    directory: '',
+    own: null,
+    logger: silentLogger,
+  }).run(node, end.signal);
   assert.equal(asked.at(-1), 2);
 });

@@ -1,11 +1,12 @@
-import { setTimeout as delay } from 'node:timers/promises';
-
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import { DEFAULT_SINK, type SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import type { RunningNode } from '../catalog/node-options.ts';
 import type { DatabaseInfo } from '../catalog/registry.ts';
 import { Delivery, type DeliveryStatus } from './delivery.ts';
+import type { OpenTarget } from './target.ts';
 
 /** How often to check which databases have sinks and whether this node leads them. */
 const CHECK_MS = 250;
@@ -18,6 +19,8 @@ const STEP_MS = 5000;
 
 /** The options of `Sinks`. */
 export interface SinksOptions {
+  readonly clock: Clock;
+  readonly open: OpenTarget;
   /** The data directory. */
   readonly directory: string;
   /** The sink in this node's startup configuration, or null. It applies to the main database. */
@@ -67,7 +70,7 @@ export class Sinks {
       const hasSinks =
         this.#options.own !== null ||
         node.databases.known().some(({ settings }) => Object.keys(settings.sinks).length > 0);
-      await delay(hasSinks ? CHECK_MS : IDLE_CHECK_MS, undefined, { signal }).catch(() => {});
+      await sleep(this.#options.clock, hasSinks ? CHECK_MS : IDLE_CHECK_MS, signal);
     }
     this.#follow(node, new Map());
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
@@ -117,7 +120,7 @@ export class Sinks {
   }
 
   #start(node: RunningNode, info: DatabaseInfo, name: string): Running {
-    const { directory, logger } = this.#options;
+    const { clock, directory, logger, open } = this.#options;
     const sink = sinkOf(info, name);
     const end = new AbortController();
     const find = async () => node.databases.find(info.name);
@@ -128,6 +131,8 @@ export class Sinks {
       return settings !== undefined && [saved, saving].includes(settings.position ?? '');
     };
     const delivery = new Delivery({
+      clock,
+      open,
       changes: async (request) => (await find()).changes(request),
       sink,
       source: { database: info.name, node: node.id, sink },

@@ -1,3 +1,4 @@
+import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import type { Encoded } from './envelopes.ts';
 
 /** A destination for a database's row changes, such as an HTTP server or a file. */
@@ -15,3 +16,6 @@ export interface Place {
   /** The node's data directory, used by file sinks. */
   readonly directory: string;
 }
+
+/** Opens the target for a sink's settings. */
+export type OpenTarget = (sink: SinkSettings, place: Place) => Promise<Target>;

@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { setImmediate as immediate } from 'node:timers/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { ValueRow } from '../../sqlite/result/value-row.ts';
 import { encodeTable } from '../../sqlite/rows/table.ts';
 import { ChangesWriter } from '../../sqlite/rows/writer.ts';
@@ -22,6 +23,7 @@ function insertInto(name: string): Uint8Array {
 
 /** A database in which every statement reads the table `watched`. */
 class Source {
+  readonly clock = SYSTEM_CLOCK;
   #through = 1;
   #tell: ((part: HistoryPart) => void) | null = null;
   reads = 0;
@@ -94,6 +96,7 @@ class Scene {
   #asked: PromiseWithResolvers<HistoryPart> | null = null;
   readonly #context: TestContext;
   readonly #queries = new LiveQueries<readonly []>({
+    clock: SYSTEM_CLOCK,
     changes: ({ after }) => {
       if (after === null) return Promise.resolve({ records: [], through: 1 });
       this.#asked = Promise.withResolvers();
@@ -219,7 +222,11 @@ test('slow queries on a busy table do not starve other queries', async (t) => {
 
 test('a live query fails if its result exceeds the byte limit, even with one row', async () => {
   const read = () => Promise.resolve({ columns: ['v'], values: [new Uint8Array(9_000_000)] });
-  const queries = new LiveQueries<readonly []>({ changes: new Source().changes, read });
+  const queries = new LiveQueries<readonly []>({
+    clock: SYSTEM_CLOCK,
+    changes: new Source().changes,
+    read,
+  });
   const first = new Promise((onChange, onError) => {
     queries.add({ sql: 'SELECT v FROM watched', parameters: [], key: [], onChange, onError });
   });
@@ -232,6 +239,7 @@ test('on a node without data, a new query fails at once and others after a minut
   const source = new Source();
   const first = Promise.withResolvers<unknown>();
   const queries = new LiveQueries<readonly []>({
+    clock: SYSTEM_CLOCK,
     read: source.read,
     changes: async (request) => {
       if (source.reads === 0) return source.changes(request);

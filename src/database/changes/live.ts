@@ -1,9 +1,9 @@
-import { setTimeout as delay } from 'node:timers/promises';
-
 import { BUILT_IN } from '../../base/pure/built-in.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { foldName } from '../../base/pure/text.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { ChangesReader } from '../../sqlite/rows/reader.ts';
 import { StatementSplitter } from '../../sqlite/text/splitter.ts';
@@ -64,6 +64,7 @@ export interface LiveRows {
 
 /** A database that records its changes. */
 export interface LiveSource<Parameters> {
+  readonly clock: Clock;
   readonly changes: (request: {
     readonly after: number | null;
     readonly timeoutMs: number;
@@ -154,21 +155,21 @@ export class LiveQueries<Parameters> {
         if (records.length > 0) this.#markStale(records);
         if (after === null) this.#forgetTables();
         this.#runSome();
-        if (records.length > 0) await delay(PAUSE_MS);
+        if (records.length > 0) await sleep(this.#source.clock, PAUSE_MS);
       } catch (error) {
         const code = error instanceof QuorliteError ? error.code : null;
         const isRefused = code === 'unknown-database' || code === 'unauthorized';
         if (isRefused || (code === 'not-kept' && after === null))
           for (const followed of this.#followed) this.#fail(followed, error);
         if (code === 'no-data') {
-          giveUpAtMs ??= performance.now() + REJOIN_MS;
-          const isLate = performance.now() >= giveUpAtMs;
+          giveUpAtMs ??= this.#source.clock.now() + REJOIN_MS;
+          const isLate = this.#source.clock.now() >= giveUpAtMs;
           for (const followed of this.#followed)
             if (isLate || followed.rows === null) this.#fail(followed, error);
         }
         // Changes may have been missed, so all queries must run again.
         this.#index = null;
-        await delay(RERUN_DELAY_MS);
+        await sleep(this.#source.clock, RERUN_DELAY_MS);
       }
     }
     this.#index = null;
@@ -232,7 +233,7 @@ export class LiveQueries<Parameters> {
     if (this.#followed.delete(followed)) this.#followed.add(followed);
     this.#running--;
     this.#runSome();
-    await delay(RERUN_DELAY_MS);
+    await sleep(this.#source.clock, RERUN_DELAY_MS);
     followed.isRunning = false;
     this.#runSome();
   }

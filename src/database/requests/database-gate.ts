@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import { retry } from '../../base/system/waiting.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
@@ -224,19 +225,15 @@ export class DatabaseGate implements GroupDatabase {
   }
 
   /** Retries a request until the replacement database accepts it or `MOVE_MS` has passed. */
-  async #useMoving<T>(run: (database: GroupDatabase) => Promise<T>): Promise<T> {
-    const deadline = this.#clock.now() + MOVE_MS;
-    for (;;) {
-      const inside = this.#inside;
-      if (inside === null) throw this.#refusal;
-      try {
-        return await run(inside);
-      } catch (error) {
-        const isMoved = error instanceof QuorliteError && MOVED.has(error.code);
-        if (!isMoved || this.#clock.now() > deadline) throw error;
-        await new Promise<void>((resolve) => this.#clock.after(RETRY_MS, resolve));
-      }
-    }
+  #useMoving<T>(run: (database: GroupDatabase) => Promise<T>): Promise<T> {
+    const clock = this.#clock;
+    const when = (error: unknown): boolean =>
+      this.#inside !== null && error instanceof QuorliteError && MOVED.has(error.code);
+    const pauses = { pauseMs: RETRY_MS, pauseMsMax: RETRY_MS };
+    return retry({ clock, ...pauses, deadline: clock.now() + MOVE_MS, when }, () => {
+      if (this.#inside === null) throw this.#refusal;
+      return run(this.#inside);
+    });
   }
 
   #woken(wake: () => void): Promise<GroupDatabase> {

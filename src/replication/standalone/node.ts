@@ -3,6 +3,7 @@ import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { decodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import { type OpenedNode, openNode } from '../host/open-node.ts';
 import type { Answer } from '../peer/calls.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -238,7 +239,7 @@ export class RaftNode implements AsyncDisposable {
           const message = reason.startsWith('Cannot') ? reason : `Cannot ${what}: ${reason}`;
           throw new QuorliteError(code, message, { cause: this.#failure });
         }
-        await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+        await sleep(clock, RETRY_MS);
       }
     } finally {
       this.#calls--;

@@ -1,8 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
-
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { retry } from '../../base/system/waiting.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import {
   type ChangedTransaction,
@@ -60,7 +59,7 @@ const RETRY_MS = 200;
  * changes throws instead of being retried.
  */
 export async function* follow(
-  port: Pick<Port, 'changes'>,
+  port: Pick<Port, 'changes' | 'clock'>,
   { since, tables = [], signal }: ChangesOptions,
   closed: AbortSignal | null = null,
 ): AsyncGenerator<ChangedTransaction, void, undefined> {
@@ -81,23 +80,24 @@ export async function* follow(
 
 /** Fetches the next changes, with retries. Returns null if aborted. @throws {QuorliteError} */
 async function nextPart(
-  port: Pick<Port, 'changes'>,
+  port: Pick<Port, 'changes' | 'clock'>,
   { after, signal }: Omit<ChangesQuestion, 'timeoutMs'>,
   closed: AbortSignal | null,
 ): Promise<HistoryPart | null> {
-  const deadline = performance.now() + RETRY_TIMEOUT_MS;
+  const { clock } = port;
   const isOver = (): boolean => signal?.aborted === true;
-  for (;;) {
+  const when = (error: unknown): boolean => {
+    const isLate = error instanceof QuorliteError && error.code === 'timeout';
+    return closed?.aborted !== true && (isLate || isWorthRetry(error, 'soon'));
+  };
+  const pauses = { pauseMs: RETRY_MS, pauseMsMax: RETRY_MS };
+  const retrying = { clock, ...pauses, deadline: clock.now() + RETRY_TIMEOUT_MS, when, signal };
+  if (isOver()) return null;
+  try {
+    return await retry(retrying, () => port.changes({ after, timeoutMs: WAIT_MS, signal }));
+  } catch (error) {
     if (isOver()) return null;
-    try {
-      return await port.changes({ after, timeoutMs: WAIT_MS, signal });
-    } catch (error) {
-      if (isOver()) return null;
-      const isTransient =
-        isWorthRetry(error, 'soon') || (error instanceof QuorliteError && error.code === 'timeout');
-      if (!isTransient || closed?.aborted === true || performance.now() > deadline) throw error;
-      await delay(RETRY_MS);
-    }
+    throw error;
   }
 }
 

@@ -1,6 +1,5 @@
-import { randomUUID } from 'node:crypto';
-
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 
 /** A client session: its random id, and its requests that may still be retried. */
@@ -20,11 +19,14 @@ interface Session {
  */
 export class IdempotencyKeys {
   readonly #newestIndex: () => Promise<number>;
-  #session = newSession(0);
+  readonly #random: Random;
+  #session: Session;
 
   /** `newestIndex` returns the index of a recently committed log entry. */
-  constructor(newestIndex: () => Promise<number>) {
+  constructor(random: Random, newestIndex: () => Promise<number>) {
     this.#newestIndex = newestIndex;
+    this.#random = random;
+    this.#session = newSession(random, 0);
   }
 
   /**
@@ -46,7 +48,7 @@ export class IdempotencyKeys {
         // judge the age of a session by the log index at which it began. Fetch a recent index, so
         // that they do not treat the new session as expired too.
         const index = await this.#newestIndex();
-        if (session === this.#session) this.#session = newSession(index);
+        if (session === this.#session) this.#session = newSession(this.#random, index);
       } finally {
         open.delete(number);
       }
@@ -55,9 +57,9 @@ export class IdempotencyKeys {
 }
 
 /**
- * Creates a session. Its id is kept short (60 random bits) because every write stores it in the
+ * Creates a session. Its id is kept short (64 random bits) because every write stores it in the
  * replicated log.
  */
-function newSession(since: number): Session {
-  return { client: randomUUID().slice(0, 18), since, next: 0, open: new Set() };
+function newSession(random: Random, since: number): Session {
+  return { client: hexadecimal(random, 16), since, next: 0, open: new Set() };
 }

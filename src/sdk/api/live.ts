@@ -16,6 +16,7 @@ export interface LiveOptions {
 /** Adapts a database connection to the interface from which live queries read rows and changes. */
 export function sourceOf(port: Port): LiveSource<Bindings> {
   return {
+    clock: port.clock,
     changes: (request) => port.changes({ ...request, signal: null }),
     read: async (sql, parameters, atLeastIndex): Promise<LiveRows> => {
       // There is no need to ask the leader. With `atLeastIndex`, the node waits until it has

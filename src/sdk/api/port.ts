@@ -1,3 +1,4 @@
+import type { Clock } from '../../base/pure/clock.ts';
 import type { ReadLevel } from '../../base/pure/read-level.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
@@ -74,6 +75,7 @@ export interface SqlResponse {
  * failed statement is reported as an `Outcome`.
  */
 export interface Port {
+  readonly clock: Clock;
   /** The highest log index seen in any response. */
   readonly index: number;
   /** Runs statements that may write. */

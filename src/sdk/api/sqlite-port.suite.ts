@@ -1,8 +1,10 @@
 import { DatabaseSync } from 'node:sqlite';
 
 import { assert } from '../../base/pure/assert.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { Condition, Statement } from '../../sqlite/request/command.ts';
 import { type SqlResponse, type Outcome, type Port, type SqlRequest, SKIPPED } from './port.ts';
 
@@ -12,6 +14,7 @@ import { type SqlResponse, type Outcome, type Port, type SqlRequest, SKIPPED } f
  */
 export class SqlitePort implements Port {
   index = 0;
+  readonly clock: Clock = SYSTEM_CLOCK;
   readonly cluster: Port['cluster'];
   readonly databases: Port['databases'];
   readonly users: Port['users'];

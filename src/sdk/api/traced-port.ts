@@ -1,3 +1,4 @@
+import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type Attributes, loadTracer, type Span, type Tracer } from '../../base/system/tracer.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
@@ -27,6 +28,7 @@ export function traced(port: Port, database: string): Port {
  * https://opentelemetry.io/docs/specs/semconv/database/database-spans
  */
 class TracedPort implements Port {
+  readonly clock: Clock;
   readonly cluster: Cluster;
   readonly databases: Databases;
   readonly users: Users;
@@ -34,6 +36,7 @@ class TracedPort implements Port {
   readonly #options: { readonly tracer: Tracer; readonly database: string };
 
   constructor(port: Port, options: { readonly tracer: Tracer; readonly database: string }) {
+    this.clock = port.clock;
     this.cluster = port.cluster;
     this.databases = port.databases;
     this.users = port.users;

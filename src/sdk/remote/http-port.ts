@@ -1,7 +1,9 @@
 import { addAbortSignal, Readable } from 'node:stream';
 
 import { ByteReader } from '../../base/pure/bytes.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import { readRecords } from '../../database/changes/record.ts';
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
@@ -47,6 +49,7 @@ export interface HttpPortOptions {
 
 /** Access to a remote database over HTTP. */
 export class HttpPort implements Port, AsyncDisposable {
+  readonly clock: Clock = SYSTEM_CLOCK;
   index = 0;
   readonly cluster: Cluster;
   readonly databases: Databases;
@@ -56,7 +59,7 @@ export class HttpPort implements Port, AsyncDisposable {
   readonly #close: () => void;
   /** Sends a request to the database. */
   readonly #send: Send;
-  readonly #names = new IdempotencyKeys(() => this.#newestIndex());
+  readonly #names = new IdempotencyKeys(new SystemRandom(), () => this.#newestIndex());
 
   constructor(sender: Sender, { name, close }: HttpPortOptions) {
     this.#sender = sender;

@@ -1,7 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises';
-
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { pauseAfter } from '../../base/pure/polling.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import { checkTls, type Credentials, type TlsOptions } from './credentials.ts';
 import { type Endpoint, Endpoints } from './endpoints.ts';
 import { type Answer, type Body, Connections, type ExchangeOutcome, isStream } from './exchange.ts';
@@ -123,7 +124,6 @@ export class Sender {
     const startMs = performance.now();
     const deadline = startMs + task.timeoutMs;
     const retryDeadline = startMs + (task.retryForMs ?? task.timeoutMs);
-    let pauseMs = PAUSE_MS;
     let doubt: QuorliteError | null = null;
     for (let tries = 1; ; tries++) {
       task.signal?.throwIfAborted();
@@ -140,9 +140,11 @@ export class Sender {
       const isUsedUp = outcome.kind !== 'unsent' && isStream(task.body);
       if (isRefused || isUsedUp) throw doubt === null || CERTAIN.has(error.code) ? error : doubt;
       if (tries % this.#endpoints.size === 0) {
+        const rounds = tries / this.#endpoints.size;
+        const pauseMs = pauseAfter(rounds - 1, { pauseMs: PAUSE_MS, pauseMsMax: PAUSE_MS_MAX });
         if (performance.now() + pauseMs >= retryDeadline) throw doubt ?? error;
-        await delay(pauseMs, undefined, task.signal === null ? {} : { signal: task.signal });
-        pauseMs = Math.min(pauseMs * 2, PAUSE_MS_MAX);
+        await sleep(SYSTEM_CLOCK, pauseMs, task.signal);
+        task.signal?.throwIfAborted();
       }
       if (performance.now() >= retryDeadline) throw doubt ?? error;
     }

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { valueJson } from '../../database/changes/json.ts';
 import {
   bytesOf,
@@ -44,7 +45,11 @@ function queriesOf(database: Database): Queries {
       if (result?.kind === 'done') return result;
       throw new QuorliteError('invalid-request', result?.message ?? 'the query returned no result');
     };
-    queries = new LiveQueries({ changes: (request) => database.changes(request), read });
+    queries = new LiveQueries({
+      clock: SYSTEM_CLOCK,
+      changes: (request) => database.changes(request),
+      read,
+    });
     followed.set(database, queries);
   }
   return queries;

@@ -1,6 +1,8 @@
 import { clientUrl } from '../../base/pure/address.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { withTimeout } from '../../base/system/waiting.ts';
 import type { NodeView, Reply } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { replyFailure } from '../../sqlite/result/failure.ts';
@@ -94,8 +96,9 @@ export class DataRoutes {
     if (!noLeader && database.leader() === null) throw new QuorliteError('no-leader', '');
     const queue = queues.of(name, database, access.rightsOn(name, 'execute'));
     const { sequenceNumber, written } = await queue.add(statements, timeoutMs, response);
-    const outcome = wait ? await withinTime(written, timeoutMs) : null;
-    if (outcome === LATE) {
+    const limit = { clock: SYSTEM_CLOCK, timeoutMs };
+    const outcome = wait ? await withTimeout(limit, () => written).catch(() => undefined) : null;
+    if (outcome === undefined) {
       answers.error(response, { status: 408, text: 'queue wait timeout' });
       return;
     }
@@ -174,21 +177,6 @@ export function locationOn(
   const parts = [isNamed ? '' : `db=${encodeURIComponent(name)}`, target.query];
   const query = parts.filter((part) => part !== '').join('&');
   return clientUrl(clientAddress) + target.path + (query === '' ? '' : `?${query}`);
-}
-
-const LATE = Symbol('late');
-
-/** Returns the result of `promise`, or `LATE` after `timeoutMs`. */
-async function withinTime<T>(promise: Promise<T>, timeoutMs: number): Promise<T | typeof LATE> {
-  const late = Promise.withResolvers<typeof LATE>();
-  const timer = setTimeout(() => {
-    late.resolve(LATE);
-  }, timeoutMs);
-  try {
-    return await Promise.race([promise, late.promise]);
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 function secondsSince(since: number): number {

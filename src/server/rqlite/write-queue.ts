@@ -4,6 +4,8 @@ import type { Caller } from '../../base/pure/caller.ts';
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import { checkWork, STATEMENTS_MAX, WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
@@ -252,7 +254,7 @@ export class WriteQueue {
         if (!isWorthRetry(error, 'soon', 'elsewhere', 'later'))
           return outcomeForAll(work, messageOf(error));
         this.#logger.warn?.('Queued writes failed; retrying', { reason: messageOf(error) });
-        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+        await sleep(SYSTEM_CLOCK, RETRY_MS);
       }
     }
     return null;

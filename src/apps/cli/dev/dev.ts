@@ -3,6 +3,8 @@ import path from 'node:path';
 import { styleText } from 'node:util';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { sleep } from '../../../base/system/waiting.ts';
 import { chainOf, isReady, leaderOf } from '../ask.ts';
 import { setMainProtocol } from '../main-protocol.ts';
 import type { DevOptions } from '../options.ts';
@@ -15,7 +17,6 @@ import {
   type NodeExit,
   type NodeLine,
 } from '../processes.ts';
-import { pause } from '../wait.ts';
 
 /**
  * How long a node may take to stop before it is killed. A node limits its own shutdown to 10
@@ -132,7 +133,7 @@ async function rolesWhenReady(
       );
       if (isWhole) return `the chain is ${chain.order.join(' -> ')}`;
     }
-    await pause(POLL_MS, signal);
+    await sleep(SYSTEM_CLOCK, POLL_MS, signal);
   }
   return null;
 }

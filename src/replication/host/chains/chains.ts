@@ -1,5 +1,6 @@
 import type { Timer } from '../../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import { waitUntil } from '../../../base/pure/polling.ts';
 import type { Chain } from '../../chain/chain.ts';
 import { idsOf, includes } from '../../chain/layout.ts';
 import { holdsData, wantedLength } from '../../chain/placement.ts';
@@ -178,15 +179,12 @@ export class Chains {
     const { clock } = this.#ports;
     if (this.#stage === 'running') this.#stage = 'leaving';
     this.#reportSoon();
-    const deadline = clock.now() + this.#leaseMs;
-    const poll = (): void => {
-      const isDone = [...this.#running.values()].every(({ core: { layout, isOutside } }) => {
+    const hasLeft = (): boolean =>
+      [...this.#running.values()].every(({ core: { layout, isOutside } }) => {
         return layout === null || isOutside || layout.order.length <= layout.minimum;
       });
-      if (isDone || clock.now() >= deadline) done();
-      else clock.after(LEAVE_POLL_MS, poll);
-    };
-    poll();
+    const deadline = clock.now() + this.#leaseMs;
+    waitUntil({ clock, everyMs: LEAVE_POLL_MS, deadline }, hasLeft, () => done());
   }
 
   close(): void {

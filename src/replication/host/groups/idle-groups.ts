@@ -1,6 +1,7 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../../base/pure/clock.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
+import { waitUntil } from '../../../base/pure/polling.ts';
 import type { Calls } from '../../peer/calls.ts';
 import type { Position } from '../../raft/entry.ts';
 import { type HostedGroup, isBehind } from './hosted-group.ts';
@@ -11,7 +12,7 @@ const CHECK_INTERVAL_MS = 1000;
 
 /** Polling interval while waiting for a group's data to become durable. */
 const SETTLE_LOOK_MS = 10;
-const SETTLE_LOOKS = 100;
+const SETTLE_MS = 1000;
 
 /**
  * Maximum number of groups that one periodic check processes. For each group, the check applies
@@ -137,20 +138,25 @@ export class IdleGroups {
       done(null);
       return;
     }
-    const look = (left: number): void => {
-      const at = hosted.open === open ? this.#sleepPosition(hosted) : null;
-      if (at !== null || left === 0 || this.#closed) done(at);
-      else clock.after(SETTLE_LOOK_MS, () => look(left - 1));
+    const position = (): Position | null =>
+      hosted.open === open ? this.#sleepPosition(hosted) : null;
+    const look = (): void => {
+      const polling = { clock, everyMs: SETTLE_LOOK_MS, deadline: clock.now() + SETTLE_MS };
+      waitUntil(
+        polling,
+        () => this.#closed || position() !== null,
+        () => done(position()),
+      );
     };
     const { replica } = open.group;
     if (!hosted.isUsed && !isBehind(hosted)) {
-      look(SETTLE_LOOKS);
+      look();
       return;
     }
     this.#port.use(hosted);
     open.machine.open(() => {
       replica.whenApplied(replica.raft.commit, () => {
-        replica.compact(0, () => look(SETTLE_LOOKS));
+        replica.compact(0, look);
       });
     });
   }

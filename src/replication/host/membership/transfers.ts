@@ -1,6 +1,7 @@
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import type { Clock } from '../../../base/pure/clock.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
+import { waitUntil } from '../../../base/pure/polling.ts';
 import type { Answer, Calls } from '../../peer/calls.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
@@ -59,12 +60,13 @@ export class Transfers {
         answer(`membership: Cannot hand leadership over: ${REFUSALS[started.reason]}`, NO_BYTES);
         return;
       }
-      const look = (): void => {
-        if (!replica.isLeader) answer(null, NO_BYTES);
-        else if (clock.now() < request.deadline) clock.after(CHECK_INTERVAL_MS, look);
-        else answer('timeout: The leadership transfer did not finish in time', NO_BYTES);
-      };
-      look();
+      const polling = { clock, everyMs: CHECK_INTERVAL_MS, deadline: request.deadline };
+      const late = 'timeout: The leadership transfer did not finish in time';
+      waitUntil(
+        polling,
+        () => !replica.isLeader,
+        (held) => answer(held ? null : late, NO_BYTES),
+      );
     });
   }
 }
@@ -79,10 +81,10 @@ export function handOver(
   done: () => void,
 ): void {
   const led = replicas.filter((replica) => replica.transferLeadership(null).ok);
-  const deadline = clock.now() + timeoutMs;
-  const look = (): void => {
-    if (led.every(({ isLeader }) => !isLeader) || clock.now() >= deadline) clock.defer(done);
-    else clock.after(CHECK_INTERVAL_MS, look);
-  };
-  look();
+  const polling = { clock, everyMs: CHECK_INTERVAL_MS, deadline: clock.now() + timeoutMs };
+  waitUntil(
+    polling,
+    () => led.every(({ isLeader }) => !isLeader),
+    () => clock.defer(done),
+  );
 }
