@@ -1,6 +1,7 @@
 import type { Caller } from '../base/pure/caller.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Random } from '../base/pure/prng.ts';
+import { MAIN } from '../cluster/catalog/names.ts';
 import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
@@ -16,6 +17,7 @@ import type { Users } from '../sdk/api/users.ts';
 import type { Work } from '../sqlite/request/command.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../sqlite/result/format.ts';
 import { PieceReader, readTyped } from '../sqlite/result/typed-reader.ts';
+import type { AssembledNode } from './assemble.ts';
 import { CLUSTER_MS, clusterOf, databasesOf, usersOf } from './cluster.ts';
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
@@ -231,4 +233,11 @@ function whenAborted(signal: AbortSignal): (left: () => void) => void {
     if (signal.aborted) left();
     else signal.addEventListener('abort', left, { once: true });
   };
+}
+
+/** Returns the SDK's access to the database `main` of a node. Closing it stops the node. */
+export function portOf(node: AssembledNode, forward: boolean): NodePort {
+  const { databases, users, clock, random } = node;
+  const stop = (): Promise<void> => node.stop();
+  return new NodePort(databases, { name: MAIN, forward, users, clock, random, stop });
 }

@@ -27,6 +27,7 @@ export interface NodeSettings extends Omit<
   | 'mayJoin'
   | 'keepsChanges'
   | 'showChanges'
+  | 'ports'
 > {
   readonly http: HttpSettings | null;
   /** If omitted, gRPC is off and its packages are not loaded. */

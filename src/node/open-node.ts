@@ -1,5 +1,5 @@
 import { QuorliteError } from '../base/pure/errors.ts';
-import { SystemClock, SystemRandom } from '../base/system/system.ts';
+import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import { DatabaseNode } from '../cluster/catalog/database-node.ts';
 import { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
@@ -20,7 +20,8 @@ export async function openNode(
   options: NodeOptions,
   databases: NodeDatabases = makeDatabases({ ...options, users: new Users([]) }),
 ): Promise<RunningNode> {
-  const upgrade = await beginUpgrade(options);
+  // The upgrade reads the real file system.
+  const upgrade = options.ports?.disk === undefined ? await beginUpgrade(options) : null;
   const stopping = new AbortController();
   const entered = Promise.withResolvers<void>();
   const ended = Promise.withResolvers<Error | null>();
@@ -76,11 +77,12 @@ export async function openNode(
 export function makeDatabases({
   logger,
   users,
-}: Pick<NodeOptions, 'logger'> & { readonly users: Users }): NodeDatabases {
+  ports,
+}: Pick<NodeOptions, 'logger' | 'ports'> & { readonly users: Users }): NodeDatabases {
   return new NodeDatabases({
     logger,
     users,
-    random: new SystemRandom(),
-    clock: new SystemClock(),
+    random: ports?.random ?? new SystemRandom(),
+    clock: ports?.clock ?? SYSTEM_CLOCK,
   });
 }

@@ -13,7 +13,6 @@ import type { Address } from '../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../base/pure/logger.ts';
 import type { Role } from '../base/pure/role.ts';
 import { abortable } from '../base/system/abortable.ts';
-import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
 import type { DiscoveryMode } from '../cluster/discovery/discovery.ts';
 import type { TransportFactory, TransportName } from '../replication/peer/transports.ts';
@@ -21,12 +20,12 @@ import { DEFAULTS, type Defaults } from '../sdk/api/options.ts';
 import { Quorlite } from '../sdk/api/quorlite.ts';
 import { traced } from '../sdk/api/traced-port.ts';
 import { DEFAULT_HTTP_LIMITS, DEFAULT_WRITE_QUEUE } from '../server/server.ts';
+import { type AssembledNode, assembleNode } from './assemble.ts';
 import { checkSettings, type OptionNames } from './check.ts';
 import { NODE_DEFAULTS } from './defaults.ts';
-import { NodePort } from './node-port.ts';
+import { portOf } from './node-port.ts';
 import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
-import { type StartedNode, startNode } from './start-node.ts';
 
 /** Options of `open`. Addresses are `host:port`; times are in milliseconds. */
 export interface OpenOptions extends Partial<Defaults> {
@@ -179,7 +178,7 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   const options = Object.fromEntries(defined) as unknown as OpenOptions;
   const settings = settingsOf(options);
   checkSettings(settings, NAMES);
-  const node = await startNode(settings);
+  const node = await assembleNode(settings);
   const { forward = true, signal = null } = options;
   try {
     await abortable(() => ready(node), signal);
@@ -187,20 +186,13 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
     await node.stop();
     throw error;
   }
-  const port = new NodePort(node.databases, {
-    name: MAIN,
-    forward,
-    clock: SYSTEM_CLOCK,
-    random: new SystemRandom(),
-    users: node.users,
-    stop: () => node.stop(),
-  });
+  const port = portOf(node, forward);
   const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
   return new Quorlite(traced(port, MAIN), { timeoutMs, integers, level });
 }
 
 /** Resolves when `node` has a leader and has caught up with it. */
-async function ready(node: StartedNode): Promise<void> {
+async function ready(node: AssembledNode): Promise<void> {
   const stopped = node.stopped.then((reason) => {
     throw reason ?? new QuorliteError('stopping', 'Cannot open the database: the node has stopped');
   });

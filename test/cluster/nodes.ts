@@ -7,7 +7,6 @@ import { silentLogger } from '../../src/base/pure/logger.ts';
 import type { NodeOptions, RunningNode } from '../../src/cluster/catalog/node-options.ts';
 import { openNode } from '../../src/node/open-node.ts';
 import { PLAIN_PARTICIPATION } from '../../src/replication/host/membership/participation.ts';
-import type { OpenNodeOptions } from '../../src/replication/host/open-node.ts';
 
 const HOST = '127.0.0.1';
 
@@ -21,7 +20,7 @@ export const ELECTION_TIMEOUT_MS = 3000;
 export const ELECTION_ARGS: readonly string[] = ['--election-timeout', `${ELECTION_TIMEOUT_MS}ms`];
 
 /** Node options that a test overrides. */
-export type TestOptions = Partial<NodeOptions> & Pick<OpenNodeOptions, 'ports'>;
+export type TestOptions = Partial<NodeOptions>;
 
 /** An in-process cluster that uses real files and sockets. */
 export class TestCluster implements AsyncDisposable {

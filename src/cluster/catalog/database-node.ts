@@ -1,5 +1,4 @@
-import { statSync } from 'node:fs';
-
+import { writePieces } from '../../base/disk/write-pieces.ts';
 import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { decodeError } from '../../base/pure/error-table.ts';
@@ -20,7 +19,7 @@ import { WriteService } from '../../database/requests/write.ts';
 import { ENTRY_FORMAT } from '../../database/state/entry.ts';
 import { type Import, importFile } from '../../database/state/import.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
-import { openDatabase } from '../../database/state/open.ts';
+import { openDatabase, THREADED_SQL } from '../../database/state/open.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { ThreadSlots } from '../../database/state/thread-slots.ts';
 import type { ChainCatalog } from '../../replication/host/chains/record.ts';
@@ -105,11 +104,13 @@ export class DatabaseNode {
   static async open(options: NodeOptions, events: DatabaseNodeEvents): Promise<DatabaseNode> {
     const { logger, readWorkers, writeTimeoutMs, transactionLimits } = options;
     const { functions: url } = options;
+    const sql = options.ports?.sql ?? THREADED_SQL;
     const sqlite = new SharedSqlite({
+      random: sql.random,
       functions: url === null ? null : await declareFunctions(url),
     });
     const shared = { sqlite, slots: new ThreadSlots(THREADS_MAX) };
-    const common = { logger, readWorkers, writeTimeoutMs, ...shared };
+    const common = { logger, readWorkers, writeTimeoutMs, sql, ...shared };
     const machines = new Map<GroupId, DatabaseMachine>();
     const late: { node: DatabaseNode | null } = { node: null };
     const opened = (): DatabaseNode => must(late.node, () => 'The node is not open yet');
@@ -315,7 +316,10 @@ export class DatabaseNode {
   import(from: string, to: string, state: Pick<Import, 'index' | 'settings'>): Promise<Index> {
     const { clock, disk } = this.#node;
     return new Promise((resolve, reject) => {
-      this.checkFreeSpace(statSync(from).size);
+      const file = disk.open(from, 'existing');
+      const bytes = file.size();
+      file.close();
+      this.checkFreeSpace(bytes);
       importFile(
         { disk, clock, from, to, ...state, cancellation: { cancelled: false } },
         (error) => {
@@ -369,6 +373,11 @@ export class DatabaseNode {
   /** The directory for temporary upload files. Leftover files are deleted at startup. */
   get uploadPath(): string {
     return this.#node.storage.directory.snapshotsPath;
+  }
+
+  /** Writes an upload to a new temporary file. Call `discard` afterwards, also if this fails. */
+  receive(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+    return writePieces(this.#node, path, pieces);
   }
 
   /** Deletes a temporary file if it exists. */

@@ -1,12 +1,9 @@
-import { pipeline } from 'node:stream/promises';
-
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
-import { LargeFile } from '../../base/system/large-file.ts';
 import type { DatabaseGate } from '../../database/requests/database-gate.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
@@ -78,7 +75,7 @@ export class NodeDatabases implements DatabaseRegistry {
     readonly clock: Clock;
     readonly users: Users;
   }) {
-    this.users = new CatalogUsers(users, () => this.#entered);
+    this.users = new CatalogUsers(users, random, () => this.#entered);
     this.#clock = clock;
     this.#followed = new FollowedDatabases(clock);
     this.#logger = logger;
@@ -307,7 +304,7 @@ export class NodeDatabases implements DatabaseRegistry {
     const upload = `${node.uploadPath}/upload-${hexadecimal(this.#random, 16)}.tmp`;
     try {
       const maxBytes = this.#followed.named(name)?.record.settings.maxBytes ?? 0;
-      await pipeline(within(pieces, bytesAllowed(maxBytes), node), new LargeFile(upload));
+      await node.receive(upload, within(pieces, bytesAllowed(maxBytes), node));
       await this.#catchUp(FIND_MS);
       const old = this.#followed.named(name) ?? null;
       const index = old === null ? 1 : (await indexOf(old)) + INDEX_GAP;
@@ -316,7 +313,7 @@ export class NodeDatabases implements DatabaseRegistry {
       const replaces = old?.record.id ?? null;
       return await this.#make({ name, replaces, like: replaces, write, isForeign: true, caller });
     } catch (error) {
-      throw QuorliteError.from(error, isFull(error) ? 'disk-full' : 'disk');
+      throw QuorliteError.from(error, 'disk');
     } finally {
       node.discard(upload);
     }
@@ -448,10 +445,6 @@ async function indexOf({ group }: Followed): Promise<number> {
 
 function notEntered(): QuorliteError {
   return new QuorliteError('not-ready', 'store not ready: this node is not part of a cluster yet');
-}
-
-function isFull(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOSPC';
 }
 
 function keepMain(name: string, what: string): void {

@@ -4,10 +4,13 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { ShowChanges } from '../../database/changes/changes.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { TransactionLimits } from '../../database/requests/open-transactions.ts';
+import type { SqlPort } from '../../database/state/open.ts';
 import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
 import type { Participation } from '../../replication/host/membership/participation.ts';
+import type { OpenNodeOptions, SystemPorts } from '../../replication/host/open-node.ts';
 import type { TransportFactory, TransportName } from '../../replication/peer/transports.ts';
 import type { PersistOptions } from '../../replication/replica/compaction.ts';
+import type { OpenTarget } from '../sinks/target.ts';
 import type { DatabaseRegistry } from './registry.ts';
 
 /** The complete options of a node. The CLI or the library fills in the defaults. */
@@ -71,6 +74,15 @@ export interface NodeOptions extends Participation {
   /** For development only. Adds a delay to every disk sync, to simulate a slower disk. */
   readonly syncDelayMs: number;
   readonly logger: Logger;
+  /** Overrides of the journal's settings, such as the simulator's small segments. */
+  readonly journal?: OpenNodeOptions['journal'];
+  readonly ports?: Partial<AssemblyPorts>;
+}
+
+/** Everything through which a node reaches the world, apart from its clients and its backups. */
+export interface AssemblyPorts extends SystemPorts {
+  readonly sql: SqlPort;
+  readonly openSink: OpenTarget;
 }
 
 /** Initial content for a new cluster's main database. Only the bootstrapping node loads it. */

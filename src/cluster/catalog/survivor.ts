@@ -3,7 +3,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
-import { openDatabase } from '../../database/state/open.ts';
+import { openDatabase, THREADED_SQL } from '../../database/state/open.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { ThreadSlots } from '../../database/state/thread-slots.ts';
 import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
@@ -26,7 +26,8 @@ export function openSurvivor(directory: string, logger: Logger): Promise<Survivo
     directory,
     version: VERSION,
     logger,
-    openMachine: (place) => openDatabase({ ...place, ...LIMITS, logger, ...shared }),
+    openMachine: (place) =>
+      openDatabase({ ...place, ...LIMITS, logger, ...shared, sql: THREADED_SQL }),
     readNames,
   });
 }

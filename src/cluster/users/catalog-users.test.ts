@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
+import { Sfc32 } from '../../base/pure/prng.ts';
 import type { Change } from '../catalog/ask.ts';
 import type { CatalogTable } from '../catalog/records.ts';
 import { CatalogUsers } from './catalog-users.ts';
@@ -12,7 +13,7 @@ const TIMEOUT_MS = 1000;
 /** A catalog of users, backed by an in-memory database. */
 class FakeCatalog {
   readonly database = new DatabaseSync(':memory:');
-  readonly users: CatalogUsers = new CatalogUsers(new Users([]), () => ({
+  readonly users: CatalogUsers = new CatalogUsers(new Users([]), new Sfc32(1, 1), () => ({
     table: {
       change: (changes: readonly Change[]) => this.#change(changes),
     } as unknown as CatalogTable,

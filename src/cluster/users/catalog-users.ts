@@ -1,8 +1,9 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { mergePatch } from '../../base/pure/merge-patch.ts';
+import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Change } from '../catalog/ask.ts';
 import type { CatalogTable } from '../catalog/records.ts';
 import type { UserDirectory, UserInfo } from './directory.ts';
@@ -32,12 +33,14 @@ export interface UsersParts {
 /** Manages the users stored in the catalog, and keeps this node's user list in sync. */
 export class CatalogUsers implements UserDirectory {
   readonly #users: Users;
+  readonly #random: Random;
   readonly #parts: () => UsersParts;
   /** Each user's JSON document, by user name. */
   #documents: ReadonlyMap<string, string> = new Map();
 
-  constructor(users: Users, parts: () => UsersParts) {
+  constructor(users: Users, random: Random, parts: () => UsersParts) {
     this.#users = users;
+    this.#random = random;
     this.#parts = parts;
     users.expect();
   }
@@ -80,7 +83,9 @@ export class CatalogUsers implements UserDirectory {
   async addToken(username: string, name: string, timeoutMs: number): Promise<string> {
     if (name === '' || name.length > 128)
       throw new QuorliteError('invalid-request', 'a token needs a name of 1 to 128 characters');
-    const token = randomBytes(TOKEN_BYTES).toString('base64url');
+    const token = Buffer.from(hexadecimal(this.#random, 2 * TOKEN_BYTES), 'hex').toString(
+      'base64url',
+    );
     const hash = createHash('sha256').update(token).digest('hex');
     await this.#change(username, timeoutMs, (old) => {
       const user = existing(old, username);

@@ -2,20 +2,48 @@ import type { Disk } from '../../base/disk/disk.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { MainFile } from '../../sqlite/pages/main-file.ts';
+import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
+import type { LongWork } from './long-work.ts';
 import { DatabaseMachine } from './machine.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
 import type { ThreadSlots } from './thread-slots.ts';
 import { ThreadedWork } from './threaded-work.ts';
-
-/** Memory limit for cached pages and for pages that changed since the last checkpoint. */
-const PAGE_MEMORY_BYTES = 67_108_864;
 
 /**
  * Maximum disk space for old page versions that long-running reads still need. If it runs out, the
  * oldest read fails.
  */
 const SPILL_BYTES_MAX = 4_294_967_296;
+
+/** What a database needs to run long statements. */
+export interface WorkerParts extends Pick<
+  OpenDatabaseOptions,
+  'directory' | 'clock' | 'readWorkers' | 'slots'
+> {
+  readonly versions: PageVersions;
+  readonly main: MainFile;
+  /** URL of the module with user-defined functions, or null if there is none. */
+  readonly functions: string | null;
+}
+
+/** The threads, memory and randomness that SQL uses. The simulator supplies its own. */
+export interface SqlPort {
+  /** The source of SQL's `random()` on the main thread. Default: the operating system's. */
+  readonly random?: (into: Uint8Array) => void;
+  /** Memory limit for cached pages and for pages that changed since the last checkpoint. */
+  readonly pageMemoryBytes: number;
+  /** Returns the temporary file for the page versions of the database in `directory`. */
+  spillPath(directory: string): string;
+  workers(parts: WorkerParts): LongWork;
+}
+
+/** Runs long statements on worker threads. */
+export const THREADED_SQL: SqlPort = {
+  pageMemoryBytes: 67_108_864,
+  spillPath: (directory) => `${directory}/versions.tmp`,
+  workers: (parts) => new ThreadedWork({ ...parts, main: parts.main.share }),
+};
 
 /** Options of `openDatabase`. */
 export interface OpenDatabaseOptions {
@@ -32,6 +60,7 @@ export interface OpenDatabaseOptions {
   readonly limits: () => DatabaseLimits;
   readonly sqlite: SharedSqlite;
   readonly slots: ThreadSlots;
+  readonly sql: SqlPort;
 }
 
 /**
@@ -41,7 +70,7 @@ export interface OpenDatabaseOptions {
  */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<DatabaseMachine> {
   const { directory, isSettled, disk, clock, logger, writeTimeoutMs, sqlite } = options;
-  const { readWorkers, slots, limits } = options;
+  const { readWorkers, slots, limits, sql } = options;
   const main = await new Promise<MainFile>((resolve, reject) => {
     MainFile.open({ disk, clock, path: directory, isSettled }, ({ error, result }) => {
       if (error === null) resolve(result);
@@ -56,16 +85,15 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     main,
     clock,
     logger,
-    spillPath: `${directory}/versions.tmp`,
-    memoryBytes: PAGE_MEMORY_BYTES,
+    spillPath: sql.spillPath(directory),
+    memoryBytes: sql.pageMemoryBytes,
     spillBytesMax: SPILL_BYTES_MAX,
     writeTimeoutMs,
     limits,
     sqlite,
     makeLongWork: (versions) => {
       const functions = sqlite.functions?.url ?? null;
-      const common = { directory, functions, clock, readWorkers, slots };
-      return new ThreadedWork({ ...common, versions, main: main.share });
+      return sql.workers({ directory, functions, clock, readWorkers, slots, versions, main });
     },
   });
 }

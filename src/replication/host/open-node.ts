@@ -28,7 +28,7 @@ import type { Participation } from './membership/participation.ts';
 import type { NodeHostEvents } from './node-events.ts';
 import { NodeHost } from './node-host.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
-import { type NodeStorage, openStorage } from './open-storage.ts';
+import { type NodeStorage, openStorage, type StorageOptions } from './open-storage.ts';
 import { SpaceWatch } from './space-watch.ts';
 
 /** Replacements for the system's clock, random numbers, file system and network. */
@@ -89,6 +89,7 @@ export interface OpenNodeOptions extends Participation {
   /** Opens the database of a replication group. The database's directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   readonly events: NodeHostEvents;
+  readonly journal?: StorageOptions['journal'] | undefined;
   readonly ports?: Partial<SystemPorts>;
 }
 
@@ -368,7 +369,7 @@ function openLockedStorage(
     clock,
     random,
     logger,
-    journal: {},
+    journal: options.journal ?? {},
     path: options.directory,
     id: options.id,
     defaultId: ownAddress(options) || LONELY_ID,

@@ -4,10 +4,10 @@ import { pathToFileURL } from 'node:url';
 import { isLoopback } from '../../../base/pure/address.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { type AssembledNode, assembleNode } from '../../../node/assemble.ts';
 import { checkSettings, type OptionNames } from '../../../node/check.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
-import { type StartedNode, startNode } from '../../../node/start-node.ts';
 import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../../server/server.ts';
 import { describeFailure } from '../failure.ts';
@@ -59,12 +59,12 @@ export async function serve(options: ServeOptions): Promise<number> {
 /** Starts a node, calls `onStarted`, and resolves with the exit code when the node has stopped. */
 export async function runNode(
   settings: NodeSettings,
-  onStarted: (node: StartedNode) => void,
+  onStarted: (node: AssembledNode) => void,
 ): Promise<number> {
   exitWithParent();
   limitNewSpace();
   const stop = stopOnSignals();
-  const node = await startNode(settings);
+  const node = await assembleNode(settings);
   console.log(
     `quorlite ${node.id} ${node.httpUrl === null ? 'runs' : `serves ${node.httpUrl}`} ` +
       `(peers on ${node.peerAddress}, data in ${settings.directory})`,

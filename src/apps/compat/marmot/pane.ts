@@ -9,7 +9,7 @@ import { parseAddress } from '../../../base/pure/address.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { Address } from '../../../base/pure/ids.ts';
 import { listenError } from '../../../base/pure/listen-error.ts';
-import type { StartedNode } from '../../../node/start-node.ts';
+import type { AssembledNode } from '../../../node/assemble.ts';
 import { candidatesOf, leadersOf, spreadLeaders } from '../../sidecar/cluster/leaders.ts';
 import { createShards, shardName, shardNames, STEP_MS } from '../../sidecar/cluster/node-shards.ts';
 import { SHARDS_MAX } from '../../sidecar/cluster/shards.ts';
@@ -18,7 +18,7 @@ import { restore } from '../../sidecar/restore.ts';
 /** Size limit of an uploaded dump, which is buffered in memory. */
 const DUMP_MIB_MAX = 512;
 
-type Databases = StartedNode['databases'];
+type Databases = AssembledNode['databases'];
 
 interface Call {
   readonly databases: Databases;
@@ -69,7 +69,7 @@ export class ControlPane {
   }
 
   /** Starts serving requests with the databases of `node`. */
-  serve(node: StartedNode): void {
+  serve(node: AssembledNode): void {
     this.#databases = node.databases;
   }
 

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../../base/pure/logger.ts';
+import type { AssembledNode } from '../../../node/assemble.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
-import type { StartedNode } from '../../../node/start-node.ts';
 import { parseArguments } from './arguments.ts';
 import { isSwitch } from './flags.ts';
 import { takePeers } from './peers.ts';
@@ -141,7 +141,7 @@ test('configure() enables foreign keys first, and retries after a failure', asyn
     entered: Promise.resolve(),
     database: { caughtUp: step('wait'), execute: step('foreign keys') },
     databases: { configure: step('intervals') },
-  } as unknown as StartedNode;
+  } as unknown as AssembledNode;
   const flags = databaseFlagsOf(parseArguments(['-fk', '-auto-vacuum-int=1h'], isSwitch).flags);
   await configure(node, flags, { logger: silentLogger, pause: () => Promise.resolve() });
   assert.deepEqual(steps, ['wait', 'wait', 'foreign keys', 'intervals']);

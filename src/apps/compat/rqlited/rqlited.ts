@@ -7,9 +7,9 @@ import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { VERSION } from '../../../base/pure/version.ts';
 import { workOf } from '../../../cluster/catalog/ask.ts';
+import type { AssembledNode } from '../../../node/assemble.ts';
 import { checkSettings, type OptionNames, authenticatesPeers } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
-import type { StartedNode } from '../../../node/start-node.ts';
 import { createLogger } from '../../cli/logger.ts';
 import { resolveOptions } from '../../cli/options/table.ts';
 import { durationText, ValueError } from '../../cli/options/value.ts';
@@ -182,7 +182,7 @@ export function databaseFlagsOf(flags: Flags): DatabaseFlags {
  * again, because the cluster may have no leader for a long time. Never rejects.
  */
 export async function configure(
-  { databases, database, entered }: StartedNode,
+  { databases, database, entered }: AssembledNode,
   { foreignKeys, intervalsMs }: DatabaseFlags,
   { logger, pause }: { readonly logger: Logger; readonly pause: () => Promise<void> },
 ): Promise<void> {

@@ -1,11 +1,13 @@
 import { PeerTls } from '../base/net/tls-peers.ts';
 import { clientUrl } from '../base/pure/address.ts';
+import type { Clock } from '../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import type { Address } from '../base/pure/ids.ts';
+import type { Random } from '../base/pure/prng.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
-import { SYSTEM_CLOCK } from '../base/system/system.ts';
+import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import { Archive } from '../cluster/backups/archive.ts';
-import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
+import type { AssemblyPorts, NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { Discovery } from '../cluster/discovery/discovery.ts';
 import { parseDiscovery } from '../cluster/discovery/parse.ts';
 import { keepReporting } from '../cluster/discovery/reporting.ts';
@@ -31,28 +33,34 @@ const GRACE_MS = 10_000;
 const HAND_OVER_MS = 2000;
 
 /** A running node with its servers. */
-export interface StartedNode extends RunningNode {
+export interface AssembledNode extends RunningNode {
   /** The URL for clients, or null without an HTTP server. */
   readonly httpUrl: string | null;
   /** The users of the cluster. */
   readonly users: UserDirectory;
+  readonly clock: Clock;
+  readonly random: Random;
 }
 
 /**
- * Starts a node and its servers. The servers listen first, and answer `not-ready` until the node
- * has joined a cluster.
+ * Starts a node with its services and servers. The servers listen first, and answer `not-ready`
+ * until the node has joined a cluster. `ports` replace the system's; the simulator replaces all.
  *
  * @throws {QuorliteError} any error of `openNode`, or `configuration` if a certificate is invalid
  */
-export async function startNode(settings: NodeSettings): Promise<StartedNode> {
+export async function assembleNode(
+  settings: NodeSettings,
+  ports: Partial<AssemblyPorts> = {},
+): Promise<AssembledNode> {
   checkPackageFiles('open the database');
+  const { clock = SYSTEM_CLOCK, random = new SystemRandom(), openSink = openTarget } = ports;
   const { logger, auth, sidecar } = settings;
   const users = new Users(auth === null ? [] : readAuthFile(auth));
   const archive = new Archive(settings, process.env);
   const { cdcConfig, directory } = settings;
   const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);
-  const sinks = new Sinks({ clock: SYSTEM_CLOCK, open: openTarget, directory, own, logger });
-  const databases = makeDatabases({ logger, users });
+  const sinks = new Sinks({ clock, open: openSink, directory, own, logger });
+  const databases = makeDatabases({ logger, users, ports });
   const discovery = discoveryOf(settings);
   const sections = (): Readonly<Record<string, unknown>> => ({
     ...(archive.status === null ? {} : { auto_backups: archive.status }),
@@ -80,6 +88,7 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
     const mayJoin = authenticatesPeers(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
     const given = {
       ...settings,
+      ports,
       grpcAddress,
       joinAs,
       mayJoin,
@@ -93,7 +102,14 @@ export async function startNode(settings: NodeSettings): Promise<StartedNode> {
     throw error;
   }
   const services = { server, archive, sinks, discovery, clientAddress };
-  return { ...node, httpUrl, users: databases.users, ...runServices(node, services, settings) };
+  return {
+    ...node,
+    httpUrl,
+    users: databases.users,
+    clock,
+    random,
+    ...runServices(node, services, settings),
+  };
 }
 
 /** The services that run alongside a node. */
