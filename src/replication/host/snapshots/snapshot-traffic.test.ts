@@ -61,15 +61,17 @@ class Fixture {
       config: MARK.config,
       markAt: (index: number) => ({ ...MARK, index }),
     },
-    install: (_mark: SnapshotMark, done: (accepted: boolean) => void) => {
-      done(false);
+    repair: {
+      install: (_mark: SnapshotMark, done: (accepted: boolean) => void) => {
+        done(false);
+      },
+      replaceState: (_path: string, done: () => void) => {
+        this.events.push('replaced');
+        this.replica.damaged = false;
+        done();
+      },
+      hold: () => this.events.push('held'),
     },
-    replaceState: (_path: string, done: () => void) => {
-      this.events.push('replaced');
-      this.replica.damaged = false;
-      done();
-    },
-    hold: () => this.events.push('held'),
     pin: (key: string, index: number) => this.events.push(`pin ${key} ${index}`),
     unpin: (key: string) => this.events.push(`unpin ${key}`),
     snapshotStatus: (to: string, ok: boolean) => this.events.push(`${to} ${ok}`),
