@@ -117,6 +117,16 @@ export class MachineDisk {
     return this.#directories.has(path);
   }
 
+  /** Names of all directories. */
+  directories(): string[] {
+    return [...this.#directories.keys()];
+  }
+
+  /** Removes a directory. Like its creation, that is durable immediately. */
+  removeDirectory(path: string): void {
+    this.#directories.delete(path);
+  }
+
   /** Creates a directory and its parents at time `at`. */
   addDirectory(path: string, at: number): void {
     let made = path;
@@ -203,6 +213,7 @@ export class MachineDisk {
     }
     this.#names = new Map(this.#durableNames);
     for (const change of this.#changes) applyChange(this.#names, change);
+    for (const path of this.#names.keys()) this.addDirectory(directoryOf(path), 0);
   }
 
   beginSync(inode: Inode, begunAt: number, completesAt: number): void {
@@ -255,6 +266,8 @@ export class MachineDisk {
       this.#keepName(change);
     this.#changes = [];
     this.#names = new Map(this.#durableNames);
+    // A file whose removal was lost brings its directory back.
+    for (const path of this.#names.keys()) this.addDirectory(directoryOf(path), 0);
     return { style, dirtyFiles };
   }
 
@@ -333,8 +346,8 @@ class MountedDisk implements Disk {
   list(directory: string): string[] {
     const prefix = directory.endsWith('/') ? directory : `${directory}/`;
     if (!this.#machine.hasDirectory(directory)) throw broken(`list ${directory}: not found`);
-    return this.#machine
-      .files()
+    return [...this.#machine.files(), ...this.#machine.directories()]
+      .sort()
       .filter((path) => path.startsWith(prefix) && !path.slice(prefix.length).includes('/'))
       .map((path) => path.slice(prefix.length));
   }
@@ -355,6 +368,11 @@ class MountedDisk implements Disk {
   }
 
   remove(path: string): void {
+    if (this.#machine.hasDirectory(path)) {
+      if (this.list(path).length > 0) throw broken(`remove ${path}: it is not empty`);
+      this.#machine.removeDirectory(path);
+      return;
+    }
     this.#inode(path);
     this.#machine.unlink(path, this.#lifetime.time);
   }

@@ -2,8 +2,6 @@
  * Runs the production SQLite state machine on the simulated disk. Work that normally runs on worker
  * threads runs on the main thread after a simulated delay.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 
 import { assert, must } from '../src/base/pure/assert.ts';
 import type { QuorliteError } from '../src/base/pure/errors.ts';
@@ -12,7 +10,6 @@ import type { Settle } from '../src/base/pure/settle.ts';
 import { decodeEntry, digestOf } from '../src/database/state/entry.ts';
 import { failureOf } from '../src/database/state/failure.ts';
 import { LongRunner } from '../src/database/state/long-runner.ts';
-import type { LongRead, LongWork, LongWrite, Written } from '../src/database/state/long-work.ts';
 import { DatabaseMachine } from '../src/database/state/machine.ts';
 import { SharedSqlite } from '../src/database/state/shared-sqlite.ts';
 import type { Index } from '../src/replication/raft/entry.ts';
@@ -33,7 +30,9 @@ import type { Op, OpResult } from './model.ts';
 import { hashText } from './random.ts';
 import { beginRead } from './slow-reader.ts';
 import { answerOfSql, queryOf, resultOfSql, serialOfSql, sqlOf, stepsOf } from './sql-dialect.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
 import { isMultiRequest, type Step } from './work-encoding.ts';
+import { SimulatedWorkers } from './workers.ts';
 
 /** The default database settings, except that row changes are recorded (change data capture). */
 const LIMITS = { ...DEFAULT_SETTINGS, changes: true };
@@ -99,18 +98,21 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     const random = (into: Uint8Array): void => {
       for (let at = 0; at < into.length; at++) into[at] = draw.below(256);
     };
-    const work = new SimulatedWorkers(environment, (versions) => {
-      return new LongRunner({
-        module: loadModule(),
-        pages: versions.share,
-        base: main,
-        reader: versions.readers.add(),
-        directory,
-        entryBytes: ENTRY_BYTES,
-        random,
-        clock,
-      });
-    });
+    const work = new SimulatedWorkers(
+      (run) => later(environment, run),
+      (versions) => {
+        return new LongRunner({
+          module: loadModule(),
+          pages: versions.share,
+          base: main,
+          reader: versions.readers.add(),
+          directory,
+          entryBytes: ENTRY_BYTES,
+          random,
+          clock,
+        });
+      },
+    );
     super({
       main,
       clock,
@@ -230,71 +232,6 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
   }
 }
 
-/** Simulates worker threads by running each job synchronously after a delay. */
-class SimulatedWorkers implements LongWork {
-  versions: PageVersions | null = null;
-  /** Called just before a read takes its view of the committed state. */
-  onRead: () => void = () => {};
-  readonly #environment: MachineEnvironment;
-  readonly #make: (versions: PageVersions) => LongRunner;
-  #runner: LongRunner | null = null;
-
-  constructor(environment: MachineEnvironment, make: (versions: PageVersions) => LongRunner) {
-    this.#environment = environment;
-    this.#make = make;
-  }
-
-  read(job: LongRead, timeoutMs: number, settle: Settle<Uint8Array>): () => void {
-    this.#run(settle, (runner) => {
-      this.onRead();
-      return runner.read(job, timeoutMs);
-    });
-    return () => {};
-  }
-
-  write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void {
-    this.#run(settle, (runner) => runner.write(job, timeoutMs));
-    return () => {};
-  }
-
-  backup(): never {
-    throw new Error('The simulator does not support backups');
-  }
-
-  close(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  #run<T>(settle: Settle<T>, job: (runner: LongRunner) => T): void {
-    later(this.#environment, () => {
-      let result: T;
-      try {
-        this.#runner ??= this.#make(
-          must(this.versions, () => 'The page versions are not initialized'),
-        );
-        result = job(this.#runner);
-      } catch (error) {
-        settle.reject(failureOf(error));
-        return;
-      }
-      settle.resolve(result);
-    });
-  }
-}
-
 function later({ events, lifetime, draw, setup }: MachineEnvironment, run: () => void): void {
   events.at(lifetime.time + 0.02 + draw.exponential(setup.machineMs), lifetime, run);
-}
-
-let directory: string | null = null;
-
-/** Returns the directory for the databases' temporary files. It is removed at process exit. */
-function temporaryDirectory(): string {
-  if (directory !== null) return directory;
-  const made = mkdtempSync(`${tmpdir()}/quorlite-sim-`);
-  process.once('exit', () => {
-    rmSync(made, { recursive: true, force: true });
-  });
-  directory = made;
-  return made;
 }

@@ -1,0 +1,92 @@
+/** What must become true by itself once the faults are repaired and the clients have stopped. */
+
+import type { DatabaseInfo } from '../../src/cluster/catalog/registry.ts';
+import type { Cluster } from './cluster.ts';
+import { DATA, type Machine, type Running } from './machine.ts';
+import { idsIn } from './rows.ts';
+
+/** How long the cluster may take to repair itself, and to let idle databases sleep. */
+const REPAIR_MS = 60_000;
+
+/** Checks copies, files and sleep without any request. Then uses every database. */
+export async function checkAtRest(cluster: Cluster): Promise<void> {
+  const { world } = cluster;
+  const looks = { copies: lackingCopy, files: strayFiles, sleep: wronglyAwake } as const;
+  const all = async (): Promise<string | null> =>
+    (await lackingCopy(cluster)) ?? strayFiles(cluster) ?? wronglyAwake(cluster);
+  if ((await world.eventually(REPAIR_MS, all)) !== null)
+    for (const name of ['copies', 'files', 'sleep'] as const)
+      world.violate(name, await looks[name](cluster));
+  for (const { name } of databasesOf(cluster)) await checkUsable(cluster, name);
+}
+
+/** The first request goes to one node only, so that no other node wakes the database for it. */
+async function checkUsable(cluster: Cluster, name: string): Promise<void> {
+  const { world, members } = cluster;
+  const draw = world.drawFor(`rest ${name}`);
+  const silent = members.filter(({ role }) => role === 'replica' || role === 'standby');
+  const machine = draw.pick(silent.length > 0 && draw.percent(70) ? silent : members);
+  const read = {
+    client: 'check',
+    what: `read ${name}`,
+    run: ({ db }: Running) => idsIn(db.database(name)),
+  };
+  const readsFirst = draw.percent(70);
+  if (readsFirst) world.violate('available', await cluster.insist(machine, read));
+  const answer = await cluster.ask(members[0] as Machine, {
+    client: 'check',
+    what: `verify ${name}`,
+    run: async ({ node }) =>
+      (await node.databases.find(name)).verify({ timeoutMs: 30_000, full: true }),
+  });
+  const hashes = answer.kind === 'done' ? answer.value.nodes.map(({ hash }) => hash) : [];
+  if (new Set(hashes).size !== 1) world.violate('equal', `${name}: ${JSON.stringify(answer)}`);
+}
+
+function databasesOf({ members }: Cluster): readonly DatabaseInfo[] {
+  return members[0]?.running?.node.databases.known() ?? [];
+}
+
+/** Every member must have the whole log of every Raft database. Looking at it wakes nothing. */
+async function lackingCopy(cluster: Cluster): Promise<string | null> {
+  const down = cluster.members.find(
+    ({ running }) => running?.node.databases.known()[0] === undefined,
+  );
+  if (down !== undefined) return `${down.id} is not running, or has no catalog`;
+  for (const { name, id, settings } of databasesOf(cluster)) {
+    if (settings.protocol === 'chain') continue;
+    const indexes: number[] = [];
+    for (const { running } of cluster.members) {
+      const { databases } = (running as Running).node;
+      const isKnown = databases.known().some((one) => one.id === id);
+      indexes.push(isKnown ? (await databases.find(name)).status().appliedIndex : -1);
+    }
+    if (new Set(indexes).size > 1) return `the members have ${name} up to ${indexes.join(', ')}`;
+  }
+  return null;
+}
+
+function strayFiles(cluster: Cluster): string | null {
+  const known = new Set([0, ...databasesOf(cluster).map(({ id }) => id)]);
+  for (const { id, disk } of cluster.members) {
+    const stray = [...disk.directories(), ...disk.files()].find((path) => {
+      const group = new RegExp(`^${DATA}/(?:databases|snapshots)/(\\d+)`).exec(path)?.[1];
+      return path.includes('/upload-') || (group !== undefined && !known.has(Number(group)));
+    });
+    if (stray !== undefined) return `${id} still has ${stray}`;
+  }
+  return null;
+}
+
+/** Only `main`, chains and databases with sinks stay in memory. */
+function wronglyAwake(cluster: Cluster): string | null {
+  const busy = databasesOf(cluster).filter(
+    ({ name, settings: { protocol, sinks } }) =>
+      name === 'main' || protocol === 'chain' || Object.keys(sinks).length > 0,
+  );
+  for (const { id, running } of cluster.members) {
+    const awake = running?.node.database.status().databasesAwake ?? 0;
+    if (awake > busy.length) return `${id} has ${awake} databases in memory, not ${busy.length}`;
+  }
+  return null;
+}

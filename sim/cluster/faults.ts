@@ -1,0 +1,178 @@
+import type { Role } from '../../src/base/pure/role.ts';
+import type { Cluster } from './cluster.ts';
+import type { Machine, Running } from './machine.ts';
+import type { Fault } from './plan.ts';
+
+const MACHINES_MAX = 7;
+const ADDED_ROLES: readonly Role[] = ['voter', 'voter', 'replica', 'standby'];
+
+/** Ends a fault. */
+type Repair = () => void;
+
+/** Injects the faults of a plan, and repairs each when its time is over. */
+export class Faults {
+  readonly #cluster: Cluster;
+  readonly #repairs = new Set<Repair>();
+  /** What the operator is still doing. */
+  readonly #tasks: Promise<unknown>[] = [];
+
+  /** Schedules the faults, counting from now. */
+  constructor(cluster: Cluster) {
+    const { world } = cluster;
+    this.#cluster = cluster;
+    for (const fault of world.plan.faults) this.#schedule(fault);
+    const [ambushes, draw] = [[...world.plan.ambushes], world.drawFor('ambushes')];
+    world.onOperation = () => {
+      const fault = draw.percent(15) ? ambushes.pop() : undefined;
+      if (fault !== undefined) this.#schedule(fault);
+    };
+  }
+
+  /** Ends all faults. Resolves when the operator has finished, and all machines were started. */
+  async repairAll(): Promise<void> {
+    for (const repair of this.#repairs) repair();
+    await Promise.all(this.#tasks);
+    for (const machine of this.#cluster.machines) machine.start();
+  }
+
+  #schedule(fault: Fault): void {
+    const { world } = this.#cluster;
+    world.clock.after(fault.atMs, () => {
+      if (!world.isWorking) return;
+      const { members } = this.#cluster;
+      const machine = members[fault.node % members.length] as Machine;
+      world.note('fault', `${fault.kind} ${machine.id} for ${fault.forMs} ms`);
+      world.count(`fault ${fault.kind}`);
+      const end = this.#begin(fault, machine);
+      const repair = (): void => {
+        if (this.#repairs.delete(repair)) end();
+      };
+      this.#repairs.add(repair);
+      world.clock.after(fault.forMs, repair);
+    });
+  }
+
+  #begin(fault: Fault, machine: Machine): Repair {
+    const { world, machines, members } = this.#cluster;
+    const { conditions } = world.network;
+    const { condition } = machine.disk;
+    const others = members.filter((one) => one !== machine);
+    const other = others[fault.other % others.length] ?? machine;
+    switch (fault.kind) {
+      case 'kill':
+      case 'power':
+        machine.crash(fault.kind);
+        return () => machine.start();
+      case 'blackout':
+        for (const one of machines) one.crash(fault.other % 4 === 0 ? 'kill' : 'power');
+        return () => machines.forEach((one) => one.start());
+      case 'restart':
+        this.#tasks.push(machine.stop().then(() => machine.start()));
+        return nothing;
+      case 'pause':
+        machine.lifetime?.stall(world.now + fault.forMs);
+        return nothing;
+      case 'cut':
+        return this.#cut([machine], [other], fault.other % 3 > 0);
+      case 'isolate':
+        return this.#cut([machine], others, true);
+      case 'cut-replica':
+        return this.#cut(
+          members.filter(({ role }) => role === 'replica'),
+          [machine],
+          true,
+        );
+      case 'loss':
+        return set(conditions, { lossPercent: 10, duplicatePercent: 5, reorderPercent: 5 });
+      case 'slow-disk':
+        return set(condition, { slowFactor: 200 }, { slowFactor: 1 });
+      case 'full-disk':
+        machine.hadDiskFault = true;
+        return set(condition, { full: true }, { full: false });
+      case 'disk-error':
+        machine.hadDiskFault = true;
+        return set(
+          condition,
+          { failNext: fault.other % 2 === 0 ? 'sync' : 'write' },
+          { failNext: 'none' },
+        );
+      case 'clock':
+        machine.clock.calendarAheadMs = (fault.other - 30) * 60_000;
+        return nothing;
+      case 'slow-sql':
+        return set(world, { sqlMs: 8000 }, { sqlMs: 1 });
+      case 'transfer':
+        this.#operate(other, `transfer to ${machine.id}`, (cluster) =>
+          cluster.transferLeadership(machine.id),
+        );
+        return nothing;
+      case 'add':
+        if (machines.length < MACHINES_MAX)
+          this.#cluster.add(ADDED_ROLES[fault.other % 4] ?? 'voter');
+        return nothing;
+      case 'remove':
+        this.#remove(machine);
+        return nothing;
+    }
+  }
+
+  #cut(some: readonly Machine[], others: readonly Machine[], isBoth: boolean): Repair {
+    const { network } = this.#cluster.world;
+    const pairs = some.flatMap((a) => others.map((b) => [a.number, b.number] as const));
+    const links = isBoth ? [...pairs, ...pairs.map(([a, b]) => [b, a] as const)] : pairs;
+    for (const [from, to] of links) {
+      network.conditions.cut(from, to);
+      network.onCut(from, to);
+    }
+    return () => links.forEach(([from, to]) => network.conditions.heal(from, to));
+  }
+
+  /**
+   * Removes a node through the first one, which stays, so that some node has all history. The
+   * operator repeats the request until it succeeds, and only then switches the machine off.
+   */
+  #remove(machine: Machine): void {
+    const cluster = this.#cluster;
+    const [first = machine] = cluster.machines;
+    const voters = cluster.members.filter(({ role }) => role === 'voter');
+    if (machine === first || (machine.role === 'voter' && voters.length < 3)) return;
+    if (machine.number > cluster.world.plan.roles.length) return;
+    machine.isDismissed = true;
+    const what = `remove ${machine.id}`;
+    const remove = async (): Promise<void> => {
+      const request = {
+        client: 'operator',
+        what,
+        run: ({ db }: Running) => db.cluster.remove(machine.id),
+      };
+      for (let isFinal = false; !isFinal;) {
+        isFinal = !cluster.world.isWorking;
+        const complaint = await cluster.insist(first, request);
+        if (complaint === null) return machine.retire();
+        if (isFinal) cluster.world.violate('available', complaint);
+      }
+    };
+    this.#tasks.push(remove());
+  }
+
+  #operate(
+    machine: Machine,
+    what: string,
+    run: (cluster: Running['db']['cluster']) => Promise<void>,
+  ): void {
+    this.#tasks.push(
+      this.#cluster.ask(machine, { client: 'operator', what, run: ({ db }) => run(db.cluster) }),
+    );
+  }
+}
+
+/** Sets fields of `target`. The repair sets them to `normal`, or to 0. */
+function set<T extends object>(target: T, faulty: Partial<T>, normal?: Partial<T>): Repair {
+  Object.assign(target, faulty);
+  const zeros = Object.fromEntries(Object.keys(faulty).map((name) => [name, 0]));
+  return () => void Object.assign(target, normal ?? zeros);
+}
+
+function nothing(): void {
+  // The fault ends by itself.
+}

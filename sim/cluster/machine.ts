@@ -1,0 +1,216 @@
+/** A simulated machine. Its process is the node of production, made by `assembleNode`. */
+
+import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
+import type { Address, NodeId } from '../../src/base/pure/ids.ts';
+import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
+import type { Role } from '../../src/base/pure/role.ts';
+import { type AssembledNode, assembleNode } from '../../src/node/assemble.ts';
+import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
+import { portOf } from '../../src/node/node-port.ts';
+import type { NodeSettings } from '../../src/node/node-settings.ts';
+import { DEFAULTS } from '../../src/sdk/api/options.ts';
+import { Quorlite } from '../../src/sdk/api/quorlite.ts';
+import { MachineClock } from '../clock.ts';
+import { MachineDisk } from '../disk.ts';
+import type { Lifetime } from '../lifetime.ts';
+import { STREAM } from '../random.ts';
+import { portsOf, type Receiver } from './ports.ts';
+import type { World } from './world.ts';
+
+/** The data directory of every node. */
+export const DATA = '/data';
+
+/** How long a service manager waits before it starts a process again that has exited. */
+const RESTART_MS = 500;
+
+/** How a request ended. With `lost`, its process died meanwhile; with `down`, none ran. */
+export type Outcome<T> =
+  | { readonly kind: 'done'; readonly value: T }
+  | { readonly kind: 'error'; readonly error: unknown }
+  | { readonly kind: 'lost' | 'down' };
+
+/** A process whose node has started. */
+export interface Running {
+  readonly node: AssembledNode;
+  readonly db: Quorlite;
+}
+
+/** Options of `Machine`. */
+export interface MachineOptions {
+  readonly number: number;
+  readonly role: Role;
+  readonly join: readonly Address[];
+  readonly bootstrapExpect: number;
+  readonly receiver: Receiver;
+}
+
+/** Returns the peer address of the machine with this number. */
+export function addressOf(number: number): Address {
+  return `n${number}:4002`;
+}
+
+/** One machine, with its disk, its clock, and at most one process. */
+export class Machine {
+  readonly id: NodeId;
+  readonly number: number;
+  readonly role: Role;
+  readonly disk: MachineDisk;
+  readonly clock: MachineClock;
+  /** Whether an operator has asked to remove the node. It may then exit as `not-member`. */
+  isDismissed = false;
+  /** Whether a fault of the disk was injected. The node may then exit with a disk error. */
+  hadDiskFault = false;
+  running: Running | null = null;
+  lifetime: Lifetime | null = null;
+  readonly #world: World;
+  readonly #options: MachineOptions;
+  /** Tells a client that the process died during its request. */
+  readonly #pending = new Set<() => void>();
+  #isRetired = false;
+
+  constructor(world: World, options: MachineOptions) {
+    const { events, randomness } = world;
+    const { number, role } = options;
+    [this.#world, this.#options] = [world, options];
+    [this.id, this.number, this.role] = [`n${number}`, number, role];
+    this.clock = new MachineClock(1000 * number);
+    const timing = randomness.stream(STREAM.diskTime, number);
+    const faultRandom = randomness.stream(STREAM.diskCrash, number);
+    this.disk = new MachineDisk({ events, timing, faultRandom });
+  }
+
+  /** Starts a process, unless one runs or the machine is retired. */
+  start(): void {
+    if (this.lifetime !== null || this.#isRetired) return;
+    const world = this.#world;
+    const lifetime = world.newLifetime(this.number);
+    this.lifetime = lifetime;
+    world.note(this.id, 'starts');
+    const ports = portsOf(world, {
+      ...this.#options,
+      lifetime,
+      disk: this.disk,
+      clock: this.clock,
+    });
+    const onExit = (error: unknown): void => {
+      if (lifetime.alive) world.events.at(lifetime.time, lifetime, () => this.#onExit(error));
+    };
+    assembleNode(this.#settings(), ports)
+      .then((node) => {
+        this.running = { node, db: new Quorlite(portOf(node, true), DEFAULTS) };
+        return node.stopped.then((error) => error !== null && onExit(error));
+      }, onExit)
+      .catch(onExit);
+  }
+
+  /** Ends the process at once. With `power`, the machine also loses what was not synced. */
+  crash(how: 'kill' | 'power'): void {
+    const { lifetime } = this;
+    const { network, now } = this.#world;
+    if (lifetime !== null) {
+      lifetime.end();
+      network.onProcessEnd(lifetime, how === 'power');
+      this.disk.onProcessEnd(now);
+    }
+    if (how === 'power') this.disk.onPowerLoss(now);
+    [this.lifetime, this.running] = [null, null];
+    for (const tell of this.#pending) tell();
+    this.#pending.clear();
+  }
+
+  /** Ends the process as SIGTERM does. */
+  async stop(): Promise<void> {
+    const { lifetime } = this;
+    const outcome = await this.ask(({ node }) => node.stop());
+    if (outcome.kind === 'error' && !this.hadDiskFault)
+      this.#world.violate('running', `${this.id} cannot stop: ${messageOf(outcome.error)}`);
+    if (this.lifetime === lifetime) this.crash('kill');
+  }
+
+  /** Switches the machine off for good. */
+  retire(): void {
+    this.#isRetired = true;
+    this.crash('power');
+  }
+
+  /**
+   * Calls `request` inside the process, when that is not paused. The outcome leaves the process at
+   * its own time, which a blocking call may have moved ahead of the world's.
+   */
+  ask<T>(request: (running: Running) => Promise<T>): Promise<Outcome<T>> {
+    const { lifetime, running } = this;
+    const { events } = this.#world;
+    if (lifetime === null || running === null) return Promise.resolve({ kind: 'down' });
+    return new Promise((resolve) => {
+      const onDeath = (): void => resolve({ kind: 'lost' });
+      const answer = (outcome: Outcome<T>): void =>
+        void events.at(lifetime.time + 0.1, lifetime, () => {
+          this.#pending.delete(onDeath);
+          resolve(outcome);
+        });
+      this.#pending.add(onDeath);
+      events.at(events.now + 0.1, lifetime, () => {
+        Promise.resolve(running)
+          .then(request)
+          .then(
+            (value) => answer({ kind: 'done', value }),
+            (error: unknown) => answer({ kind: 'error', error }),
+          );
+      });
+    });
+  }
+
+  #onExit(error: unknown): void {
+    const world = this.#world;
+    const code = error instanceof QuorliteError ? error.code : null;
+    world.note(this.id, `exits: ${messageOf(error)}`);
+    world.count(`exit ${code}`);
+    if (code === 'not-member' && this.isDismissed) {
+      this.retire();
+      return;
+    }
+    const isDisk = code === 'disk' || code === 'disk-full';
+    if (!isDisk || !this.hadDiskFault) {
+      const text = error instanceof Error ? error.stack : String(error);
+      world.violate('running', `${this.id} exited: ${text}`);
+    }
+    this.crash('kill');
+    world.clock.after(RESTART_MS, () => this.start());
+  }
+
+  #settings(): NodeSettings {
+    const { role, join, bootstrapExpect } = this.#options;
+    const { sync, sleepAfterMs } = this.#world.plan;
+    return {
+      ...NODE_DEFAULTS,
+      directory: DATA,
+      id: this.id,
+      peerAddress: addressOf(this.number),
+      peerAdvertise: null,
+      role,
+      join,
+      bootstrapExpect,
+      sleepAfterMs,
+      transactionLimits: { idleMs: 1000, totalMs: 10_000 },
+      journal: { segmentBytes: 65_536, sync },
+      logger: this.#logger(),
+      http: null,
+      auth: null,
+      tls: null,
+      clusterSecret: 'secret',
+      functions: null,
+      leavesOnStop: false,
+      autoBackup: null,
+      autoRestore: null,
+      cdcConfig: null,
+      discovery: null,
+      syncDelayMs: 0,
+    };
+  }
+
+  #logger(): Logger {
+    const line: Logger['warn'] = (message, fields) =>
+      this.#world.note(this.id, `${message} ${JSON.stringify(fields ?? {})}`);
+    return { ...silentLogger, warn: line, error: line };
+  }
+}

@@ -1,0 +1,76 @@
+/** `npm run sim:cluster`: runs whole nodes under random faults. */
+
+import { readFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+
+import { drawPlan, type Plan } from './plan.ts';
+import { type Report, run } from './run.ts';
+
+const USAGE = `npm run sim:cluster -- [options]
+  --seconds N     run one seed after another for this long (default: 60)
+  --from N        the first seed (default: derived from the current time)
+  --seed N        run one seed twice, compare the traces, and print its plan
+  --replay FILE   the same for a plan that was saved as JSON
+  --verbose       print the trace of --seed or --replay`;
+
+const { values } = parseArgs({
+  options: {
+    seconds: { type: 'string', default: '60' },
+    from: { type: 'string', default: String(Math.floor(Date.now() / 1000) * 1000) },
+    seed: { type: 'string' },
+    replay: { type: 'string' },
+    verbose: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+const [seconds, from, seed] = [values.seconds, values.from, values.seed ?? '0'].map(Number) as [
+  number,
+  number,
+  number,
+];
+
+if (values.help || ![seconds, from, seed].every(Number.isSafeInteger)) {
+  console.error(USAGE);
+  process.exitCode = values.help ? 0 : 2;
+} else if (values.replay !== undefined)
+  await runTwice(JSON.parse(readFileSync(values.replay, 'utf8')) as Plan);
+else if (values.seed !== undefined) await runTwice(drawPlan(seed));
+else await soak();
+
+async function runTwice(plan: Plan): Promise<void> {
+  console.log(JSON.stringify(plan));
+  const report = await run(plan, values.verbose ? console.log : null);
+  show(plan, report);
+  if ((await run(plan)).hash === report.hash) return;
+  console.error('The run is not deterministic: a second one had another trace');
+  process.exitCode = 1;
+}
+
+async function soak(): Promise<void> {
+  const counts = new Map<string, number>();
+  const add = (name: string, count: number): void =>
+    void counts.set(name, (counts.get(name) ?? 0) + count);
+  let [seeds, ranMs] = [0, 0];
+  for (const end = performance.now() + seconds * 1000; performance.now() < end; seeds++) {
+    const plan = drawPlan(from + seeds);
+    const report = await run(plan);
+    show(plan, report);
+    ranMs += report.ranMs;
+    for (const [name, count] of Object.entries(report.counts)) add(name, count);
+    for (const name of new Set(report.violations.map(({ invariant }) => invariant)))
+      add(`seeds that broke "${name}"`, 1);
+  }
+  console.log(`${seeds} seeds from ${from}, ${(ranMs / 3_600_000).toFixed(2)} simulated hours`);
+  for (const name of [...counts.keys()].sort())
+    console.log(`  ${name.padEnd(32)} ${counts.get(name)}`);
+}
+
+/** Prints the first violation of each invariant. */
+function show({ seed }: Plan, { violations }: Report): void {
+  for (const [invariant, [first]] of Map.groupBy(violations, (one) => one.invariant)) {
+    console.log(
+      `seed ${seed}, ${((first?.atMs ?? 0) / 1000).toFixed(3)} s, ${invariant}: ${first?.message}`,
+    );
+    process.exitCode = 1;
+  }
+}

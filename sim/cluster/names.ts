@@ -1,0 +1,155 @@
+/** Clients that create, load, fork, rename, convert and drop databases, while others use them. */
+
+import type { Databases } from '../../src/sdk/api/databases.ts';
+import type { Draw } from '../random.ts';
+import type { Answer, Cluster } from './cluster.ts';
+import { Consumer } from './consumer.ts';
+import type { Machine, Running } from './machine.ts';
+import { type Call, checkNames, type Step } from './names-model.ts';
+import { append, fileWith, idsIn } from './rows.ts';
+import type { Workload } from './workload.ts';
+
+const OPERATIONS = [
+  'create',
+  'create',
+  'load',
+  'fork',
+  'rename',
+  'rename',
+  'drop',
+  'convert',
+] as const;
+
+/** The workload on three names, whose history must be linearizable. */
+export class Names implements Workload {
+  readonly #cluster: Cluster;
+  readonly #names: readonly string[];
+  readonly #pace: number;
+  readonly #calls: Call[] = [];
+  #newestId = 0;
+
+  /** The administrators pause `pace` times as long as other clients. */
+  constructor(cluster: Cluster, prefix: string, pace: number) {
+    this.#pace = pace;
+    this.#cluster = cluster;
+    this.#names = [1, 2, 3].map((number) => `${prefix}${number}`);
+  }
+
+  async run(): Promise<void> {
+    const admins = this.#cluster.world.plan.isCalm ? 1 : 2;
+    await Promise.all([
+      ...Array.from({ length: admins }, (_, at) =>
+        this.#repeat(`admin${at}`, this.#pace, this.#operate),
+      ),
+      ...[0, 1].map((at) => this.#repeat(`user${at}`, 0.5, this.#use)),
+      ...this.#names.map((name) => new Consumer(this.#cluster, name).run()),
+    ]);
+  }
+
+  async check(): Promise<void> {
+    const { world, members } = this.#cluster;
+    for (const name of this.#names)
+      for (const machine of members) await this.#read('check', machine, name);
+    const verdict = checkNames(this.#calls);
+    if (verdict === 'undecided') world.count('histories too long to check');
+    else world.violate('names', verdict);
+  }
+
+  async #repeat(
+    role: string,
+    pace: number,
+    act: (client: string, draw: Draw) => Promise<void>,
+  ): Promise<void> {
+    const { world } = this.#cluster;
+    const client = `${this.#names[0]?.slice(0, -1)} ${role}`;
+    const draw = world.drawFor(client);
+    while (world.isWorking) {
+      await act(client, draw);
+      await world.sleep(draw.exponential(pace * world.plan.thinkMs) % 15_000);
+    }
+  }
+
+  readonly #use = async (client: string, draw: Draw): Promise<void> => {
+    const [machine, name] = [this.#cluster.any(draw), draw.pick(this.#names)];
+    if (draw.percent(35)) return this.#read(client, machine, name);
+    const [id, isInteractive] = [++this.#newestId, draw.percent(20)];
+    const run = ({ db }: Running): Promise<void> => append(db.database(name), id, isInteractive);
+    await this.#send(client, machine, { kind: 'write', name, id }, run);
+  };
+
+  readonly #operate = async (client: string, draw: Draw): Promise<void> => {
+    const { world, members } = this.#cluster;
+    const voters = members.filter(({ role }) => role === 'voter');
+    const machine = draw.pick(world.plan.isCalm || draw.percent(70) ? voters : members);
+    const kind = draw.pick(OPERATIONS);
+    const [step, run] = this.#operationOf(kind, draw);
+    world.onOperation();
+    const answer = await this.#send(client, machine, step, ({ db }) => run(db.databases));
+    world.onOperation();
+    world.count(`${kind} ${answer.kind}`);
+    const isDecided =
+      answer.kind === 'refused' && /^(name-taken|unknown-database)$/.test(answer.code);
+    if (world.plan.isCalm && answer.kind !== 'done' && !isDecided)
+      world.violate('calm', `all voters are well, but ${JSON.stringify([step, answer])}`);
+  };
+
+  #operationOf(
+    kind: (typeof OPERATIONS)[number],
+    draw: Draw,
+  ): [Step, (databases: Databases) => Promise<void>] {
+    const [name = '', to = ''] = draw.shuffle(this.#names);
+    const protocol = this.#cluster.world.plan.hasChains && draw.percent(50) ? 'chain' : 'raft';
+    const id = -1 - draw.below(8);
+    switch (kind) {
+      case 'create':
+        return [{ kind, name }, (all) => all.create(name, { changes: true, protocol })];
+      case 'load':
+        return [{ kind, name, id }, (all) => all.load(name, fileWith(id))];
+      case 'fork':
+      case 'rename':
+        return [{ kind, name, to }, (all) => all[kind](name, to)];
+      case 'drop':
+        return [{ kind, name }, (all) => all.drop(name)];
+      case 'convert':
+        return [
+          { kind: 'present', name },
+          (all) => all.configure(name, { changes: true, protocol }),
+        ];
+    }
+  }
+
+  async #read(client: string, machine: Machine, name: string): Promise<void> {
+    const { world } = this.#cluster;
+    const beganMs = world.now;
+    const run = ({ db }: Running): Promise<number[]> => idsIn(db.database(name));
+    const answer = await this.#cluster.ask(machine, { client, what: `read ${name}`, run });
+    const ids = answer.kind === 'done' ? answer.value : [];
+    if (answer.kind !== 'unknown') this.#record({ kind: 'read', name, ids }, answer, beganMs);
+  }
+
+  async #send(
+    client: string,
+    machine: Machine,
+    step: Step,
+    run: (running: Running) => Promise<void>,
+  ): Promise<Answer<void>> {
+    const beganMs = this.#cluster.world.now;
+    const answer = await this.#cluster.ask(machine, {
+      client,
+      what: Object.values(step).join(' '),
+      run,
+    });
+    this.#record(step, answer, beganMs);
+    return answer;
+  }
+
+  /** Records what an answer says about the names. Most refusals say only that nothing happened. */
+  #record(step: Step, answer: Answer<unknown>, beganMs: number): void {
+    const endedMs = answer.kind === 'unknown' ? Infinity : this.#cluster.world.now;
+    const add = (learnt: Step): void => void this.#calls.push({ step: learnt, beganMs, endedMs });
+    if (answer.kind !== 'refused') add(step);
+    else if (answer.code === 'unknown-database') add({ kind: 'absent', name: step.name });
+    else if (answer.code === 'name-taken')
+      add({ kind: 'present', name: 'to' in step ? step.to : step.name });
+  }
+}

@@ -1,0 +1,105 @@
+/** The plan of a run with whole nodes: the cluster, its settings and its faults, as plain JSON. */
+
+import type { Role } from '../../src/base/pure/role.ts';
+import type { SyncMode } from '../../src/replication/journal/sync-policy.ts';
+import { type Draw, Randomness, STREAM } from '../random.ts';
+
+/** The kinds of fault. `faults.ts` says what each does. */
+export const FAULT_KINDS = [
+  'kill',
+  'power',
+  'blackout',
+  'restart',
+  'pause',
+  'cut',
+  'isolate',
+  'loss',
+  'slow-disk',
+  'full-disk',
+  'disk-error',
+  'clock',
+  'slow-sql',
+  'transfer',
+  'add',
+  'remove',
+] as const;
+
+/** One of `FAULT_KINDS`, or a cut link of a node that does not vote. */
+export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica';
+
+/** A fault. `node` and `other` select among the nodes that exist when it begins. */
+export interface Fault {
+  readonly atMs: number;
+  readonly kind: FaultKind;
+  readonly forMs: number;
+  readonly node: number;
+  readonly other: number;
+}
+
+/** Everything that determines a run. */
+export interface Plan {
+  readonly seed: number;
+  /** The roles of the first nodes. */
+  readonly roles: readonly Role[];
+  readonly sync: SyncMode;
+  readonly sleepAfterMs: number;
+  /** How long the clients work. The faults end at the same time. */
+  readonly workMs: number;
+  /** The mean time between two requests of a client. */
+  readonly thinkMs: number;
+  /** Whether some databases use chain replication. */
+  readonly hasChains: boolean;
+  /** Whether no fault touches a voter, so that every operation on a database must succeed. */
+  readonly isCalm: boolean;
+  readonly faults: readonly Fault[];
+  /** Faults that follow the start or the end of an operation on a database, by `atMs`. */
+  readonly ambushes: readonly Fault[];
+}
+
+const CLUSTERS: readonly (readonly Role[])[] = [
+  ['voter'],
+  ['voter', 'voter', 'voter'],
+  ['voter', 'voter', 'voter'],
+  ['voter', 'voter', 'witness'],
+  ['voter', 'voter', 'voter', 'replica'],
+  ['voter', 'voter', 'voter', 'replica'],
+  ['voter', 'voter', 'voter', 'standby'],
+];
+
+/**
+ * Returns the plan of a seed. It uses only some kinds of fault, so that rare ones get their turn.
+ */
+export function drawPlan(seed: number): Plan {
+  const draw = new Randomness(seed).stream(STREAM.plan, 0);
+  const roles = draw.pick(CLUSTERS);
+  const isCalm = roles.includes('replica') && draw.percent(30);
+  const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
+  const kinds = isCalm ? (['cut-replica', 'slow-sql'] as const) : [...some, 'blackout' as const];
+  const workMs = draw.pick([20_000, 40_000, 80_000]);
+  const faultsUntil = (count: number, untilMs: number): Fault[] =>
+    Array.from({ length: count }, () => drawFault(draw, kinds, untilMs)).map((fault) =>
+      isCalm ? { ...fault, forMs: 20_000 } : fault,
+    );
+  return {
+    seed,
+    roles,
+    sync: draw.pick(['adaptive', 'inline', 'background'] as const),
+    sleepAfterMs: draw.pick([2000, 10_000]),
+    workMs,
+    thinkMs: draw.pick([500, 1500, 4000]),
+    hasChains: !isCalm && !roles.includes('witness') && draw.percent(30),
+    isCalm,
+    faults: faultsUntil(draw.between(1, 10), workMs).sort((a, b) => a.atMs - b.atMs),
+    ambushes: faultsUntil(draw.below(6), draw.pick([5, 50, 500])),
+  };
+}
+
+function drawFault(draw: Draw, kinds: readonly FaultKind[], untilMs: number): Fault {
+  return {
+    atMs: draw.below(untilMs),
+    kind: draw.pick(kinds),
+    forMs: draw.pick([100, 1000, 3000, 8000, 20_000]),
+    node: draw.below(60),
+    other: draw.below(60),
+  };
+}

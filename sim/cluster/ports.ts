@@ -1,0 +1,85 @@
+/** The simulated ports of one process. */
+
+import type { AssemblyPorts } from '../../src/cluster/catalog/node-options.ts';
+import type { Message } from '../../src/cluster/sinks/envelopes.ts';
+import type { Target } from '../../src/cluster/sinks/target.ts';
+import { LongRunner } from '../../src/database/state/long-runner.ts';
+import type { SqlPort } from '../../src/database/state/open.ts';
+import { loadModule } from '../../src/sqlite/wasm/module.ts';
+import { type MachineClock, SimulatedClock } from '../clock.ts';
+import type { MachineDisk } from '../disk.ts';
+import type { Lifetime } from '../lifetime.ts';
+import { STREAM } from '../random.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { SimulatedWorkers } from '../workers.ts';
+import type { World } from './world.ts';
+
+/** Takes the messages that a sink sends to `url`. */
+export type Receiver = (url: string, messages: readonly Message[]) => void;
+
+/** A process, its machine, and the receiver of its sinks. */
+export interface Place {
+  readonly lifetime: Lifetime;
+  readonly disk: MachineDisk;
+  readonly clock: MachineClock;
+  readonly receiver: Receiver;
+}
+
+/** Returns the ports for a new process. */
+export function portsOf(world: World, place: Place): AssemblyPorts {
+  const { events, randomness, network } = world;
+  const { lifetime } = place;
+  return {
+    clock: new SimulatedClock({ events, lifetime, machine: place.clock }),
+    random: randomness.stream(STREAM.node, lifetime.serial),
+    disk: place.disk.mount(lifetime),
+    transport: ({ hello }) => network.attach(lifetime, hello),
+    sql: sqlOf(world, lifetime),
+    openSink: ({ url }) => Promise.resolve(targetOf(world, place, url)),
+  };
+}
+
+function sqlOf(world: World, lifetime: Lifetime): SqlPort {
+  const draw = world.randomness.stream(STREAM.machineTime, lifetime.serial);
+  const random = (into: Uint8Array): void => {
+    for (let at = 0; at < into.length; at++) into[at] = draw.below(256);
+  };
+  const later = (run: () => void): void =>
+    void world.events.at(
+      lifetime.time + world.sqlMs * (0.5 + draw.below(100) / 100),
+      lifetime,
+      run,
+    );
+  const directory = temporaryDirectory();
+  return {
+    random,
+    pageMemoryBytes: 1_048_576,
+    spillPath: (path) => `${directory}/${lifetime.serial}${path.replaceAll('/', '-')}`,
+    workers: ({ versions, main: base, clock }) => {
+      const common = { module: loadModule(), pages: versions.share, entryBytes: 4096 };
+      const workers = new SimulatedWorkers(later, () => {
+        const reader = versions.readers.add();
+        return new LongRunner({ ...common, base, reader, directory, random, clock });
+      });
+      workers.versions = versions;
+      return workers;
+    },
+  };
+}
+
+/** While faults last, one send in ten fails, before or after the receiver has taken the batch. */
+function targetOf(world: World, { lifetime, receiver }: Place, url: string): Target {
+  const draw = world.drawFor(`${url} ${world.now}`);
+  return {
+    send: ({ messages }) =>
+      new Promise((resolve, reject) => {
+        world.events.at(lifetime.time + draw.exponential(5), lifetime, () => {
+          const fails = world.isWorking && draw.percent(10);
+          if (!fails || draw.percent(50)) receiver(url, messages);
+          if (fails) reject(new Error('the receiver failed'));
+          else resolve();
+        });
+      }),
+    close: () => Promise.resolve(),
+  };
+}

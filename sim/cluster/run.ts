@@ -1,0 +1,85 @@
+/** Runs one plan: whole nodes under faults, driven through the SDK. */
+
+import { banNondeterminism } from '../globals.ts';
+import { checkAtRest } from './at-rest.ts';
+import { Cluster } from './cluster.ts';
+import { Faults } from './faults.ts';
+import type { Machine, Running } from './machine.ts';
+import { Names } from './names.ts';
+import type { Plan } from './plan.ts';
+import { Recorded } from './recorded.ts';
+import { UserChanges } from './users.ts';
+import { type Violation, World } from './world.ts';
+
+const RECORDED = ['main', 'log1', 'log2'];
+
+/** The result of a run. */
+export interface Report {
+  readonly violations: readonly Violation[];
+  readonly counts: Readonly<Record<string, number>>;
+  /** A hash of the trace. */
+  readonly hash: number;
+  readonly ranMs: number;
+}
+
+/**
+ * Runs `plan`, and passes each line of its trace to `print`. Nothing else may run in this thread
+ * meanwhile, because real timers and clocks throw.
+ */
+export async function run(
+  plan: Plan,
+  print: ((line: string) => void) | null = null,
+): Promise<Report> {
+  const world = new World(plan, print);
+  const onRejection = (error: unknown): void =>
+    world.violate('running', `unhandled: ${error instanceof Error ? error.stack : String(error)}`);
+  process.on('unhandledRejection', onRejection);
+  const ban = banNondeterminism();
+  try {
+    await world.run(story(new Cluster(world)));
+  } catch (error) {
+    onRejection(error);
+  } finally {
+    ban.lift();
+    process.off('unhandledRejection', onRejection);
+  }
+  const { violations, counts, hash, now: ranMs } = world;
+  return { violations, counts, hash, ranMs };
+}
+
+async function story(cluster: Cluster): Promise<void> {
+  const { world } = cluster;
+  await setUp(cluster);
+  const faults = new Faults(cluster);
+  const workloads = [
+    new Names(cluster, 'a', 0.5),
+    new Names(cluster, 'b', 3),
+    ...RECORDED.map((name) => new Recorded(cluster, name)),
+    new UserChanges(cluster),
+  ];
+  const working = Promise.all(workloads.map((workload) => workload.run()));
+  await world.sleep(world.plan.workMs);
+  world.isWorking = false;
+  world.note('run', 'the faults end');
+  await Promise.all([faults.repairAll(), working]);
+  await checkAtRest(cluster);
+  for (const workload of workloads) await workload.check();
+}
+
+/** Waits for the cluster to form, and creates what the workloads need. */
+async function setUp(cluster: Cluster): Promise<void> {
+  const insist = async (
+    machine: Machine,
+    what: string,
+    run: (running: Running) => Promise<unknown>,
+  ): Promise<void> => {
+    const complaint = await cluster.insist(machine, { client: 'setup', what, run });
+    if (complaint !== null) throw new Error(complaint);
+  };
+  for (const machine of cluster.machines)
+    await insist(machine, 'list', ({ db }) => db.databases.list());
+  const first = cluster.machines[0] as Machine;
+  await insist(first, 'add root', ({ db }) => db.users.add('*', { perms: ['all'] }));
+  for (const name of RECORDED.slice(1))
+    await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
+}

@@ -1,0 +1,124 @@
+/** Simulated time for code that awaits, and the record of a run. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { sleep } from '../../src/base/system/waiting.ts';
+import { MachineClock, SimulatedClock } from '../clock.ts';
+import { Events } from '../events.ts';
+import { Lifetime } from '../lifetime.ts';
+import { NetworkConditions } from '../network-conditions.ts';
+import { Network } from '../network.ts';
+import { type Draw, fold, hashText, Randomness, STREAM } from '../random.ts';
+import type { Plan } from './plan.ts';
+
+/** The promises that a run checks. docs/TESTING.md describes them. */
+export type Invariant =
+  | 'answers'
+  | 'available'
+  | 'calm'
+  | 'copies'
+  | 'equal'
+  | 'files'
+  | 'names'
+  | 'recorded'
+  | 'running'
+  | 'sink'
+  | 'sleep'
+  | 'stream'
+  | 'users';
+
+/** A broken promise. */
+export interface Violation {
+  readonly invariant: Invariant;
+  readonly atMs: number;
+  readonly message: string;
+}
+
+const UNWATCHED = { onSent: () => {}, onDelivered: () => {}, onLink: () => {} };
+
+/** What the nodes and the clients of one run share. */
+export class World {
+  readonly plan: Plan;
+  readonly events: Events = new Events();
+  readonly randomness: Randomness;
+  readonly network: Network;
+  /** The clock of the clients, which no fault touches. */
+  readonly clock: SimulatedClock;
+  readonly violations: Violation[] = [];
+  readonly counts: Record<string, number> = {};
+  /** A hash of all notes. Two runs of one plan must end with the same. */
+  hash = 0;
+  /** Whether the clients work and faults may begin. */
+  isWorking = true;
+  /** The mean duration of a read on a worker thread. */
+  sqlMs = 1;
+  /** Called when an operation on a database starts or ends. */
+  onOperation: () => void = () => {};
+  readonly #print: ((line: string) => void) | null;
+  #serial = 0;
+
+  constructor(plan: Plan, print: ((line: string) => void) | null) {
+    const { events } = this;
+    this.plan = plan;
+    this.#print = print;
+    this.randomness = new Randomness(plan.seed);
+    const [randomness, conditions] = [this.randomness, new NetworkConditions()];
+    this.network = new Network({ events, randomness, conditions, observer: UNWATCHED });
+    const lifetime = this.newLifetime(0);
+    this.clock = new SimulatedClock({ events, lifetime, machine: new MachineClock(0) });
+  }
+
+  get now(): number {
+    return this.events.now;
+  }
+
+  newLifetime(node: number): Lifetime {
+    return new Lifetime(this.events, node, this.#serial++);
+  }
+
+  /** Returns the random numbers of a client. They depend only on the seed and on its name. */
+  drawFor(name: string): Draw {
+    return this.randomness.stream(STREAM.client, hashText(name));
+  }
+
+  sleep(ms: number): Promise<void> {
+    return sleep(this.clock, ms);
+  }
+
+  /** Calls `look` until it returns null, for at most `ms`. Returns its last complaint, or null. */
+  async eventually(
+    ms: number,
+    look: () => Promise<string | null> | string | null,
+  ): Promise<string | null> {
+    for (const deadline = this.now + ms; ; await this.sleep(250)) {
+      const complaint = await look();
+      if (complaint === null || this.now >= deadline) return complaint;
+    }
+  }
+
+  note(who: string, text: string): void {
+    this.hash = fold(this.hash, hashText(`${this.now} ${who} ${text}`));
+    this.#print?.(`${(this.now / 1000).toFixed(3).padStart(8)} ${who.padEnd(10)} ${text}`);
+  }
+
+  count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1;
+  }
+
+  /** Records a violation, unless `message` is null. The run goes on, to find the others too. */
+  violate(invariant: Invariant, message: string | null): void {
+    if (message === null) return;
+    this.note('VIOLATION', `${invariant}: ${message}`);
+    this.violations.push({ invariant, atMs: this.now, message });
+  }
+
+  /** Runs events until `story` ends. After each event, all promises continue as far as they can. */
+  async run(story: Promise<void>): Promise<void> {
+    const end = { isReached: false };
+    const ended = story.finally(() => (end.isReached = true));
+    ended.catch(() => {});
+    for (await nextTurn(); !end.isReached; await nextTurn())
+      if (!this.events.step()) throw new Error('The run waits, but no event is left');
+    await ended;
+  }
+}
