@@ -80,7 +80,7 @@ for (const lib of ['es2024', 'es2024,dom']) {
       join(ROOT, 'node_modules/@types'),
       'types.ts',
     ]);
-    assert.match(loaded, /quorlite\/dist\/library\/open\.d\.ts/);
+    assert.match(loaded, /quorlite\/dist\/node\/open\.d\.ts/);
     assert.deepEqual(loaded.match(INTERNAL), null);
     assert.doesNotMatch(loaded, /application\/node_modules\/(?!quorlite\/)|@types\/ws/);
   });
