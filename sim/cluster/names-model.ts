@@ -53,7 +53,8 @@ export function checkNames(calls: readonly Call[]): string | null {
     for (const at of ready) {
       const after = (moves[at] as Move).apply(state);
       if (after === null) continue;
-      const key = `${JSON.stringify(Object.entries(after).sort(byName))}${ready.filter((one) => one !== at).join()} ${left.length}`;
+      const others = ready.filter((one) => one !== at);
+      const key = JSON.stringify([Object.entries(after).sort(byName), others, left.length]);
       if (visited.has(key)) continue;
       if (visited.add(key).size > STATES_MAX) return 'undecided';
       stack.push({ state: after, left: left.filter((one) => one !== at) });
@@ -61,7 +62,8 @@ export function checkNames(calls: readonly Call[]): string | null {
   }
   const { step, endedMs } = furthest?.call ?? {};
   const when = `ending at ${((endedMs ?? 0) / 1000).toFixed(3)} s`;
-  return `no order explains ${JSON.stringify(step)}, ${when}; the names may be ${JSON.stringify(furthest?.state)}`;
+  const names = JSON.stringify(furthest?.state);
+  return `no order explains ${JSON.stringify(step)}, ${when}; the names may be ${names}`;
 }
 
 function byName([a]: readonly [string, string], [b]: readonly [string, string]): number {
