@@ -93,3 +93,10 @@ groups:
         annotations:
           summary: 'The replication chain of database {{ $labels.database }} is missing {{ $value }} of its members'
           runbook: docs/runbook/QuorliteChainMemberMissing.md
+      - alert: QuorliteCopyMissing
+        expr: quorlite_database_copy_missing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} lacks a current copy of database {{ $labels.database }}'
+          runbook: docs/runbook/QuorliteCopyMissing.md

@@ -138,7 +138,7 @@ export class HttpServer {
       ...databaseRoutes(databases, answers),
       ...loadRoutes(databases, answers),
       ...userRoutes(options.directory, answers),
-      ...healthRoutes(answers, users),
+      ...healthRoutes(answers, users, databases),
       ...hranaRoutes({ answers, inFlight, version }),
       ...monitoringRoutes(answers, this.#monitoring),
       ...profileRoutes(answers),

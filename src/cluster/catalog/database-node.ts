@@ -3,6 +3,7 @@ import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { Changes } from '../../database/changes/changes.ts';
 import { Closing } from '../../database/requests/closing.ts';
@@ -353,6 +354,16 @@ export class DatabaseNode {
     return replicatedPart(config, {
       has: (id) => progress.every((one) => one.id !== id || one.match >= last),
       isConnected: (id) => peers.has(id),
+    });
+  }
+
+  /** Compares logs with the other nodes, and waits for the repair of the groups that `counts`. */
+  lacking(counts: (group: GroupId) => boolean, deadline: number): Promise<number> {
+    const [{ repairs }, { clock }] = [this.#node.host.groups, this.#node];
+    const count = (): number => repairs.lagging(0).filter(counts).length;
+    return new Promise((resolve) => {
+      const end = (): void => resolve(count());
+      repairs.survey(() => waitUntil({ clock, everyMs: 20, deadline }, () => count() === 0, end));
     });
   }
 

@@ -155,6 +155,14 @@ export class NodeDatabases implements DatabaseRegistry {
     return this.known();
   }
 
+  async lacking(timeoutMs: number): Promise<number> {
+    const deadline = this.#clock.now() + timeoutMs;
+    await this.#catchUp(timeoutMs);
+    const isNamed = (id: GroupId): boolean =>
+      (this.#followed.get(id)?.record.name ?? null) !== null;
+    return this.#entered.node.lacking(isNamed, deadline);
+  }
+
   report(): NodeReport | null {
     const names = this.#followed.all.map(({ record }) => [record.id, record.name ?? ''] as const);
     const rank = ([id, name]: readonly [GroupId, string]): number => (name === MAIN ? 0 : id);

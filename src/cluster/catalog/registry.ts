@@ -39,6 +39,8 @@ export interface DatabaseRegistry {
   known(): readonly DatabaseInfo[];
   /** Catches up with the cluster, then lists all databases, sorted by name. */
   list(timeoutMs: number): Promise<readonly DatabaseInfo[]>;
+  /** Waits until this node has what the others have. Returns how many databases it still lacks. */
+  lacking(timeoutMs: number): Promise<number>;
   /** Creates an empty database. @throws {QuorliteError} `name-taken`, `invalid-request` */
   create(name: string, timeoutMs: number, settings?: unknown): Promise<DatabaseInfo>;
   /** Changes a database's settings. @throws {QuorliteError} if the new settings are invalid */

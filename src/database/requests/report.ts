@@ -10,6 +10,9 @@ import type { ThreadSlots } from '../state/thread-slots.ts';
 /** Maximum number of databases listed in a metrics report. This keeps the report small. */
 export const REPORTED_MAX = 100;
 
+/** A copy that has lacked entries for less than this counts as current: they are on their way. */
+const LAG_MS = 2000;
+
 /** The metrics of a node. Counters are reset when the process restarts. */
 export interface NodeReport {
   readonly measures: Measures;
@@ -40,6 +43,8 @@ export interface NodeReport {
    * by that number, highest first, and limited to `REPORTED_MAX` databases.
    */
   readonly chains: readonly { readonly name: string; readonly missing: number }[];
+  /** The databases of which this node has no current copy, at most `REPORTED_MAX`. */
+  readonly lacking: readonly string[];
 }
 
 /** The metrics of one database that is in memory. */
@@ -101,7 +106,10 @@ export function reportOf({ node, machines, slots, names }: ReportParts): NodeRep
     const missing = host.chains.missing(group, host.config.members, reachable);
     return missing === null ? [] : [{ name, missing }];
   });
+  const lagging = new Set(host.groups.repairs.lagging(LAG_MS));
+  const lacking = names.flatMap(([group, name]) => (lagging.has(group) ? [name] : []));
   return {
+    lacking: lacking.slice(0, REPORTED_MAX),
     chains: chains.sort((a, b) => b.missing - a.missing).slice(0, REPORTED_MAX),
     measures: host.measures,
     syncs: storage.journal.syncs,

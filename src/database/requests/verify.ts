@@ -12,6 +12,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { errorOf } from './outcome-errors.ts';
 import type { NodeChecksum } from './request.ts';
 import type { Respond, Rpc } from './rpc.ts';
+import { tryAgain } from './try-again.ts';
 
 /** How long to wait for a disconnected node to reconnect. */
 const RECONNECT_MS = 2000;
@@ -98,8 +99,7 @@ export class Verification {
     this.#options.replica.read(deadline, (outcome) => {
       if (outcome.kind === 'ready') settle.resolve(outcome.index);
       else if (outcome.kind === 'outside') this.#hold(deadline, settle);
-      else
-        settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare replicas'));
+      else settle.reject(noLeader());
     });
   }
 
@@ -121,7 +121,10 @@ export class Verification {
       };
       replica.propose({ run, deadline, done });
     } else if (leader === null) {
-      settle.reject(new QuorliteError('no-leader', 'leader not found: cannot compare replicas'));
+      // The request may just have woken the database, so an election is under way.
+      if (clock.now() < deadline && !replica.isClosed)
+        tryAgain(this.#options, () => this.#hold(deadline, settle));
+      else settle.reject(noLeader());
     } else {
       const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
       const body = new ByteWriter(4).u32(timeoutMs).copy();
@@ -265,3 +268,7 @@ interface RetriedHashRequest extends HashRequest {
 }
 
 type HashResult = Pick<NodeChecksum, 'hash' | 'error'>;
+
+function noLeader(): QuorliteError {
+  return new QuorliteError('no-leader', 'leader not found: cannot compare replicas');
+}

@@ -222,6 +222,7 @@ export class NodeHost implements TransportEvents {
     if (this.#stopped) return;
     this.#host.onConnected(peer);
     this.#contacts.onConnected(peer);
+    this.groups.repairs.surveySoon();
     this.#awake.get(CLUSTER_GROUP)?.membership.onHello(peer);
   }
 

@@ -89,12 +89,12 @@ export class Execution {
    * work, and disk space may become free again when the work ends.
    */
   get lacksSpace(): boolean {
-    return this.refuses && !this.#isBusy;
+    return this.refuses && !this.isBusy;
   }
 
   /** Whether no command is running or queued, and no transaction is open. */
   get isIdle(): boolean {
-    return !this.#isBusy && this.#finished === null && this.#proposals.waiting === 0;
+    return !this.isBusy && this.#finished === null && this.#proposals.waiting === 0;
   }
 
   /** Starts executing commands. Called once the first entry of the leader's term is applied. */
@@ -151,10 +151,11 @@ export class Execution {
     if (reason !== 'overloaded') this.#isFilled = false;
     if (this.#isFilled) return;
     if (reason !== null) this.#refuse(this.#proposals.take(), reason);
-    else if (this.#ready && !this.#isBusy) this.#execute(this.#proposals.take());
+    else if (this.#ready && !this.isBusy) this.#execute(this.#proposals.take());
   }
 
-  get #isBusy(): boolean {
+  /** Whether a long command runs, or a transaction is open. */
+  get isBusy(): boolean {
     return this.#long !== null || this.#open !== null;
   }
 

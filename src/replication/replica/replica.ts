@@ -185,6 +185,11 @@ export class Replica {
     return !isUsed && this.repair.isIdle && this.core.isSettled;
   }
 
+  /** Whether a long command runs, or a transaction is open. A new leader would abort it. */
+  get isBusy(): boolean {
+    return this.#execution.isBusy;
+  }
+
   /** Queues a command. Its callback, `pending.done`, is called exactly once, asynchronously. */
   propose(pending: Pending): void {
     this.#proposals.push(pending);

@@ -22,6 +22,8 @@ export const TOPIC = {
   grpcAddress: 16,
   /** Asks a node to load the latest settings of all databases, and to respond afterwards. */
   reloadSettings: 17,
+  /** Asks a node where the logs of its Raft groups end. */
+  logEnds: 18,
   /** An empty request, used to measure the round-trip time. */
   ping: 13,
   /** Asks the leader to execute a command. */

@@ -17,7 +17,7 @@ test('/readyz fails before users are loaded and while the node is stopping', asy
     measures: new RequestMeasures(),
   });
   const users = { arePending: true };
-  const route = healthRoutes(answers, users)['/readyz*'];
+  const route = healthRoutes(answers, users, { lacking: () => Promise.resolve(0) })['/readyz*'];
   const { parameters } = parseParameters('');
   assert(parameters !== undefined && route?.methods['GET'] !== undefined);
   const ask = async (): Promise<RecordedAnswer> => {

@@ -1,5 +1,6 @@
 import { ignoreNotInChain } from '../../base/pure/chain-policy.ts';
 import { messageOf } from '../../base/pure/errors.ts';
+import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
@@ -9,12 +10,15 @@ import type { Answers } from '../http/response.ts';
 
 const PLAIN = formatToNumber(PLAIN_FORMAT);
 
+type Copies = Pick<DatabaseRegistry, 'lacking'>;
+
 /** Liveness and readiness routes. */
 export function healthRoutes(
   answers: Answers,
   users: Pick<Users, 'arePending'>,
+  databases: Copies,
 ): Readonly<Record<string, Route>> {
-  const readyz = readyzHandler(answers, users);
+  const readyz = readyzHandler(answers, users, databases);
   const healthz: Handler = ({ response }) => {
     answers.text(response, 200, 'ok');
   };
@@ -25,7 +29,11 @@ export function healthRoutes(
 }
 
 /** `GET /readyz`: reports the readiness of each component, in rqlite's format. */
-function readyzHandler(answers: Answers, users: Pick<Users, 'arePending'>): Handler {
+function readyzHandler(
+  answers: Answers,
+  users: Pick<Users, 'arePending'>,
+  databases: Copies,
+): Handler {
   return async ({ response, parameters, database }) => {
     const lines = ['[+]node ok'];
     let ready = true;
@@ -36,13 +44,14 @@ function readyzHandler(answers: Answers, users: Pick<Users, 'arePending'>): Hand
     if (answers.closing) fails('[+]node stopping');
     else if (users.arePending && !parameters.noLeader)
       fails('[+]store not ready: users are not loaded yet');
-    else if (!parameters.noLeader) await checkParts(database, parameters, lines, fails);
+    else if (!parameters.noLeader)
+      await checkParts({ database, databases }, parameters, lines, fails);
     answers.text(response, ready ? 200 : 503, lines.join('\n'));
   };
 }
 
 async function checkParts(
-  database: Database,
+  { database, databases }: { readonly database: Database; readonly databases: Copies },
   parameters: { readonly sync: boolean; readonly timeoutMs: number },
   lines: string[],
   fails: (line: string) => void,
@@ -67,6 +76,8 @@ async function checkParts(
   if (parameters.sync) {
     try {
       await database.caughtUp(parameters.timeoutMs).catch(ignoreNotInChain);
+      const lacking = await databases.lacking(parameters.timeoutMs);
+      if (lacking > 0) throw new Error(`this node lacks a current copy of ${lacking} database(s)`);
     } catch (error) {
       fails(`[+]sync ${messageOf(error)}`);
       return;

@@ -193,6 +193,7 @@ export function databasesOf(main: Database): DatabaseRegistry {
     find: refuse,
     known: () => [{ name: 'main', id: 1, settings: DEFAULT_SETTINGS }],
     list: () => Promise.resolve([{ name: 'main', id: 1, settings: DEFAULT_SETTINGS }]),
+    lacking: () => Promise.resolve(0),
     create: refuse,
     configure: refuse,
     saveSinkPosition: refuse,

@@ -152,6 +152,11 @@ function writeCluster(out: Exposition, node: NodeReport): void {
     'Nodes that should be in the replication chain, but are absent or unreachable from this node.',
     node.chains.map(({ name, missing }) => [{ database: name }, missing]),
   );
+  out.gauge(
+    'quorlite_database_copy_missing',
+    '1 for each database of which another node has log entries that this node still lacks.',
+    node.lacking.map((name) => [{ database: name }, 1]),
+  );
 }
 
 function writeDatabases(out: Exposition, databases: readonly DatabaseReport[]): void {

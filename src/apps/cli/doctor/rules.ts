@@ -80,6 +80,13 @@ export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): read
         `Start a majority of the voters. ${runbook('NoLeader')}`,
       ]),
     ),
+    ...samplesOf(metrics, 'database_copy_missing').map(({ database }) =>
+      judge('copy', `The node lacks a current copy of database ${database}`, [
+        true,
+        'warning',
+        `Stop no other node until it has one. ${runbook('CopyMissing')}`,
+      ]),
+    ),
     ...samplesOf(metrics, 'chain_members_missing').map(({ database, value }) =>
       judge('chain', `The replication chain of database ${database} is missing ${value} node(s)`, [
         value > 0,

@@ -1,6 +1,6 @@
 import { assert, must } from '../../../base/pure/assert.ts';
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Calls } from '../../peer/calls.ts';
@@ -13,19 +13,18 @@ import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { foundedGroup, foundingWrite } from '../membership/founding.ts';
 import type { RestoredGroup } from '../node-ports.ts';
-import { Alignment } from './alignment.ts';
 import type { Group } from './group.ts';
 import {
   durableAfterClose,
   type GroupPlan,
   type HostedGroup,
   isJoining,
-  isOutdated,
   logStartOf,
   settledMembersOf,
 } from './hosted-group.ts';
 import { IdleGroups } from './idle-groups.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
+import { Repairs } from './repairs.ts';
 import { endOf, logOf } from './sleep.ts';
 import { Usage } from './usage.ts';
 import { WitnessMachine } from './witness-machine.ts';
@@ -67,10 +66,7 @@ export interface GroupsPort {
   fatal(error: Error): void;
 }
 
-/** Interval between checks for groups whose members differ from the cluster's. */
-const ALIGN_MS = 100;
-
-/** Timeout of a wake-up ping, with which a non-voter asks voters to load a group into memory. */
+/** Timeout of a ping that asks another node to load a group into memory. */
 const WAKE_MS = 5000;
 
 /** Maximum number of packets queued for a group that is being opened. The rest are dropped. */
@@ -82,18 +78,16 @@ const WAITING_MAX = 256;
  * client or another member needs it.
  *
  * A group goes to sleep only when all members have stored every log entry (`sleep.ts`). Their logs
- * are then equal, so whichever member wakes first can win an election.
+ * are then equal, so whichever member wakes first can win an election. A node also starts with its
+ * groups asleep. `repairs.ts` wakes those in which it has missed something.
  */
 export class Groups {
   /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
+  readonly repairs: Repairs;
   readonly #port: GroupsPort;
   readonly #idle: IdleGroups;
-  readonly #alignment = new Alignment();
   readonly #groups = new Map<GroupId, HostedGroup>();
-  /** The members of the cluster, which every group should also have. Empty if not known yet. */
-  #members: readonly Member[] = [];
-  #alignTimer: Timer | null = null;
   #closed = false;
 
   constructor(port: GroupsPort) {
@@ -102,7 +96,9 @@ export class Groups {
       ...port,
       use: (hosted) => this.#use(hosted),
       sleep: (hosted) => this.#sleep(hosted),
+      callVoters: (hosted) => this.#callVoters(hosted),
     });
+    this.repairs = new Repairs(this.#groups, { ...port, wake: (hosted) => this.#wake(hosted) });
   }
 
   get count(): number {
@@ -126,6 +122,9 @@ export class Groups {
       log,
       open: null,
       durable: null,
+      goal: { index: 0, term: 0 },
+      lagsSince: 0,
+      calledAt: -Infinity,
       waiting: [],
       isWanted: false,
       isUsed: false,
@@ -136,11 +135,7 @@ export class Groups {
     this.#groups.set(group, hosted);
     // If this node may have lost log entries, open the group so that the leader can resend them.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
-    else if (this.#members.length > 0 && isOutdated(hosted, this.#members)) {
-      // Update the group's member list now. An outdated list blocks nodes that join or leave.
-      this.#alignTimer?.cancel();
-      this.#alignTimer = this.#port.clock.after(0, () => this.#align());
-    }
+    this.repairs.onAdded(hosted);
     return hosted.usage;
   }
 
@@ -235,10 +230,8 @@ export class Groups {
 
   /** Records the cluster's members, and starts changing every group to have the same members. */
   follow(members: readonly Member[]): void {
-    this.#members = members;
     for (const { open } of this.#groups.values()) open?.group.membership.follow(members);
-    this.#alignTimer?.cancel();
-    this.#align();
+    this.repairs.follow(members);
   }
 
   /** Whether node `id` is in the committed configuration of any group known to this node. */
@@ -255,16 +248,7 @@ export class Groups {
   close(): void {
     this.#closed = true;
     this.#idle.close();
-    this.#alignTimer?.cancel();
-  }
-
-  /** Opens groups with outdated member lists, a few at a time, so that the lists get updated. */
-  #align(): void {
-    const now = this.#port.clock.now();
-    const chosen = this.#alignment.choose(this.#groups.values(), this.#members, now);
-    if (chosen.length === 0 || this.#closed) return;
-    for (const hosted of chosen) this.#wake(hosted);
-    this.#alignTimer = this.#port.clock.after(ALIGN_MS, () => this.#align());
+    this.repairs.close();
   }
 
   #wake(hosted: HostedGroup): void {
@@ -314,9 +298,12 @@ export class Groups {
     hosted.stage = 'awake';
     const { core } = group.replica;
     if (core.protocol === 'chain') hosted.staysAwake = true;
-    else if (hosted.isWanted) this.#lead(group);
+    else if (hosted.isWanted) core.campaignNow();
     else if (hosted.waiting.every(({ packet }) => packet.kind === 'call')) core.campaignSoon();
-    group.membership.follow(this.#members);
+    group.membership.follow(this.repairs.members);
+    // A node that cannot be elected has to wake the others.
+    const isAlone = hosted.waiting.every(({ packet }) => packet.kind === 'call');
+    if (core.protocol === 'raft' && core.role === 'learner' && isAlone) this.#callVoters(hosted);
     if (isHeld) group.replica.repair.hold();
     if (!isHeld || hosted.isWanted) this.#use(hosted);
     hosted.isWanted = false;
@@ -324,12 +311,15 @@ export class Groups {
     this.#idle.lookSoon();
   }
 
-  /** Starts an election. A non-voter instead pings the voters, so that they open the group. */
-  #lead({ id: group, replica: { raft } }: Group): void {
-    raft.campaignNow();
-    if (raft.role !== 'learner') return;
+  /** Pings the nodes that vote in the cluster, so that they open the group and elect a leader. */
+  #callVoters(hosted: HostedGroup): void {
+    const { calls, clock, incarnation } = this.#port;
+    const { group } = hosted.plan;
+    hosted.calledAt = clock.now();
     const question = { group, topic: TOPIC.ping, body: NO_BYTES, timeoutMs: WAKE_MS };
-    for (const voter of raft.config.voters) this.#port.calls.call(voter, question, () => {});
+    for (const member of this.repairs.members)
+      if (member.role !== 'replica' && member.incarnation !== incarnation)
+        calls.call(member.id, question, () => {});
   }
 
   /** Delivers a group's queued packets. Packets that the group is not ready for are requeued. */

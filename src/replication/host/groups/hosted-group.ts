@@ -1,13 +1,14 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Packet } from '../../peer/transport.ts';
-import { decodeConfig } from '../../raft/config-codec.ts';
-import type { Member } from '../../raft/config.ts';
-import type { Index } from '../../raft/entry.ts';
+import { decodeConfig, EMPTY_CONFIG } from '../../raft/config-codec.ts';
+import type { Config, Member } from '../../raft/config.ts';
+import { isUpToDate } from '../../raft/election.ts';
+import type { Index, Position } from '../../raft/entry.ts';
 import type { RestoredGroup } from '../node-ports.ts';
 import type { Group } from './group.ts';
 import type { LateMachine } from './late-machine.ts';
-import { hasCommands } from './sleep.ts';
+import { endOf, hasCommands } from './sleep.ts';
 import type { Usage } from './usage.ts';
 
 /** The settings with which a group is registered. */
@@ -42,6 +43,12 @@ export interface HostedGroup {
    * this process has not closed it yet, or does not know the index.
    */
   durable: Index | null;
+  /** The furthest log end that another node has reported. */
+  goal: Position;
+  /** The latest time at which this node learnt that its log no longer reaches `goal`. */
+  lagsSince: number;
+  /** When this node last asked the others to load the group, because it knew no leader. */
+  calledAt: number;
   /** Packets that arrived before the group was ready. */
   readonly waiting: { readonly from: NodeId; readonly packet: Packet }[];
   /** Whether a client on this node is waiting for the group to be loaded into memory. */
@@ -60,6 +67,34 @@ export interface HostedGroup {
 export function isBehind({ open, isUsed }: HostedGroup): boolean {
   const replica = open?.group.replica;
   return !isUsed && replica !== undefined && hasCommands(replica, replica.applied);
+}
+
+/** Returns where this node's log of a Raft group ends. Returns null for an open chain. */
+export function logEndOf({ open, log }: HostedGroup): Position | null {
+  const core = open?.group.replica.core;
+  if (core === undefined) return endOf(log);
+  return core.protocol === 'raft' ? { index: core.last, term: core.term(core.last) ?? 0 } : null;
+}
+
+/** Whether another node has reported log entries that this node lacks. */
+export function isLagging(hosted: HostedGroup): boolean {
+  const end = hosted.goal.index === 0 ? null : logEndOf(hosted);
+  return end !== null && !isUpToDate(end, hosted.goal);
+}
+
+/** Whether this node leads a group that may sleep, but that clients keep in use. */
+export function isLedInUse({ open, staysAwake }: HostedGroup): boolean {
+  return !staysAwake && open?.group.replica.isLeader === true;
+}
+
+/** Whether a standby of the group should take the vote of one of the `lost` nodes. */
+export function needsStandby(hosted: HostedGroup, lost: readonly NodeId[]): boolean {
+  if (lost.length === 0) return false;
+  const { members, voters, learners } = configOf(hosted) ?? EMPTY_CONFIG;
+  const hasSpare = members.some(
+    ({ id, role }) => role === 'standby' && learners.includes(id) && !lost.includes(id),
+  );
+  return hasSpare && voters.some((id) => lost.includes(id));
 }
 
 /**
@@ -85,10 +120,15 @@ export function logStartOf({ open }: HostedGroup): Index {
  * open group that uses chain replication. The members of such a group are stored in the cluster's
  * catalog of databases instead.
  */
-function membersOf({ open, log, plan }: HostedGroup): readonly Member[] {
+function membersOf(hosted: HostedGroup): readonly Member[] {
+  return configOf(hosted)?.members ?? hosted.plan.founders;
+}
+
+/** Returns the newest configuration of a Raft group. Null if it is closed and has no log. */
+function configOf({ open, log }: HostedGroup): Config | null {
   const core = open?.group.replica.core;
-  if (core !== undefined) return core.protocol === 'raft' ? core.config.members : [];
-  return log === null ? plan.founders : membersIn(log);
+  if (core !== undefined) return core.protocol === 'raft' ? core.config : EMPTY_CONFIG;
+  return log === null ? null : configIn(log);
 }
 
 /**
@@ -120,9 +160,12 @@ export function isOutdated(hosted: HostedGroup, members: readonly Member[]): boo
 
 /** Returns the members listed in the newest configuration in `log`. */
 export function membersIn(log: RestoredGroup | null): readonly Member[] {
-  const newest = log?.entries.findLast(({ kind }) => kind === 'config');
-  const config = newest === undefined ? log?.mark?.config : decodeConfig(newest.data);
-  return config?.members ?? [];
+  return log === null ? [] : configIn(log).members;
+}
+
+function configIn({ entries, mark }: RestoredGroup): Config {
+  const newest = entries.findLast(({ kind }) => kind === 'config');
+  return (newest === undefined ? mark?.config : decodeConfig(newest.data)) ?? EMPTY_CONFIG;
 }
 
 /**

@@ -20,6 +20,9 @@ const SETTLE_MS = 1000;
  */
 const KEPT_UP_PER_LOOK = 128;
 
+/** For how many groups without a leader one periodic check calls the voters. */
+const CALLED_PER_LOOK = 64;
+
 /** What `IdleGroups` needs from the owner of the groups. */
 export interface IdleGroupsPort {
   readonly clock: Clock;
@@ -32,6 +35,8 @@ export interface IdleGroupsPort {
   use(hosted: HostedGroup): void;
   /** Unloads the group from memory. */
   sleep(hosted: HostedGroup): void;
+  /** Asks the other nodes to load the group into memory. */
+  callVoters(hosted: HostedGroup): void;
 }
 
 /** Finds the groups that no client uses, saves them, and agrees with their members on sleep. */
@@ -65,12 +70,26 @@ export class IdleGroups {
       const groups = [...this.#groups.values()];
       const awake = groups.filter((one) => one.stage === 'awake' && !one.staysAwake);
       if (awake.length > 0) this.lookSoon();
+      this.#callForLeaders(awake);
       const due = [...awake.filter(isBehind), ...awake.filter((one) => this.#mayOffer(one))];
       for (const [at, hosted] of due.slice(0, KEPT_UP_PER_LOOK).entries())
         this.#port.clock.after((at * CHECK_INTERVAL_MS) / KEPT_UP_PER_LOOK, () =>
           this.#keepUp(hosted),
         );
     });
+  }
+
+  /** The voters may have restarted, or missed the first call. Waiting clients come first. */
+  #callForLeaders(awake: readonly HostedGroup[]): void {
+    const rank = ({ usage, calledAt }: HostedGroup): number =>
+      usage.idleMs === 0 ? -1 : Math.max(0, calledAt);
+    // A node that campaigns wakes the others with its requests for votes.
+    const leaderless = awake.filter(({ open }) => {
+      const { leader, role } = open?.group.replica.leadership ?? {};
+      return leader === null && (role === 'learner' || role === 'follower');
+    });
+    for (const hosted of leaderless.sort((a, b) => rank(a) - rank(b)).slice(0, CALLED_PER_LOOK))
+      this.#port.callVoters(hosted);
   }
 
   #keepUp(hosted: HostedGroup): void {

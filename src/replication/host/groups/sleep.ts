@@ -5,7 +5,7 @@ import type { Index, Position } from '../../raft/entry.ts';
 import { isJoint } from '../../raft/quorum.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
-import { hasPendingChanges } from '../membership/duties.ts';
+import { isSettled } from '../membership/duties.ts';
 import type { RestoredGroup } from '../node-ports.ts';
 
 /** How long the leader waits for the other members to save an idle group's data to disk. */
@@ -102,7 +102,7 @@ export function sleepPosition(replica: Replica, hasMachine: boolean): Position |
   const isShort = replica.logBytes <= LOG_BYTES_MAX;
   const isComplete =
     isShort && last === commit && (last === applied || !hasMachine) && last === durable;
-  const isStable = !hasPendingChanges(config) && !isJoint(config);
+  const isStable = isSettled(config) && !isJoint(config);
   if (!isComplete || !isStable || recovering || !replica.isIdle || term === null) return null;
   return { index: last, term };
 }

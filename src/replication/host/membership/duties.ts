@@ -62,6 +62,12 @@ export function hasPendingChanges({ members, voters, learners }: Config): boolea
   });
 }
 
+/** Whether the leader has nothing to change as long as every member is well. */
+export function isSettled(config: Config): boolean {
+  const view = { isCurrent: () => true, isLost: () => false, isFree: () => true };
+  return nextSteps(config, view).length === 0;
+}
+
 /** Whether nodes with this role normally vote. */
 export function hasVote(role: MemberRole): boolean {
   return role === 'voter' || role === 'witness';

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import type { Role } from '../../../base/pure/role.ts';
+import { SECOND, TestCluster, type TestNode } from '../cluster.suite.ts';
+import { CLUSTER_GROUP } from '../node-ports.ts';
+import { SURVEY_MS } from './repairs.ts';
+import { decodeEnds, encodeEnds } from './survey.ts';
+
+function register(cluster: TestCluster, group: GroupId) {
+  const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
+  return cluster.all().map((node) => node.open(group, members, false));
+}
+
+function areAsleep(cluster: TestCluster): boolean {
+  return cluster.all().every(({ replicas }) => !replicas.has(SECOND));
+}
+
+/** Three voters and a node `d` with the given role. They share a sleeping group with one write. */
+function withFourth(role: Role): TestCluster {
+  const cluster = new TestCluster();
+  register(cluster, SECOND);
+  cluster.node('a').host.groups.wake(SECOND);
+  cluster.leaderOf(SECOND).count(SECOND, 'x');
+  const fourth = cluster.start('d', { join: ['a:1'], bootstrapExpect: 0, role });
+  cluster.until(() => fourth.replicas.has(CLUSTER_GROUP));
+  fourth.open(SECOND, [], false);
+  cluster.until(() => fourth.machine(SECOND).counts['x'] === 1);
+  cluster.until(() => areAsleep(cluster));
+  return cluster;
+}
+
+function restart(cluster: TestCluster, id: NodeId): TestNode {
+  const before = cluster.node(id);
+  const after = cluster.start(id, { join: [], bootstrapExpect: 0 }, before.disk);
+  after.machines.set(SECOND, before.machine(SECOND));
+  after.open(SECOND, [], false);
+  return after;
+}
+
+test('a node that missed writes gets them after a restart of all nodes, without a request', () => {
+  const cluster = new TestCluster();
+  register(cluster, SECOND);
+  cluster.node('a').host.groups.wake(SECOND);
+  cluster.leaderOf(SECOND).count(SECOND, 'x');
+  cluster.node('c').stop();
+  cluster.leaderOf(SECOND).count(SECOND, 'x');
+  for (const id of ['a', 'b']) cluster.node(id).stop();
+  const [, , behind] = ['a', 'b', 'c'].map((id) => restart(cluster, id));
+  cluster.until(() => behind?.host.groups.repairs.lagging(0).includes(SECOND) === true);
+  cluster.until(() => behind?.machine(SECOND).counts['x'] === 2);
+  assert.deepEqual(behind?.host.groups.repairs.lagging(0), []);
+  cluster.until(() => areAsleep(cluster));
+});
+
+test('a replica that was cut off when it woke a group wakes the voters later', () => {
+  const cluster = withFourth('replica');
+  cluster.network.partition(['a', 'b', 'c'], ['d']);
+  cluster.node('d').host.groups.wake(SECOND);
+  cluster.clock.advance(8000);
+  cluster.network.heal();
+  cluster.until(() => cluster.node('d').replica(SECOND).leadership.leader !== null);
+  cluster.until(() => areAsleep(cluster));
+});
+
+test('a group with a standby sleeps, and wakes to give it the vote of a lost voter', () => {
+  const cluster = withFourth('standby');
+  cluster.clock.advance(6 * SURVEY_MS);
+  assert(areAsleep(cluster));
+  cluster.node('c').stop();
+  cluster.clock.advance(4 * SURVEY_MS);
+  const { voters } = cluster.leaderOf(SECOND).replica(SECOND).raft.config;
+  assert.deepEqual(voters.toSorted(), ['a', 'b', 'd']);
+});
+
+test('the leaders of groups in use are spread over the voters, and then stay', () => {
+  const cluster = new TestCluster();
+  const groups = [2, 3, 4, 5, 6, 7];
+  for (const group of groups) {
+    register(cluster, group)[0]?.begin();
+    cluster.node('a').host.groups.wake(group);
+  }
+  const leaders = () => groups.map((group) => cluster.leaderOf(group).host.self.id);
+  assert.deepEqual(leaders(), ['a', 'a', 'a', 'a', 'a', 'a']);
+  cluster.clock.advance(3 * SURVEY_MS);
+  const spread = leaders();
+  assert.deepEqual(spread.toSorted(), ['a', 'a', 'b', 'b', 'c', 'c']);
+  cluster.clock.advance(3 * SURVEY_MS);
+  assert.deepEqual(leaders(), spread);
+});
+
+test('the answer to a survey has fixed bytes', () => {
+  const answer = { led: 2, ends: [[5, { index: 300, term: 7 }] as const] };
+  const bytes = Uint8Array.of(2, 1, 5, 0xac, 2, 7);
+  assert.deepEqual(Uint8Array.from(encodeEnds(answer)), bytes);
+  assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 9)), answer);
+  assert.equal(decodeEnds(bytes.subarray(0, 5)), null);
+});

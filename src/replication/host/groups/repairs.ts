@@ -1,0 +1,164 @@
+import type { Timer } from '../../../base/pure/clock.ts';
+import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
+import type { Member } from '../../raft/config.ts';
+import {
+  type HostedGroup,
+  isLagging,
+  isLedInUse,
+  isOutdated,
+  needsStandby,
+} from './hosted-group.ts';
+import { Survey, type Surveyed, type SurveyPort } from './survey.ts';
+
+/** The time between two surveys. */
+export const SURVEY_MS = 10_000;
+
+/** The delay of a survey after a new connection, member or group. Later ones share it. */
+const SOON_MS = 1000;
+
+/** Interval between checks for groups to wake, while any is being repaired. */
+const REPAIR_MS = 100;
+
+/** This many groups are repaired at a time, or change their leader after one survey. */
+const AT_ONCE = 16;
+
+/** After this long, a repair no longer counts, so that a group without a majority blocks none. */
+const STUCK_MS = 10_000;
+
+/** What `Repairs` needs from the owner of the groups. */
+export interface RepairsPort extends SurveyPort {
+  /** The unique id of this node's data directory. */
+  readonly incarnation: Incarnation;
+  /** Loads the group into memory, unless it is there. */
+  wake(hosted: HostedGroup): void;
+}
+
+/**
+ * Looks after the groups without a client's request. A group repairs itself once it is awake, so
+ * this class only wakes those that need it, a few at a time. It also spreads the leaders.
+ */
+export class Repairs {
+  /** The members of the cluster, which every group should also have. Empty if not known yet. */
+  members: readonly Member[] = [];
+  readonly #groups: ReadonlyMap<GroupId, HostedGroup>;
+  readonly #port: RepairsPort;
+  readonly #survey: Survey;
+  /** The groups that are being repaired, each with the time at which it was first chosen. */
+  #started = new Map<HostedGroup, number>();
+  /** For each node that did not answer the latest survey, since when it has answered none. */
+  #silent: ReadonlyMap<NodeId, number> = new Map();
+  #surveyTimer: Timer | null = null;
+  #surveyAt = Infinity;
+  #repairTimer: Timer | null = null;
+  #closed = false;
+
+  constructor(groups: ReadonlyMap<GroupId, HostedGroup>, port: RepairsPort) {
+    this.#groups = groups;
+    this.#port = port;
+    this.#survey = new Survey(groups, port);
+  }
+
+  /** Records the cluster's members, and wakes the groups that have others. */
+  follow(members: readonly Member[]): void {
+    this.members = members;
+    this.#repair();
+    this.surveySoon();
+  }
+
+  /** Looks at a group that was just registered. */
+  onAdded(hosted: HostedGroup): void {
+    // An outdated member list blocks nodes that join or leave, so do not wait for the survey.
+    if (this.members.length > 0 && isOutdated(hosted, this.members)) this.#repairIn(0);
+    this.surveySoon();
+  }
+
+  /** Makes the next survey happen soon. */
+  surveySoon(): void {
+    this.#surveyIn(SOON_MS);
+  }
+
+  /** Compares the logs with those of the other nodes now. Then starts repairs, and calls `done`. */
+  survey(done: (surveyed: Surveyed) => void): void {
+    const { clock, incarnation } = this.#port;
+    const others = this.members.filter((member) => member.incarnation !== incarnation);
+    // A node that is leaving is no longer sent what it lacks.
+    const peers = others.length < this.members.length ? others.map(({ id }) => id) : [];
+    this.#survey.run(peers, (surveyed) => {
+      const since = (id: NodeId): number => this.#silent.get(id) ?? clock.now();
+      this.#silent = new Map([...surveyed.silent].map((id) => [id, since(id)]));
+      this.#repair();
+      done(surveyed);
+    });
+  }
+
+  /** Returns the groups in which another node has had more entries for at least `forMs`. */
+  lagging(forMs: number): GroupId[] {
+    const latest = this.#port.clock.now() - forMs;
+    return [...this.#groups.values()]
+      .filter((hosted) => hosted.lagsSince <= latest && isLagging(hosted))
+      .map(({ plan }) => plan.group);
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#surveyTimer?.cancel();
+    this.#repairTimer?.cancel();
+  }
+
+  #surveyIn(delayMs: number): void {
+    const { clock } = this.#port;
+    if (this.#closed || this.#surveyAt <= clock.now() + delayMs) return;
+    this.#surveyAt = clock.now() + delayMs;
+    this.#surveyTimer?.cancel();
+    this.#surveyTimer = clock.after(delayMs, () => {
+      this.#surveyAt = Infinity;
+      this.survey(({ led }) => {
+        // Only a survey of the regular interval sees the effect of the previous transfers.
+        if (delayMs === SURVEY_MS) this.#spread(led);
+        this.#surveyIn(SURVEY_MS);
+      });
+    });
+  }
+
+  #repairIn(delayMs: number): void {
+    this.#repairTimer?.cancel();
+    this.#repairTimer = this.#port.clock.after(delayMs, () => this.#repair());
+  }
+
+  #repair(): void {
+    if (this.#closed || this.members.length === 0) return;
+    const now = this.#port.clock.now();
+    const lost = [...this.#silent].flatMap(([id, since]) => (now - since >= SURVEY_MS ? [id] : []));
+    const before = this.#started;
+    this.#started = new Map();
+    let active = 0;
+    for (const hosted of this.#groups.values()) {
+      const isDue =
+        isLagging(hosted) || isOutdated(hosted, this.members) || needsStandby(hosted, lost);
+      if (!isDue) continue;
+      const since = before.get(hosted) ?? now;
+      this.#started.set(hosted, since);
+      if (now - since < STUCK_MS && ++active === AT_ONCE) break;
+    }
+    for (const hosted of this.#started.keys()) this.#port.wake(hosted);
+    if (this.#started.size > 0) this.#repairIn(REPAIR_MS);
+  }
+
+  /** Hands groups to voters that lead at least two fewer than this node. Only leaders run SQL. */
+  #spread(led: Surveyed['led']): void {
+    const own = [...this.#groups.values()].filter(isLedInUse);
+    const loads = this.members.flatMap(({ id, role }) => {
+      const count = led.get(id);
+      return role === 'voter' && count !== undefined ? [{ id, count }] : [];
+    });
+    let count = own.length;
+    for (const { open } of own) {
+      const [least] = loads.sort((a, b) => a.count - b.count);
+      if (least === undefined || count - least.count < 2 || own.length - count === AT_ONCE) return;
+      const replica = open?.group.replica;
+      if (replica?.isBusy !== false || !replica.transferLeadership(least.id).ok) continue;
+      count--;
+      least.count++;
+    }
+  }
+}
