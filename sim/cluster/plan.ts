@@ -74,13 +74,11 @@ export function drawPlan(seed: number): Plan {
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
-  const kinds = isCalm ? (['cut-replica', 'slow-sql'] as const) : [...some, 'blackout' as const];
+  const kinds = [...some, 'blackout' as const];
   const workMs = draw.pick([20_000, 40_000, 80_000]);
   const faultsUntil = (count: number, untilMs: number): Fault[] =>
-    Array.from({ length: count }, () => drawFault(draw, kinds, untilMs)).map((fault) =>
-      isCalm ? { ...fault, forMs: 20_000 } : fault,
-    );
-  return {
+    Array.from({ length: count }, () => drawFault(draw, kinds, untilMs));
+  const plan = {
     seed,
     roles,
     sync: draw.pick(['adaptive', 'inline', 'background'] as const),
@@ -92,6 +90,10 @@ export function drawPlan(seed: number): Plan {
     faults: faultsUntil(draw.between(1, 10), workMs).sort((a, b) => a.atMs - b.atMs),
     ambushes: faultsUntil(draw.below(6), draw.pick([5, 50, 500])),
   };
+  if (!isCalm) return plan;
+  const lasting = { atMs: 0, forMs: workMs, node: draw.below(3), other: 0 };
+  const faults = (['cut-replica', 'slow-sql'] as const).map((kind) => ({ ...lasting, kind }));
+  return { ...plan, faults, ambushes: [] };
 }
 
 function drawFault(draw: Draw, kinds: readonly FaultKind[], untilMs: number): Fault {
