@@ -175,7 +175,7 @@ function makeReading(parts: Parts, rpc: Rpc): ReadService {
     leaderWaitMs: 3 * setup.electionTimeoutMs,
     durations: new Histogram(),
     engine: {
-      closedBy: 0,
+      accepts: () => true,
       keep: () => {
         throw new Error('The simulator does not support read-only transactions');
       },

@@ -37,10 +37,10 @@ export function databasesOf(databases: NodeDatabases): Databases {
     fork: async (name, to) => {
       await databases.fork(name, to);
     },
-    load: async (name, source) => {
-      await databases.load(name, piecesOf(source));
+    load: async (name, source, options) => {
+      await databases.load(name, piecesOf(source), undefined, options?.force);
     },
-    drop: (name) => databases.drop(name, CLUSTER_MS),
+    drop: (name, options) => databases.drop(name, CLUSTER_MS, options?.force),
   };
 }
 

@@ -4,7 +4,7 @@ import type { Random } from '../base/pure/prng.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
 import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
-import type { HistoryPart } from '../database/changes/history-files.ts';
+import type { ChangesPart } from '../database/changes/cursor.ts';
 import type { Database } from '../database/requests/database.ts';
 import { queryInPieces } from '../database/requests/pieces.ts';
 import { NO_BOUNDS, type ReadRequest, type Reply } from '../database/requests/request.ts';
@@ -130,10 +130,10 @@ export class NodePort implements Port {
     }
   }
 
-  async changes({ after, timeoutMs, signal }: ChangesQuestion): Promise<HistoryPart> {
+  async changes({ signal, ...request }: ChangesQuestion): Promise<ChangesPart> {
     const database = await this.#find();
-    if (signal === null) return database.changes({ after, timeoutMs });
-    return withCaller(signal, (caller) => database.changes({ after, timeoutMs, caller }));
+    if (signal === null) return database.changes(request);
+    return withCaller(signal, (caller) => database.changes({ ...request, caller }));
   }
 
   abandon(transaction: string): void {

@@ -3,7 +3,7 @@ import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import { DatabaseNode } from '../cluster/catalog/database-node.ts';
 import { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
-import { CatalogTable } from '../cluster/catalog/records.ts';
+import { CatalogTable } from '../cluster/catalog/table.ts';
 import { Users } from '../cluster/users/users.ts';
 import { beginUpgrade } from './upgrade/index.ts';
 
@@ -37,7 +37,7 @@ export async function openNode(
       };
       if (upgrade === null) void enter();
       else {
-        const parts = { node, enter, main: databases.main, signal: stopping.signal };
+        const parts = { node, enter, databases, signal: stopping.signal };
         void upgrade.finish({ ...parts, catalog: new CatalogTable(catalog, new SystemRandom()) });
       }
     },
@@ -46,8 +46,7 @@ export async function openNode(
       ended.resolve(error);
     },
   });
-  databases.main.whenReady(entered.resolve);
-  databases.main.wait(() => node.status(null));
+  databases.wait(() => node.status(null), entered.resolve);
   if (node.start() && (upgrade?.isAlone ?? true))
     await Promise.race([entered.promise, ended.promise]);
   return {

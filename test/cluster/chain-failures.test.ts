@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 
 import { DatabaseNode } from '../../src/cluster/catalog/database-node.ts';
-import { CatalogTable } from '../../src/cluster/catalog/records.ts';
+import { CatalogTable } from '../../src/cluster/catalog/table.ts';
+import { abort } from '../../src/cluster/catalog/transitions.ts';
 import { open } from '../../src/index.ts';
 import type { WriteCopy } from '../../src/replication/host/groups/found-on-copy.ts';
 import { NodeHost } from '../../src/replication/host/node-host.ts';
@@ -53,24 +54,22 @@ test('a chain head that is unaware it was replaced cannot start a transaction', 
   assert.deepEqual(await rows(head, 'SELECT x FROM t'), [[2]]);
 });
 
-for (const sql of ["UPDATE databases SET maker = ''", 'DELETE FROM databases']) {
-  test(`conversion to a chain fails if it is cancelled during the copy: ${sql}`, async (t) => {
-    const changes = t.mock.method(CatalogTable.prototype, 'change');
-    const found = Reflect.get(DatabaseNode.prototype, 'found');
-    function late(this: DatabaseNode, group: number, write: WriteCopy): Promise<void> {
-      return found.call(this, group, async (path) => {
-        const index = await write(path);
-        const table = changes.mock.calls[0]?.this as CatalogTable;
-        await table.change([[`${sql} WHERE id = ${group}`]], MS);
-        await databases.list(MS);
-        return index;
-      });
-    }
-    t.mock.method(DatabaseNode.prototype, 'found', late);
-    await assert.rejects(convert({}), { code: 'moved' });
-    await execute(databases.main, ['UPDATE t SET x = 1']);
-  });
-}
+test('conversion to a chain fails if it is aborted during the copy', async (t) => {
+  const changes = t.mock.method(CatalogTable.prototype, 'change');
+  const found = Reflect.get(DatabaseNode.prototype, 'found');
+  function late(this: DatabaseNode, group: number, write: WriteCopy): Promise<void> {
+    return found.call(this, group, async (path) => {
+      const index = await write(path);
+      const table = changes.mock.calls[0]?.this as CatalogTable;
+      await table.change(abort(group, true), MS);
+      await databases.list(MS);
+      return index;
+    });
+  }
+  t.mock.method(DatabaseNode.prototype, 'found', late);
+  await assert.rejects(convert({}), { code: 'moved' });
+  await execute(databases.main, ['UPDATE t SET x = 1']);
+});
 
 test('a minimum chain length above the number of nodes is rejected', async () => {
   const create = (chain: object) => databases.create('few', MS, { protocol: 'chain', chain });

@@ -49,7 +49,7 @@ test('changes are recorded when enabled, and can be read on every node', async (
     assert.deepEqual(await entriesAfter(each, 0), [first, last]);
   assert.deepEqual(await entriesAfter(joined.database, first), [last]);
   const changesAfter = (after: number) => joined.database.changes({ after, timeoutMs: 0 });
-  await assert.rejects(changesAfter(first - 2), { code: 'not-kept', message: /any more/ });
+  await assert.rejects(changesAfter(first - 3), { code: 'not-kept', message: /any more/ });
   await assert.rejects(changesAfter(last + 1000), { code: 'not-kept', message: /replaced/ });
   // Writes made while recording is disabled leave a gap in the changes.
   await databases.configure('main', { changes: false }, 20_000);

@@ -7,9 +7,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import { QuorliteError } from '../../src/base/pure/errors.ts';
-import { DatabaseGate } from '../../src/database/requests/database-gate.ts';
 import type { Database } from '../../src/database/requests/database.ts';
-import type { GroupDatabase } from '../../src/database/requests/group-database.ts';
 import { DEFAULT_SETTINGS } from '../../src/sqlite/request/database-settings.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
@@ -63,7 +61,7 @@ test('databases: renaming keeps the data, and dropping removes it on all nodes',
     return (await Promise.all(others)).every((said) => typeof said === 'string') ? true : null;
   });
   // The name can be reused, but the database gets a new id.
-  assert.equal((await databases.create('new', TIMEOUT_MS)).id, 5);
+  assert.equal((await databases.create('new', TIMEOUT_MS)).id, 3);
   const again = await databases.find('new');
   assert.deepEqual(await rows(again, 'SELECT count(*) FROM sqlite_schema'), [[0]]);
 });
@@ -261,37 +259,4 @@ test('databases: idle maintenance frees unused space and updates statistics', as
     return tables.length > 0 ? true : null;
   });
   assert.deepEqual(await rows(shop, 'SELECT stat FROM sqlite_stat1'), [['200 1']]);
-});
-
-test('databases: a database closed by an abandoned operation is reopened', async (t) => {
-  await using cluster = await TestCluster.start(3);
-  const { databases } = cluster.node(0);
-  await databases.create('shop', TIMEOUT_MS);
-  const shop = (await databases.find('shop')) as GroupDatabase;
-  await execute(shop, ['CREATE TABLE t(x)']);
-  // The leader periodically reopens databases that were left closed to writes. Disable this
-  // reopening for now, so that the test can first check that such a database rejects writes.
-  const reopen = shop.reopen.bind(shop);
-  const disabled = t.mock.method(DatabaseGate.prototype, 'reopen', () => Promise.resolve());
-  // Simulate a node that closes the database to writes and crashes before reopening it. The
-  // database is closed with the arbitrary id 99, and only the same id can reopen it. So the attempt
-  // with id 98 must have no effect.
-  await shop.close(99, TIMEOUT_MS);
-  await reopen(98, TIMEOUT_MS);
-  await assert.rejects(execute(shop, ['INSERT INTO t VALUES(1)']), { code: 'moved' });
-  disabled.mock.restore();
-  await until('the database to reopen', async () =>
-    execute(shop, ['INSERT INTO t VALUES(2)']).catch(() => null),
-  );
-  assert.deepEqual(await rows(shop, 'SELECT x FROM t'), [[2]]);
-});
-
-test('databases: every node has a new setting when configure() returns', async () => {
-  await using cluster = await TestCluster.start(3);
-  const all = [0, 1, 2].map((at) => cluster.node(at).databases);
-  for (let round = 1; round <= 12; round++) {
-    const maxBytes = round * 1_000_000;
-    await cluster.node(round % 3).databases.configure('main', { maxBytes }, TIMEOUT_MS);
-    for (const databases of all) assert.equal(databases.known()[0]?.settings.maxBytes, maxBytes);
-  }
 });

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 
-import { Departures } from '../../src/cluster/catalog/departures.ts';
-import { CatalogTable } from '../../src/cluster/catalog/records.ts';
+import { Reconciler } from '../../src/cluster/catalog/reconciler.ts';
+import { CatalogTable } from '../../src/cluster/catalog/table.ts';
 import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
 import { SnapshotTraffic } from '../../src/replication/host/snapshots/snapshot-traffic.ts';
 import { TestCluster, until } from './nodes.ts';
@@ -29,14 +29,13 @@ async function removeFirst(
   cluster: TestCluster,
   resume: () => void,
 ): Promise<void> {
-  const checks = mock.method(Departures.prototype, 'isNoted').mock;
+  const checks = mock.method(Reconciler.prototype, 'knowsGroupsOf').mock;
   let isGone = false;
   const left = cluster.node(0).leaveCluster();
   const gone = left.then(() => cluster.stop(0)).finally(() => (isGone = true));
-  // The leader checks repeatedly whether n1 may leave. A second check means the first said no.
-  await until('the leader to decide', () =>
-    isGone || checks.calls.filter(({ result }) => result === true).length >= 2 ? true : null,
-  );
+  // The leader checks repeatedly whether n1 may leave. By the third check, its departure is
+  // recorded, and an earlier check has said no.
+  await until('the leader to decide', () => (isGone || checks.callCount() >= 3 ? true : null));
   assert(!isGone, 'the node left while a database needed it');
   resume();
   await gone;
@@ -108,6 +107,7 @@ test('M14: a database created late does not need an initial member that left', a
   await using cluster = await TestCluster.start(2);
   const { databases } = cluster.node(0);
   await cluster.node(0).entered;
+  await databases.create('first', 10_000);
   const gone = Promise.withResolvers<void>();
   t.mock.method(
     CatalogTable.prototype,
@@ -278,10 +278,10 @@ test('a leaving node stays until a database that is being copied has started', a
   t.mock.method(
     ReplicatedDatabase.prototype,
     'copy',
-    async function (this: ReplicatedDatabase, path: string) {
+    async function (this: ReplicatedDatabase, path: string, epoch: number) {
       copying.resolve();
       await resumed.promise;
-      return this.copy(path);
+      return this.copy(path, epoch);
     },
     { times: 1 },
   );

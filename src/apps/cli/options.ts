@@ -108,6 +108,7 @@ export interface SetOptions extends ClusterOptions, ProtocolOptions {
 /** Options of `quorlite database drop`. */
 export interface DropOptions extends ClusterOptions {
   readonly yes: boolean;
+  readonly force: boolean;
 }
 
 /** Options of `quorlite recover`. `data` is the absolute path of the data directory. */
@@ -249,6 +250,7 @@ export const setOptions: OptionTable<SetOptions> = {
 /** Option definitions for `database drop`. */
 export const dropOptions: OptionTable<DropOptions> = {
   url,
+  force: option(flag(), { about: 'drop it even if its nodes are lost', default: 'false' }),
   yes: option(flag(), { about: 'do not ask for confirmation', default: 'false' }),
   ...accessOptions,
 };

@@ -89,11 +89,18 @@ export type ErrorCode =
 export class QuorliteError extends Error {
   override readonly name = 'QuorliteError';
   readonly code: ErrorCode;
+  /** With the code `not-kept` from a change stream, why the changes are missing. */
+  declare readonly reason?: MissingChanges;
 
   /** `message` starts with what was attempted: `Cannot append entry 7: disk is full`. */
-  constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
+  constructor(
+    code: ErrorCode,
+    message: string,
+    options?: { cause?: unknown; reason?: MissingChanges | undefined },
+  ) {
     super(message, options);
     this.code = code;
+    if (options?.reason !== undefined) this.reason = options.reason;
   }
 
   /** Wraps a caught value in a QuorliteError with `code`. A QuorliteError is returned as is. */
@@ -102,6 +109,15 @@ export class QuorliteError extends Error {
     return new QuorliteError(code, messageOf(cause), { cause });
   }
 }
+
+/**
+ * Why a change stream cannot go on. The database does not record changes, they are too old, the
+ * content was replaced, or only nodes that do not answer may have them.
+ */
+export type MissingChanges = (typeof MISSING_CHANGES)[number];
+
+/** All values of `MissingChanges`. */
+export const MISSING_CHANGES = ['not-recorded', 'expired', 'replaced', 'unreachable'] as const;
 
 /** Returns an error's code in libSQL style, such as `NO_LEADER`. */
 export function libsqlCodeOf({ code }: QuorliteError): string {

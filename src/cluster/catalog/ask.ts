@@ -1,5 +1,5 @@
 import type { Value } from '../../base/pure/value.ts';
-import type { DatabaseGate } from '../../database/requests/database-gate.ts';
+import type { Database } from '../../database/requests/database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
@@ -11,21 +11,25 @@ const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 export type Change = readonly [sql: string, ...values: Value[]];
 
 /** Runs a query and returns its first value, or its error message. */
-export async function ask(group: DatabaseGate, sql: string, timeoutMs: number): Promise<string> {
+export async function ask(database: Database, sql: string, timeoutMs: number): Promise<string> {
   const work = workOf([[sql]], false);
   const bounds = { ...NO_BOUNDS, timeoutMs, forward: false };
-  const { body } = await group.query({ ...bounds, level: 'linearizable', work });
+  const { body } = await database.query({ ...bounds, level: 'linearizable', work });
   const [result] = readTyped(body, false);
   return String(result?.kind === 'done' ? result.values[0] : result?.message);
 }
 
 /** Executes `sql` and returns its error message, or null on success. */
 export async function run(
-  group: DatabaseGate,
+  database: Database,
   sql: string,
   timeoutMs: number,
 ): Promise<string | null> {
-  const { body } = await group.execute({ work: workOf([[sql]], false), timeoutMs, forward: false });
+  const { body } = await database.execute({
+    work: workOf([[sql]], false),
+    timeoutMs,
+    forward: false,
+  });
   const [result] = readTyped(body, false);
   return result?.kind === 'error' ? result.message : null;
 }

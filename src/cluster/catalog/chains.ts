@@ -6,7 +6,8 @@ import { holdsData, parseZone, place } from '../../replication/chain/placement.t
 import type { ChainRecord } from '../../replication/host/chains/record.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Change } from './ask.ts';
-import type { CatalogTable, Records } from './records.ts';
+import type { Catalog } from './records.ts';
+import type { CatalogTable } from './table.ts';
 
 /** Timeout for storing chain layouts. It is short because a layout quickly becomes outdated. */
 const SAVE_MS = 2000;
@@ -16,21 +17,13 @@ const SAVE = `INSERT INTO chains VALUES (?, ?) ON CONFLICT DO UPDATE SET layout 
               WHERE layout ->> 'revision' = (excluded.layout ->> 'revision') - 1`;
 const PRUNE = 'DELETE FROM chains WHERE id NOT IN (SELECT id FROM databases)';
 
-/**
- * Returns the databases that use chain replication, each with its chain layout as stored in this
- * node's copy of the catalog.
- */
-export async function readChains(
-  table: CatalogTable,
-  { databases }: Records,
-): Promise<ReadonlyMap<GroupId, ChainRecord>> {
-  const chains = databases.filter(({ settings }) => settings.protocol === 'chain');
-  if (chains.length === 0) return new Map();
-  const layouts = await table.readPairs('SELECT id, layout FROM chains');
+/** Returns the databases that use chain replication, each with its layout. */
+export function chainsOf({ databases, layouts }: Catalog): ReadonlyMap<GroupId, ChainRecord> {
+  const chains = [...databases.values()].filter(({ settings }) => settings.protocol === 'chain');
   return new Map(
     chains.map(({ id, settings, maker }) => {
-      const layout = JSON.parse(layouts.get(String(id)) ?? 'null') as Layout | null;
-      return [id, { layout, maker, policy: { ...DEFAULT_POLICY, ...settings.chain } }];
+      const policy = { ...DEFAULT_POLICY, ...settings.chain };
+      return [id, { layout: layouts.get(id) ?? null, maker, policy }];
     }),
   );
 }

@@ -6,8 +6,8 @@ import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { Changes } from '../../database/changes/changes.ts';
-import { Closing } from '../../database/requests/closing.ts';
-import type { DatabaseGate } from '../../database/requests/database-gate.ts';
+import { Headers } from '../../database/requests/headers.ts';
+import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { isSingleSelect, NO_DATA } from '../../database/requests/no-data.ts';
 import { ReadService } from '../../database/requests/read.ts';
 import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
@@ -27,7 +27,7 @@ import type { ChainCatalog } from '../../replication/host/chains/record.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Group } from '../../replication/host/groups/group.ts';
 import type { GroupPlan } from '../../replication/host/groups/hosted-group.ts';
-import { foundersIn } from '../../replication/host/membership/founding.ts';
+import { foundersIn, foundersOfCopy } from '../../replication/host/membership/founding.ts';
 import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
 import { FIRST_GROUP, CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { type OpenedNode, openNode as openHost } from '../../replication/host/open-node.ts';
@@ -64,16 +64,12 @@ export interface DatabaseNodeEvents {
  * catalog layer maps names to these ids.
  */
 export class DatabaseNode {
-  /** Loads the latest settings of all databases. Called when another node has changed them. */
-  reloadSettings: () => Promise<void> = () => Promise.resolve();
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
   readonly #slots: ThreadSlots;
-  readonly #gates = new Map<GroupId, DatabaseGate>();
+  readonly #held = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
-  /** The limits used for a database until its settings are known. */
-  readonly #defaultLimits: DatabaseLimits;
 
   constructor(
     options: NodeOptions,
@@ -81,18 +77,11 @@ export class DatabaseNode {
     { machines, slots }: Pick<ReportParts, 'machines' | 'slots'>,
   ) {
     this.#options = options;
-    this.#defaultLimits = { ...DEFAULT_SETTINGS, changes: options.keepsChanges };
     this.#node = node;
     this.#machines = machines;
     this.#slots = slots;
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
-    });
-    node.calls.handle(CLUSTER_GROUP, TOPIC.reloadSettings, (_from, _body, answer) => {
-      this.reloadSettings().then(
-        () => answer(null, NO_BYTES),
-        () => answer('not-ready: Cannot load the latest database settings', NO_BYTES),
-      );
     });
   }
 
@@ -126,8 +115,11 @@ export class DatabaseNode {
       version: VERSION,
       entryFormat: ENTRY_FORMAT,
       openMachine: async (group, place) => {
-        const defaults = group === CLUSTER_GROUP ? DEFAULT_SETTINGS : opened().#defaultLimits;
-        const limits = (): DatabaseLimits => opened().#limits.get(group) ?? defaults;
+        const records = options.keepsChanges && group !== CLUSTER_GROUP;
+        const limits = (stored: DatabaseLimits | null): DatabaseLimits => {
+          const given = stored ?? opened().#limits.get(group) ?? DEFAULT_SETTINGS;
+          return records && !given.changes ? { ...given, changes: true } : given;
+        };
         const machine = await openDatabase({ ...place, ...common, limits });
         machines.set(group, machine);
         return machine;
@@ -138,11 +130,12 @@ export class DatabaseNode {
         },
         onAwake: (group) => {
           const node = opened();
-          node.#gates.get(group.id)?.enter(node.#assemble(group));
+          node.#held.get(group.id)?.enter(node.#assemble(group));
         },
         onAsleep: (group) => {
           machines.delete(group);
-          opened().#gates.get(group)?.sleep();
+          const held = opened().#held.get(group);
+          if (held !== undefined) held.inside = null;
         },
         onStopped: (error) => {
           events.onStopped(error);
@@ -175,16 +168,6 @@ export class DatabaseNode {
     });
   }
 
-  /** Runs `reloadSettings` on all other nodes. A node that fails or does not respond is ignored. */
-  async reloadSettingsOnOthers(timeoutMs: number): Promise<void> {
-    const { calls, host } = this.#node;
-    const call = { group: CLUSTER_GROUP, topic: TOPIC.reloadSettings, body: NO_BYTES, timeoutMs };
-    const others = this.members.filter(({ id }) => id !== host.self.id);
-    await Promise.all(
-      others.map(({ id }) => new Promise((done) => void calls.call(id, call, done))),
-    );
-  }
-
   /** The nodes of the cluster. */
   get members(): readonly Member[] {
     return this.#node.host.config.members;
@@ -211,16 +194,24 @@ export class DatabaseNode {
     return foundersIn(this.#node.host.config);
   }
 
-  /** The members that are leaving. Empty unless this node is the cluster leader. */
-  get leaving(): readonly Member[] {
-    const { config, isLeader } = this.#node.host;
-    return isLeader ? config.members.filter(({ role }) => role === 'leaving') : [];
+  /** Whether this node leads the catalog. */
+  get isLeader(): boolean {
+    return this.#node.host.isLeader;
+  }
+
+  /** Returns the newest entry format of a member, or null if this process has never met it. */
+  formatOf(incarnation: Incarnation): number | null {
+    return this.#node.host.formatOf(incarnation);
+  }
+
+  /** Makes this node refuse peers that cannot read the header of a database. */
+  refuseOlderNodes(): void {
+    this.#node.host.leastFormat = ENTRY_FORMAT;
   }
 
   /**
-   * A member must leave its replication groups before it is removed from the cluster. This method
-   * delays the removal of member `id` until `knowsGroupsOf(id)` returns true, meaning that the
-   * local node knows which groups the member is in.
+   * A member leaves the cluster after it has left every group. `knowsGroupsOf` tells whether this
+   * node knows all groups that the member may be in.
    */
   keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
     this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
@@ -257,42 +248,38 @@ export class DatabaseNode {
     this.#node.host.setJoinPlan(plan);
   }
 
-  /**
-   * Registers a replication group on this node. Requests reach the group's database through `gate`,
-   * which loads the database on demand.
-   */
-  add({ group, staysAwake, founders }: GroupPlan, gate: DatabaseGate): void {
-    this.#gates.set(group, gate);
+  /** Registers a replication group on this node. The result loads the database on demand. */
+  add({ group, staysAwake, founders }: GroupPlan): HeldDatabase {
     const { host } = this.#node;
-    gate.wait(() => ({
+    const held = new HeldDatabase(() => ({
       ...this.status(null),
       group,
       appliedIndex: host.groups.closedLastIndex(group),
     }));
+    this.#held.set(group, held);
     host.whenConfigured(() => {
       const isFirst = group === FIRST_GROUP;
       const plan = { group, staysAwake, founders: isFirst ? host.founders : founders };
       const usage = host.groups.add(plan);
-      if (staysAwake) return;
-      gate.maySleep({
-        usage,
-        wake: () => {
-          host.groups.wake(group);
-        },
-      });
+      if (!staysAwake) held.maySleep({ usage, wake: () => host.groups.wake(group) });
     });
+    return held;
   }
 
-  /** Sets the limits for future requests on a group. */
+  /** The groups that are registered on this node. */
+  get held(): ReadonlyMap<GroupId, HeldDatabase> {
+    return this.#held;
+  }
+
+  /** Sets the limits that hold for a group as long as its database has no header. */
   limit(group: GroupId, limits: DatabaseLimits): void {
-    const changes = limits.changes || this.#options.keepsChanges;
-    this.#limits.set(group, { ...limits, changes });
+    this.#limits.set(group, limits);
   }
 
   /** Keeps a group in memory even when it is idle. */
-  keepAwake(group: GroupId, gate: DatabaseGate): void {
+  keepAwake(group: GroupId): void {
     this.#node.host.groups.keepAwake(group);
-    gate.stayAwake();
+    this.#held.get(group)?.stayAwake();
   }
 
   /** The unique id of this node's data directory. */
@@ -303,6 +290,11 @@ export class DatabaseNode {
   /** Returns whether the peer with the given incarnation (data directory id) is connected. */
   isConnected(incarnation: Incarnation): boolean {
     return this.#node.transport.connected().some((peer) => peer.incarnation === incarnation);
+  }
+
+  /** @throws {QuorliteError} `unavailable` if `found` would fail because of this node's role */
+  checkMayFound(isChain: boolean): void {
+    foundersOfCopy(this.#node.host.config, this.#node.host.self, isChain);
   }
 
   /** Initializes a new group with existing data. `write` must write that data to a file. */
@@ -343,9 +335,9 @@ export class DatabaseNode {
 
   /**
    * Returns the fraction of voters that have a group's whole log. In Raft only the leader tracks
-   * this, so a follower returns 0.
+   * this, so a follower returns 0. With `needsData`, a witness stands in for no other node.
    */
-  replicated(group: GroupId): number {
+  replicated(group: GroupId, needsData: boolean): number {
     const core = this.#node.host.groups.replica(group)?.core;
     if (core?.protocol === 'chain') return Number(core.report().hasBegun);
     if (core?.role !== 'leader') return 0;
@@ -353,7 +345,7 @@ export class DatabaseNode {
     const peers = new Set(this.#node.transport.connected().map(({ id }) => id));
     return replicatedPart(config, {
       has: (id) => progress.every((one) => one.id !== id || one.match >= last),
-      isConnected: (id) => peers.has(id),
+      isConnected: (id) => needsData || peers.has(id),
     });
   }
 
@@ -404,7 +396,8 @@ export class DatabaseNode {
 
   /** Removes a group from this node, with its data. */
   remove(group: GroupId): void {
-    this.#gates.delete(group);
+    this.#held.get(group)?.remove();
+    this.#held.delete(group);
     this.#limits.delete(group);
     this.#node.host.groups.remove(group);
   }
@@ -469,7 +462,8 @@ export class DatabaseNode {
         rpc,
         clock,
         kept: machine.changes,
-        isClosed: () => machine.closedBy !== 0,
+        isClosed: () => machine.isSealed,
+        isRenamed: (epoch) => !machine.accepts(epoch, true),
         show: this.#options.showChanges,
       }),
       rpc,
@@ -480,10 +474,8 @@ export class DatabaseNode {
       leaderWaitMs,
       trailingBytes,
       backup: (job, settle) => machine.backup(job, settle),
-      copy: (path, done) => {
-        machine.snapshot(path, done);
-      },
-      closing: new Closing({ replica, machine, rpc, clock }),
+      machine,
+      headers: new Headers({ replica, machine, rpc, clock }),
       onlyReads: (statements, rights) =>
         replica.isOutside
           ? statements.every(isSingleSelect)

@@ -1,38 +1,44 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import type { Caller } from '../../base/pure/caller.ts';
-import type { Clock, Timer } from '../../base/pure/clock.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import type { Logger } from '../../base/pure/logger.ts';
-import { hexadecimal, type Random } from '../../base/pure/prng.ts';
-import type { DatabaseGate } from '../../database/requests/database-gate.ts';
+import { hexadecimal } from '../../base/pure/prng.ts';
+import { DatabaseGate, lostName, type Names } from '../../database/requests/database-gate.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
+import type { DatabaseStatus } from '../../database/requests/request.ts';
+import { moved } from '../../database/state/moved.ts';
 import { bytesAllowed } from '../../database/state/size-limit.ts';
-import type { ChainCatalog } from '../../replication/host/chains/record.ts';
-import { checkSettings, type DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
+import {
+  checkSettings,
+  type DatabaseSettings,
+  limitsOf,
+  mergeSettings,
+} from '../../sqlite/request/database-settings.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
-import { checkMinimum, checkNames, readChains, saveLayouts, viewOf } from './chains.ts';
-import { Cleaning } from './cleaning.ts';
+import { Agent, type Named } from './agent.ts';
+import { checkMinimum, checkNames, viewOf } from './chains.ts';
 import type { DatabaseNode } from './database-node.ts';
-import { Departures, STAYING_FOUNDERS } from './departures.ts';
-import { type Followed, FollowedDatabases } from './followed.ts';
-import { dropDatabase, makeDatabase, type MakingParts, type Source } from './making.ts';
-import { checkName, MAIN, unknownDatabase } from './names.ts';
-import { CatalogTable, type Changed, FORKED_SETTINGS, settingsOf } from './records.ts';
+import { checkName, MAIN } from './names.ts';
+import { HEADER_MS, Operations } from './operations.ts';
+import type { Parts } from './parts.ts';
+import { Reconciler } from './reconciler.ts';
+import { type Catalog, type DatabaseRecord, recordOf, settingsOf } from './records.ts';
 import type { DatabaseInfo, DatabaseRegistry, SinkPosition } from './registry.ts';
+import { CatalogTable } from './table.ts';
+import { configure, create, saveSinkPosition } from './transitions.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** Timeout for catching up with the leader, for example to look up an unknown database. */
 const FIND_MS = 5000;
 
-/** Retry delay after a failure to read the catalog at startup, or to save it to disk. */
-const RETRY_MS = 500;
-
-/** Maximum delay between attempts to save the catalog to disk. Each failure doubles the delay. */
-const RETRY_MS_MAX = 30_000;
+/** Interval between checks whether `main` is usable, while `holdUntil` delays it. */
+const HOLD_MS = 5;
 
 /**
  * When an upload replaces a database, the new log starts this far above the old log's last index. A
@@ -41,285 +47,222 @@ const RETRY_MS_MAX = 30_000;
  */
 const INDEX_GAP = 1_000_000_000;
 
-/** Manages the databases listed in the catalog. Each one is backed by a replication group. */
+type Ports = Pick<Parts, 'clock' | 'random' | 'logger'>;
+
+/** The parts of a node that is a member of a cluster. */
+interface Member extends Parts {
+  readonly reconciler: Reconciler;
+  readonly operations: Operations;
+  readonly upkeep: Upkeep;
+}
+
+/** The databases of a cluster, as the clients of one node use and manage them. */
 export class NodeDatabases implements DatabaseRegistry {
   readonly users: CatalogUsers;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
-  readonly #random: Random;
-  readonly #followed: FollowedDatabases;
-  #parts: MakingParts | null = null;
-  /** Whether this node has caught up with the catalog since it started. */
-  #isCurrent = false;
-  /** Whether the users are loaded. Until then, requests cannot be authorized and are rejected. */
-  #knowsUsers = false;
-  /** Whether this node started with a usable catalog. False if it is new or lost the catalog. */
-  #hadCatalog = false;
-  #chains: ChainCatalog['records'] = new Map();
-  #cleaning: Cleaning | null = null;
-  #upkeep: Upkeep | null = null;
-  #persistRetry: Timer | null = null;
-  /** Resolves when the catalog read that is in progress has ended. It never rejects. */
-  #reading: Promise<void> = Promise.resolve();
-  /** The queued catalog read, or null. All callers that arrive before it starts share it. */
-  #next: Promise<void> | null = null;
+  readonly main: Database;
+  readonly #ports: Ports;
+  readonly #names: Names;
+  readonly #gates = new Map<string, Database>();
+  #member: Member | null = null;
+  #refusal = new QuorliteError('not-ready', 'store not ready: this node is still starting');
+  #outside: (() => DatabaseStatus) | null = null;
+  /** Called when `main` has become usable. Null afterwards. */
+  #onUsable: (() => void) | null = () => {};
+  #isUsable: (status: DatabaseStatus) => boolean = () => true;
 
-  constructor({
-    logger,
-    random,
-    clock,
-    users,
-  }: {
-    readonly logger: Logger;
-    readonly random: Random;
-    readonly clock: Clock;
-    readonly users: Users;
-  }) {
-    this.users = new CatalogUsers(users, random, () => this.#entered);
-    this.#clock = clock;
-    this.#followed = new FollowedDatabases(clock);
-    this.#logger = logger;
-    this.#random = random;
+  constructor({ users, ...ports }: Ports & { readonly users: Users }) {
+    this.#ports = ports;
+    this.users = new CatalogUsers(users, ports.random, () => {
+      const { table, agent } = this.#entered;
+      return { table, catchUp: (timeoutMs) => agent.catchUp(timeoutMs) };
+    });
+    this.#names = {
+      clock: ports.clock,
+      target: (name) =>
+        name === MAIN && this.#onUsable !== null ? undefined : this.#member?.agent.named.get(name),
+      lookUp: (name) => this.#lookUp(name),
+      outside: () => {
+        if (this.#outside === null) throw this.#refusal;
+        return this.#outside();
+      },
+    };
+    this.main = this.#gateOf(MAIN);
   }
 
-  get main(): DatabaseGate {
-    return this.#followed.main;
+  /** Marks the node as started. Calls `onUsable` when `main` accepts requests. */
+  wait(status: () => DatabaseStatus, onUsable: () => void): void {
+    const text = 'store not ready: this node is not part of a cluster yet';
+    this.#refusal = new QuorliteError('not-ready', text);
+    this.#outside = status;
+    this.#onUsable = onUsable;
   }
 
-  /** Starts tracking the catalog. Called once the node is a cluster member. */
+  /** Delays the first use of `main` until `isUsable` accepts its status. */
+  holdUntil(isUsable: (status: DatabaseStatus) => boolean): void {
+    this.#isUsable = isUsable;
+  }
+
+  /** Starts following the catalog. Called once the node is a cluster member. */
   enter(node: DatabaseNode, catalog: ReplicatedDatabase): void {
-    const table = new CatalogTable(catalog, this.#random);
-    const catchUp = (timeoutMs: number): Promise<void> => this.#catchUp(timeoutMs);
-    const parts = {
-      clock: this.#clock,
-      node,
-      table,
-      followed: this.#followed,
-      logger: this.#logger,
-      catchUp,
-      making: new Set<number>(),
-      isStopped: () => this.#parts === null,
-    };
-    this.#parts = parts;
-    node.reloadSettings = () => this.#catchUp(FIND_MS, parts);
-    this.#hadCatalog = catalog.status().appliedIndex > 0 || node.hadEmptyCatalog;
-    // `Cleaning` aborts the creation of a database if the creating node has failed. It does not run
-    // on a witness, a node that votes but stores no data.
-    this.#cleaning = node.isWitness ? null : new Cleaning(parts, this.#logger);
-    this.#upkeep = new Upkeep(parts, this.#clock, this.#logger);
-    const departures = new Departures(parts, this.#logger);
-    node.keepMembersUntil((id) => departures.isNoted(id) && !this.#followed.isJoining(node));
-    const follow = (): void => {
-      // After shutdown `whenNewer` fires immediately, so stop here to avoid an endless loop.
-      if (this.#parts === null) return;
-      catalog.whenNewer(follow);
-      departures.look();
-      this.#refresh().catch((error: unknown) => {
-        this.#logger.warn?.('Cannot reload the databases and users', { reason: messageOf(error) });
-      });
-    };
-    follow();
-    const begin = (): void => {
-      if (this.#parts !== parts) return;
-      // Retry until this node's copy of the catalog is up to date. Until then, a node that has just
-      // joined the cluster cannot accept clients.
-      this.#catchUp(FIND_MS, parts).catch(() => this.#clock.after(RETRY_MS, begin));
-    };
-    begin();
+    const table = new CatalogTable(catalog, this.#ports.random);
+    const agent = new Agent(
+      { ...this.#ports, node, table },
+      { onUsers: (documents) => this.users.follow(documents), onMatched: () => this.#onMatched() },
+    );
+    const parts = { ...this.#ports, node, table, agent };
+    const reconciler = new Reconciler(parts);
+    const upkeep = new Upkeep(parts, (name) => this.#gateOf(name));
+    this.#member = { ...parts, reconciler, upkeep, operations: new Operations(parts, reconciler) };
+    node.keepMembersUntil((id) => reconciler.knowsGroupsOf(id));
+    agent.start(catalog);
   }
 
   /** Stops background work and rejects all further requests with `reason`. */
   leave(reason: QuorliteError): void {
-    this.#parts = null;
-    this.#cleaning?.stop();
-    this.#upkeep?.stop();
-    this.#persistRetry?.cancel();
-    this.#followed.leave(reason);
+    this.#refusal = reason;
+    this.#member?.reconciler.stop();
+    this.#member?.upkeep.stop();
+    this.#member?.agent.stop(reason);
   }
 
   async find(name: string): Promise<Database> {
-    const known = this.#followed.named(name);
-    if (known !== undefined) return known.gate;
     if (name === MAIN) return this.main;
-    // Another node may have just created the database.
-    await this.#catchUp(FIND_MS);
-    return this.#get(name).gate;
+    if (this.#names.target(name) === undefined) {
+      // Another node may have just created the database.
+      await this.#entered.agent.catchUp(FIND_MS);
+      this.#entered.operations.get(name);
+    }
+    return this.#gateOf(name);
   }
 
   known(): readonly DatabaseInfo[] {
-    return this.#followed.names.map((name) => this.#describe(name));
+    const named = [...(this.#member?.agent.named ?? [])];
+    return named.map(([name, { record }]) => this.#describe(name, record));
   }
 
   async list(timeoutMs: number): Promise<readonly DatabaseInfo[]> {
-    await this.#catchUp(timeoutMs);
+    await this.#entered.agent.catchUp(timeoutMs);
     return this.known();
   }
 
   async lacking(timeoutMs: number): Promise<number> {
-    const deadline = this.#clock.now() + timeoutMs;
-    await this.#catchUp(timeoutMs);
+    const { agent, node, clock } = this.#entered;
+    const deadline = clock.now() + timeoutMs;
+    await agent.catchUp(timeoutMs);
     const isNamed = (id: GroupId): boolean =>
-      (this.#followed.get(id)?.record.name ?? null) !== null;
-    return this.#entered.node.lacking(isNamed, deadline);
+      (agent.catalog.databases.get(id)?.name ?? null) !== null;
+    return node.lacking(isNamed, deadline);
   }
 
   report(): NodeReport | null {
-    const names = this.#followed.all.map(({ record }) => [record.id, record.name ?? ''] as const);
+    if (this.#member?.agent.isStopped !== false) return null;
+    const names = this.known().map(({ id, name }) => [id, name] as const);
     const rank = ([id, name]: readonly [GroupId, string]): number => (name === MAIN ? 0 : id);
-    return this.#parts?.node.report(names.sort((a, b) => rank(a) - rank(b))) ?? null;
+    return this.#member.node.report(names.sort((a, b) => rank(a) - rank(b)));
   }
 
   async create(name: string, timeoutMs: number, given: unknown = {}): Promise<DatabaseInfo> {
     const settings = checkSettings(given);
-    checkNames(settings.chain ?? {}, this.#entered.node.members, null);
-    checkMinimum(settings.chain ?? {}, this.#entered.node.members);
-    return this.#create(name, { like: null, settings }, timeoutMs);
-  }
-
-  async #create(
-    name: string,
-    {
-      like,
-      settings,
-    }: { readonly like: GroupId | null; readonly settings: Partial<DatabaseSettings> },
-    timeoutMs: number,
-  ): Promise<DatabaseInfo> {
+    const { members } = this.#entered.node;
+    checkNames(settings.chain ?? {}, members, null);
+    checkMinimum(settings.chain ?? {}, members);
     checkName(name);
-    const { node, table } = this.#entered;
-    const sql = `INSERT INTO databases(name, founders, settings)
-                 SELECT ?2, ${STAYING_FOUNDERS}, json_patch(${FORKED_SETTINGS}, ?4)
-                 RETURNING id, settings`;
-    // A chain-replicated database is created with no member nodes. They are assigned later.
-    const founders = JSON.stringify(settings.protocol === 'chain' ? [] : node.founders);
-    const values = [like === null ? null : BigInt(like), name, founders, JSON.stringify(settings)];
-    const changed = await table.change([[sql, ...values]], timeoutMs);
-    return this.#describeChanged(name, changed, timeoutMs);
+    return this.#create(name, null, settings, timeoutMs);
   }
 
   async configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo> {
-    const { protocol, ...others } = checkSettings(change);
-    await this.#catchUp(timeoutMs);
-    const { id, settings: before } = this.#get(name).record;
-    checkNames(
-      others.chain ?? {},
-      this.#entered.node.members,
-      this.#chains.get(id)?.layout ?? null,
-    );
-    if (others.chain !== undefined)
-      checkMinimum({ ...before.chain, ...others.chain }, this.#entered.node.members);
-    // A replication group cannot switch between Raft and chain replication, so copy the database to
-    // a new group.
-    if (protocol !== undefined && protocol !== before.protocol)
-      return this.#move(name, name, JSON.stringify(change));
-    const settings = JSON.stringify(others);
-    // If another database is being prepared to replace this one, update its settings too.
-    const sql = `UPDATE databases SET settings = json_patch(settings, ?1)
-                 WHERE id = ?2 OR replaces = ?2 RETURNING id, settings`;
-    const changed = await this.#entered.table.change([[sql, settings, BigInt(id)]], timeoutMs);
-    if (changed.rowsAffected === 0)
-      throw new QuorliteError('moved', 'the database was replaced during this request: try again');
-    const info = await this.#describeChanged(name, changed, timeoutMs);
-    // The client's next write may run on any node, and must see the new settings.
-    await this.#parts?.node.reloadSettingsOnOthers(Math.min(timeoutMs, FIND_MS));
-    return info;
-  }
-
-  async saveSinkPosition(position: SinkPosition, timeoutMs: number): Promise<boolean> {
-    const { id, name, url, from, to } = position;
-    const sql = `UPDATE databases SET settings = json_set(settings, ?2 || '.position', ?5)
-                 WHERE id = ?1 AND settings ->> (?2 || '.url') = ?3 AND
-                 ifnull(settings ->> (?2 || '.position'), '') IN (SELECT value FROM json_each(?4))`;
-    const values = [BigInt(id), `$.sinks."${name}"`, url, JSON.stringify(from), to];
-    const { rowsAffected } = await this.#entered.table.change([[sql, ...values]], timeoutMs);
-    await this.#catchUp(timeoutMs);
-    return rowsAffected > 0;
-  }
-
-  /**
-   * Returns the description of a database that was just created or reconfigured. If this node
-   * cannot read the updated catalog, the description is built from `values`: the id and the
-   * settings that the SQL statement returned when it changed the catalog.
-   */
-  async #describeChanged(
-    name: string,
-    { values }: Changed,
-    timeoutMs: number,
-  ): Promise<DatabaseInfo> {
-    try {
-      await this.#catchUp(timeoutMs);
-      return this.#describe(name);
-    } catch (error) {
-      this.#logger.warn?.('Cannot read the updated list of databases', {
-        reason: messageOf(error),
-      });
-      const [id, json] = values;
-      const settings = settingsOf(JSON.parse(String(json)) as Partial<DatabaseSettings>);
-      return { name, id: Number(id), settings };
+    const { protocol, ...patch } = checkSettings(change);
+    const { agent, node, table, operations } = this.#entered;
+    for (;;) {
+      await agent.catchUp(timeoutMs);
+      const { record } = operations.get(name);
+      const after = settingsOf(mergeSettings(JSON.parse(record.stored), patch));
+      checkNames(patch.chain ?? {}, node.members, agent.catalog.layouts.get(record.id) ?? null);
+      if (patch.chain !== undefined) checkMinimum(after.chain, node.members);
+      if (protocol !== undefined && protocol !== record.settings.protocol)
+        return this.#convert(name, { ...patch, protocol });
+      const isInHeader = !isDeepStrictEqual(limitsOf(after), record.header.limits);
+      if (isInHeader) await operations.upgrade();
+      const [row] = (await table.change(configure(record, patch, isInHeader), timeoutMs)).rows;
+      if (row === undefined) continue;
+      const changed = recordOf(row, agent.catalog.isUpgraded);
+      await agent.catchUp(timeoutMs).catch(() => {});
+      // An earlier request for the same limits may still wait for its header.
+      const isAsked = Object.keys(patch).some(
+        (key) => key === 'sinks' || key in record.header.limits,
+      );
+      if (isAsked) await this.#whenInForce(changed);
+      return this.#describe(name, changed);
     }
   }
 
-  async rename(name: string, to: string, timeoutMs: number): Promise<void> {
+  async saveSinkPosition(position: SinkPosition, timeoutMs: number): Promise<boolean> {
+    const { table, agent } = this.#entered;
+    const { rowsAffected } = await table.change(saveSinkPosition(position), timeoutMs);
+    await agent.catchUp(timeoutMs);
+    return rowsAffected > 0;
+  }
+
+  async rename(name: string, to: string, _timeoutMs: number): Promise<void> {
     checkName(to);
     keepMain(name, 'rename');
-    this.#needData();
-    await this.#catchUp(timeoutMs);
-    this.#get(name);
-    this.#keepFree(to);
-    // Copy the data to a new replication group and close the old group. Changing the name in the
-    // catalog would not be enough: a node that has not seen the change yet would still accept
-    // writes under the old name.
-    await this.#move(name, to, '{}');
+    const { operations } = this.#withData;
+    await operations.run([name, to], false, async () => {
+      const named = operations.get(name);
+      operations.keepFree(to);
+      const isForced = await operations.mustForce(named, false);
+      return { kind: 'rename', old: named.record, name: to, isForced, copy: null };
+    });
   }
 
-  /** Replaces a database by a copy named `to`, and applies the JSON `patch` to its settings. */
-  async #move(name: string, to: string, patch: string): Promise<DatabaseInfo> {
-    this.#needData();
-    const { group, record } = this.#get(name);
-    const write = await this.#copying(group);
-    const old = { replaces: record.id, like: record.id };
-    return this.#make({ name: to, ...old, patch, write, isForeign: false, isMove: true });
-  }
-
-  async drop(name: string, timeoutMs: number): Promise<void> {
+  async drop(name: string, _timeoutMs: number, force = false): Promise<void> {
     keepMain(name, 'drop');
-    this.#needData();
-    await this.#catchUp(timeoutMs);
-    await dropDatabase(this.#entered, this.#get(name).record.id);
+    const { operations } = this.#withData;
+    await operations.run([name], force, async () => {
+      const named = operations.get(name);
+      const isForced = await operations.mustForce(named, force);
+      return { kind: 'drop', old: named.record, name: null, isForced, copy: null };
+    });
   }
 
   async fork(name: string, to: string): Promise<DatabaseInfo> {
     checkName(to);
-    this.#needData();
-    await this.#catchUp(FIND_MS);
-    const { group, record } = this.#get(name);
-    this.#keepFree(to);
-    const write = await this.#copying(group);
-    if (group.status().databaseBytes === 0) {
-      const settings = { protocol: record.settings.protocol };
-      return this.#create(to, { like: record.id, settings }, FIND_MS);
-    }
-    return this.#make({ name: to, replaces: null, like: record.id, write, isForeign: false });
+    const { operations } = this.#withData;
+    await operations.settle([name, to], FIND_MS);
+    const source = operations.get(name);
+    const { id: like, settings } = source.record;
+    operations.keepFree(to);
+    const { write, isEmpty } = await this.#copying(source);
+    if (isEmpty) return this.#create(to, like, { protocol: settings.protocol }, FIND_MS);
+    this.#entered.node.checkMayFound(settings.protocol === 'chain');
+    const copy = { like, patch: {}, write };
+    const request = { kind: 'fork', old: null, name: to, isForced: false, copy } as const;
+    return this.#describe(to, await operations.run([], false, () => request));
   }
 
   async load(
     name: string,
     pieces: AsyncIterable<Uint8Array>,
     caller?: Caller,
+    force = false,
   ): Promise<DatabaseInfo> {
     checkName(name);
-    this.#needData();
-    const { node } = this.#entered;
-    const upload = `${node.uploadPath}/upload-${hexadecimal(this.#random, 16)}.tmp`;
+    const { node, agent, operations, random } = this.#withData;
+    const upload = `${node.uploadPath}/upload-${hexadecimal(random, 16)}.tmp`;
     try {
-      const maxBytes = this.#followed.named(name)?.record.settings.maxBytes ?? 0;
+      const maxBytes = agent.named.get(name)?.record.settings.maxBytes ?? 0;
       await node.receive(upload, within(pieces, bytesAllowed(maxBytes), node));
-      await this.#catchUp(FIND_MS);
-      const old = this.#followed.named(name) ?? null;
-      const index = old === null ? 1 : (await indexOf(old)) + INDEX_GAP;
-      const write = (path: string): Promise<number> =>
-        node.import(upload, path, { index, settings: 0 });
-      const replaces = old?.record.id ?? null;
-      return await this.#make({ name, replaces, like: replaces, write, isForeign: true, caller });
+      const made = await operations.run([name], force, async () => {
+        const named = agent.named.get(name);
+        const old = named?.record ?? null;
+        const isForced = named !== undefined && (await operations.mustForce(named, force));
+        const state =
+          named === undefined ? { index: 1, settings: 0 } : await after(named, isForced);
+        const write: WriteCopy = (path) => node.import(upload, path, state);
+        const copy = { like: old?.id ?? null, patch: {}, write, caller };
+        return { kind: 'load', old, name, isForced, copy };
+      });
+      return this.#describe(name, made);
     } catch (error) {
       throw QuorliteError.from(error, 'disk');
     } finally {
@@ -327,107 +270,131 @@ export class NodeDatabases implements DatabaseRegistry {
     }
   }
 
-  /** @throws {QuorliteError} `no-data` if this node is a witness (it votes but stores no data) */
-  #needData(): void {
-    if (this.#entered.node.isWitness) throw noData(this.main.leader());
+  async #create(
+    name: string,
+    like: GroupId | null,
+    settings: Partial<DatabaseSettings>,
+    timeoutMs: number,
+  ): Promise<DatabaseInfo> {
+    const { node, table, agent, operations } = this.#entered;
+    mergeSettings({}, settings);
+    for (let isFirst = true; ; isFirst = false) {
+      if (!isFirst || !agent.catalog.isUpgraded) {
+        await operations.settle([name], timeoutMs);
+        operations.keepFree(name);
+        await operations.upgrade();
+      }
+      // A chain gets its members later.
+      const founders = settings.protocol === 'chain' ? [] : node.founders;
+      const [row] = (await table.change(create(name, founders, like, settings), timeoutMs)).rows;
+      if (row === undefined) continue;
+      // The change is committed, so it has succeeded even if this node cannot apply it yet.
+      await agent.catchUp(timeoutMs).catch(() => {});
+      return this.#describe(name, recordOf(row, true));
+    }
   }
 
-  #keepFree(name: string): void {
-    if (this.#followed.named(name) === undefined) return;
-    throw new QuorliteError('name-taken', `the database ${name} already exists`);
+  /** A group cannot switch between Raft and chain replication, so a copy replaces it. */
+  async #convert(name: string, patch: Partial<DatabaseSettings>): Promise<DatabaseInfo> {
+    const { node, operations } = this.#withData;
+    node.checkMayFound(patch.protocol === 'chain');
+    const made = await operations.run([name], false, async () => {
+      const named = operations.get(name);
+      const copy = { like: named.record.id, patch, write: (await this.#copying(named)).write };
+      return { kind: 'convert', old: named.record, name, isForced: false, copy };
+    });
+    return this.#describe(name, made);
   }
 
   /** Checks for free disk space, and returns a function that copies the database to a file. */
-  async #copying(group: DatabaseGate): Promise<Source['write']> {
-    await group.caughtUp(FIND_MS);
-    this.#entered.node.checkFreeSpace(group.status().databaseBytes);
-    return (path) => group.copy(path);
-  }
-
-  async #make(source: Source): Promise<DatabaseInfo> {
-    const id = await makeDatabase(this.#entered, source);
-    // Look the database up by id, because the local catalog may not have its name yet.
-    return this.#describe(source.name, this.#followed.get(id));
-  }
-
-  #describe(name: string, { record }: Followed = this.#get(name)): DatabaseInfo {
-    const { id, settings } = record;
-    const layout = this.#chains.get(id)?.layout ?? null;
-    if (layout === null) return { name, id, settings };
-    return { name, id, settings, chain: viewOf(layout, this.#parts?.node.coordinator ?? null) };
-  }
-
-  get #entered(): MakingParts {
-    if (this.#parts !== null && this.#knowsUsers) return this.#parts;
-    throw notEntered();
-  }
-
-  async #catchUp(timeoutMs: number, { table }: MakingParts = this.#entered): Promise<void> {
-    await table.caughtUp(timeoutMs);
-    this.#isCurrent = true;
-    await this.#refresh();
-  }
-
-  /** Reloads the users and databases from the local catalog. Reloads run one at a time. */
-  #refresh(): Promise<void> {
-    const read = async (): Promise<void> => {
-      if (this.#parts === null) throw notEntered();
-      const { node, table } = this.#parts;
-      const isCurrent = this.#isCurrent;
-      const { index } = table;
-      const users = await table.readPairs('SELECT name, document FROM users');
-      const records = await table.read();
-      const chains = await readChains(table, records);
-      const wasMember = this.#hadCatalog && records.databases.some(({ id }) => node.had(id));
-      this.#knowsUsers ||= isCurrent || wasMember;
-      // Load the users before making any database available, so that no request can escape
-      // authentication.
-      if (this.#knowsUsers && this.users.follow(users)) await this.#persist(table, RETRY_MS);
-      this.#chains = chains;
-      node.followChains({ records: chains, index, save: this.#saving(table) });
-      this.#followed.follow(node, records, isCurrent);
-      this.#cleaning?.look();
-    };
-    this.#next ??= this.#reading.then(() => {
-      this.#next = null;
-      const reading = read();
-      this.#reading = reading.catch(() => {});
-      return reading;
-    });
-    return this.#next;
-  }
-
-  /**
-   * Saves the catalog, which includes the users, to disk. Retries in the background on failure. A
-   * node that restarts while its peers are down relies on the saved catalog. If that catalog were
-   * outdated, a removed user could log in.
-   */
-  async #persist(table: CatalogTable, retryMs: number): Promise<void> {
-    if ((await table.persist()) || this.#parts === null) return;
-    this.#persistRetry?.cancel();
-    this.#persistRetry = this.#clock.after(retryMs, () => {
-      this.#persist(table, Math.min(2 * retryMs, RETRY_MS_MAX)).catch((error: unknown) => {
-        this.#logger.warn?.('Cannot save the users to disk', { reason: messageOf(error) });
+  async #copying({ held, epoch }: Named): Promise<{ write: WriteCopy; isEmpty: boolean }> {
+    const use = <T>(run: (database: ReplicatedDatabase) => Promise<T>): Promise<T> =>
+      held.use(run).catch((error: unknown) => {
+        throw held.isRemoved ? moved() : error;
       });
+    return use(async (database) => {
+      await database.caughtUp(FIND_MS);
+      const { databaseBytes } = database.status();
+      this.#entered.node.checkFreeSpace(databaseBytes);
+      const write: WriteCopy = (path) => use((source) => source.copy(path, epoch));
+      return { write, isEmpty: databaseBytes === 0 && database.pragmas === 0 };
     });
   }
 
-  #saving(table: CatalogTable): ChainCatalog['save'] {
-    return (layouts, done) => {
-      const saved = saveLayouts(table, layouts).then(() => this.#refresh());
-      saved.then(done, (error: unknown) => {
-        const reason = messageOf(error);
-        this.#logger.warn?.('Cannot save the member list of a replication chain', { reason });
-        done();
-      });
-    };
+  /** Waits until the leader of a database has the settings in `record`. */
+  async #whenInForce({ id, header }: DatabaseRecord): Promise<void> {
+    const isInForce = ({ databases, newestId }: Catalog): boolean =>
+      id <= newestId && (databases.get(id)?.applied ?? Infinity) >= header.revision;
+    if (await this.#member?.agent.until(isInForce, HEADER_MS)) return;
+    const text = 'The settings are saved, and take effect when the database has a leader';
+    throw new QuorliteError('unknown-outcome', text);
   }
 
-  #get(name: string): Followed & { readonly gate: DatabaseGate } {
-    const known = this.#followed.named(name);
-    if (known === undefined) throw unknownDatabase(name, this.#followed.names);
-    return known;
+  #describe(name: string, record: DatabaseRecord | null): DatabaseInfo {
+    const { id, settings } = record ?? this.#entered.operations.get(name).record;
+    const layout = this.#member?.agent.catalog.layouts.get(id);
+    if (layout === undefined) return { name, id, settings };
+    return { name, id, settings, chain: viewOf(layout, this.#member?.node.coordinator ?? null) };
   }
+
+  #gateOf(name: string): Database {
+    const gate = this.#gates.get(name) ?? new DatabaseGate(name, this.#names);
+    this.#gates.set(name, gate);
+    return gate;
+  }
+
+  async #lookUp(name: string): Promise<Named> {
+    if (name === MAIN && this.#onUsable !== null) throw this.#refusal;
+    const { agent } = this.#entered;
+    await agent.catchUp(FIND_MS);
+    const named = agent.named.get(name);
+    if (named !== undefined) return named;
+    throw lostName(name);
+  }
+
+  #onMatched(): void {
+    if (this.#member === null) return;
+    const { agent, reconciler, clock } = this.#member;
+    for (const name of this.#gates.keys()) if (!agent.named.has(name)) this.#gates.delete(name);
+    this.#gates.set(MAIN, this.main);
+    reconciler.look();
+    const open = (): void => {
+      const held = agent.named.get(MAIN)?.held;
+      if (this.#onUsable === null || held === undefined || agent.isStopped) return;
+      if (!held.isReady) held.whenReady(open);
+      else if (!this.#isUsable(held.status())) clock.after(HOLD_MS, open);
+      else {
+        const onUsable = this.#onUsable;
+        this.#onUsable = null;
+        onUsable();
+      }
+    };
+    open();
+  }
+
+  get #entered(): Member {
+    const member = this.#member;
+    if (member?.agent.knowsUsers === true && !member.agent.isStopped) return member;
+    throw this.#refusal;
+  }
+
+  /** @throws {QuorliteError} `no-data` if this node is a witness (it votes but stores no data) */
+  get #withData(): Member {
+    if (this.#entered.node.isWitness) throw noData(this.main.leader());
+    return this.#entered;
+  }
+}
+
+/** Returns the log index and the PRAGMA values with which a file replaces a database. */
+function after(
+  { held, record }: Named,
+  isForced: boolean,
+): Promise<{ index: number; settings: number }> {
+  return held.use(async (database) => {
+    if (!isForced) await database.caughtUp(FIND_MS);
+    const last = Math.max(database.status().lastIndex, record.begins);
+    return { index: last + INDEX_GAP, settings: database.pragmas };
+  });
 }
 
 /** Passes chunks through, and throws if they exceed `maxBytes` or would fill the disk. */
@@ -444,15 +411,6 @@ async function* within(
     node.checkFreeSpace(piece.length);
     yield piece;
   }
-}
-
-async function indexOf({ group }: Followed): Promise<number> {
-  await group.caughtUp(FIND_MS);
-  return group.status().appliedIndex;
-}
-
-function notEntered(): QuorliteError {
-  return new QuorliteError('not-ready', 'store not ready: this node is not part of a cluster yet');
 }
 
 function keepMain(name: string, what: string): void {

@@ -1,251 +1,169 @@
-import { QuorliteError } from '../../base/pure/errors.ts';
-import { hexadecimal, type Random } from '../../base/pure/prng.ts';
-import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
-import { NO_BOUNDS } from '../../database/requests/request.ts';
-import type { Member } from '../../replication/raft/config.ts';
-import type { Work } from '../../sqlite/request/command.ts';
-import { type DatabaseSettings, DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
-import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
-import { type Change, workOf } from './ask.ts';
-import { MAIN } from './names.ts';
+/** The content of the catalog. docs/formats.md describes its tables. */
 
-/** Timeout for reading the local copy of the catalog. */
-export const READ_MS = 30_000;
+import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import type { Header } from '../../database/state/header.ts';
+import type { Layout } from '../../replication/chain/layout.ts';
+import type { Member } from '../../replication/raft/config.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import {
+  type DatabaseSettings,
+  DEFAULT_SETTINGS,
+  limitsOf,
+} from '../../sqlite/request/database-settings.ts';
+import { MAIN } from './names.ts';
 
 /** The catalog's record of a database. */
 export interface DatabaseRecord {
   /** The id of the database's replication group. Ids are never reused. */
-  readonly id: number;
-  /** The database name, or null while the database is being created. */
+  readonly id: GroupId;
+  /** The database name, or null until the operation that makes the database has ended. */
   readonly name: string | null;
   /** The initial members of the replication group. Empty if one node creates the group alone. */
   readonly founders: readonly Member[];
-  /**
-   * Identifies the node that is creating the database, by the id of that node's data directory. The
-   * value is null once the database has been created, and '' if the creation was aborted.
-   */
-  readonly maker: string | null;
-  /** The id of an existing database to replace once this one has been created; null if none. */
-  readonly replaces: number | null;
+  /** The node that is still writing the first copy, or null. Release 0.2 wrote '' to abort that. */
+  readonly maker: Incarnation | null;
+  /** The id of the database that this one is made to replace; null if none. */
+  readonly replaces: GroupId | null;
   readonly settings: DatabaseSettings;
+  /** The settings as they are stored: JSON, without the defaults. */
+  readonly stored: string;
   /** When the last automatic `PRAGMA optimize` started, in Unix milliseconds; null if unknown. */
   readonly optimizedMs: number | null;
   /** When the last automatic vacuum started, in Unix milliseconds; null if unknown. */
   readonly vacuumedMs: number | null;
+  /** The header that the database's log should have. */
+  readonly header: Header;
+  /** The revision of the newest header that the log is known to have. */
+  readonly applied: number;
+  /** The epoch that requests carry. It follows the header's when a rename ends. */
+  readonly named: number;
+  /** Tells this database from others that had its name. Loads keep it. 0 stands for any. */
+  readonly generation: number;
+  /** The log index of the copy from which the group started, or 0. */
+  readonly begins: Index;
 }
 
-/** The list of databases in the catalog at one point in time. */
-export interface Records {
-  readonly databases: readonly DatabaseRecord[];
+/** The kinds of operation that take several steps. */
+export type OperationKind = 'fork' | 'load' | 'convert' | 'rename' | 'drop';
+
+/** An operation that has not ended. */
+export interface Operation {
+  /** A random text, which the node that got the request has chosen. */
+  readonly token: string;
+  readonly kind: OperationKind;
+  /** While `staging`, a node makes the new database. Once `decided`, the operation cannot fail. */
+  readonly phase: 'staging' | 'decided';
+  /** The database that loses its name, or null. */
+  readonly old: GroupId | null;
+  /** The database that is made, or null. */
+  readonly made: GroupId | null;
+  /** The name that the resulting database gets; null for a drop. */
+  readonly name: string | null;
+  /** Whether the operation ends without waiting for any header. */
+  readonly isForced: boolean;
+}
+
+/** The whole catalog at one point in time. */
+export interface Catalog {
+  /** Sorted by name. */
+  readonly databases: ReadonlyMap<GroupId, DatabaseRecord>;
   /** The highest database id assigned so far. */
   readonly newestId: number;
+  /** Whether the catalog has operations and headers, which release 0.2 does not know. */
+  readonly isUpgraded: boolean;
+  readonly operations: readonly Operation[];
+  /** The nodes on which no database is created any more. */
+  readonly departures: ReadonlySet<Incarnation>;
+  /** Each user's JSON document, by name. */
+  readonly users: ReadonlyMap<string, string>;
+  readonly layouts: ReadonlyMap<GroupId, Layout>;
 }
 
-/** The result of the last statement of a catalog change. */
-export interface Changed {
-  readonly rowsAffected: number;
-  readonly lastInsertRowid: number;
-  /** The values of the rows that the statement returned, flattened in row order. */
-  readonly values: readonly unknown[];
+/** A row, by column name. */
+export type Row = Readonly<Record<string, unknown>>;
+
+/** The query that reads each table. */
+export const QUERIES = {
+  databases: 'SELECT * FROM databases ORDER BY name',
+  sqlite_sequence: "SELECT seq FROM sqlite_sequence WHERE name = 'databases'",
+  operations: "SELECT * FROM operations WHERE phase IN ('staging', 'decided')",
+  departures: 'SELECT incarnation FROM departures',
+  users: 'SELECT name, document FROM users',
+  chains: 'SELECT id, layout FROM chains',
+} as const;
+
+/** The rows that `QUERIES` returned, for the tables that exist. */
+export type Tables = Partial<Record<keyof typeof QUERIES, readonly Row[]>>;
+
+/** Interprets the rows of the catalog. Without tables, only `main` exists. */
+export function catalogOf(tables: Tables): Catalog {
+  const { databases = [{ id: 1, name: MAIN }], operations, departures = [] } = tables;
+  const isUpgraded = operations !== undefined;
+  const records = databases.map((row) => recordOf(row, isUpgraded));
+  return {
+    databases: new Map(records.map((record) => [record.id, record])),
+    newestId: Number(tables.sqlite_sequence?.[0]?.['seq'] ?? 1),
+    isUpgraded,
+    operations: (operations ?? []).map(operationOf),
+    departures: new Set(departures.map((row) => String(row['incarnation']))),
+    users: new Map(tables.users?.map((row) => [String(row['name']), String(row['document'])])),
+    layouts: new Map(
+      tables.chains?.map((row) => [Number(row['id']), JSON.parse(String(row['layout'])) as Layout]),
+    ),
+  };
 }
 
-/** The catalog record of `main`, which is the only database of a new cluster. */
-export const INITIAL_DATABASE: DatabaseRecord = {
-  id: 1,
-  name: MAIN,
-  founders: [],
-  maker: null,
-  replaces: null,
-  settings: DEFAULT_SETTINGS,
-  optimizedMs: null,
-  vacuumedMs: null,
-};
-
-/** The list of databases to assume while the catalog is still empty: only `main` exists. */
-const MAIN_ONLY: Records = {
-  databases: [INITIAL_DATABASE],
-  newestId: 1,
-};
-
-const SCHEMA = [
-  `CREATE TABLE IF NOT EXISTS databases (
-     id INTEGER PRIMARY KEY AUTOINCREMENT,
-     name TEXT UNIQUE,
-     founders TEXT NOT NULL DEFAULT '[]',
-     maker TEXT,
-     replaces INTEGER,
-     settings TEXT NOT NULL DEFAULT '{}',
-     optimized INTEGER NOT NULL DEFAULT (unixepoch() * 1000),
-     vacuumed INTEGER NOT NULL DEFAULT (unixepoch() * 1000)
-   ) STRICT`,
-  'CREATE TABLE IF NOT EXISTS departures (id INTEGER PRIMARY KEY, incarnation TEXT NOT NULL)',
-  `INSERT INTO databases(id, name) SELECT 1, '${MAIN}' WHERE NOT EXISTS (SELECT 1 FROM databases)`,
-];
-
-const COLUMNS = 9;
-const READ = `SELECT id, name, founders, maker, replaces, settings, optimized, vacuumed,
-                (SELECT seq FROM sqlite_sequence WHERE name = 'databases')
-              FROM databases ORDER BY name`;
-
-type Row = [
-  id: number,
-  name: string | null,
-  founders: string,
-  maker: string | null,
-  replaces: number | null,
-  settings: string,
-  optimizedMs: number,
-  vacuumedMs: number,
-  newestId: number,
-];
-
-/**
- * An SQL expression for the settings of a new database. It copies the settings of the database
- * whose id is the parameter ?1. If there is no such database, it yields '{}' (all defaults).
- */
-export const SETTINGS = `ifnull(
-  (SELECT json_remove(settings, '$.chain.restartEpoch') FROM databases WHERE id = ?1), '{}')`;
-
-/**
- * SQL for the settings of a forked database. The sinks (destinations for changed rows) are not
- * copied, because their receivers expect changes from only one database.
- */
-export const FORKED_SETTINGS: string = `json_remove(${SETTINGS}, '$.sinks')`;
-
-/** The query that lists all databases in the catalog. Parse its result with `recordsIn`. */
-export const READ_RECORDS: Work = workOf([[READ]], true);
-
-/**
- * Reads and changes the list of the cluster's databases. The list is a table in the catalog, which
- * is itself a replicated database.
- */
-export class CatalogTable {
-  readonly #catalog: ReplicatedDatabase;
-  readonly #random: Random;
-
-  constructor(catalog: ReplicatedDatabase, random: Random) {
-    this.#catalog = catalog;
-    this.#random = random;
-  }
-
-  /**
-   * The index of the last catalog log entry applied on this node. A read that starts now sees at
-   * least the changes up to this index.
-   */
-  get index(): number {
-    return this.#catalog.status().appliedIndex;
-  }
-
-  /** Reads the database records from the local copy of the catalog. */
-  async read(): Promise<Records> {
-    const { body } = await this.#catalog.query({
-      ...NO_BOUNDS,
-      level: 'none',
-      work: READ_RECORDS,
-      timeoutMs: READ_MS,
-      forward: false,
-    });
-    return recordsIn(body);
-  }
-
-  /**
-   * Runs a two-column query on the local catalog, and returns a map from the first column to the
-   * second. The map is empty if the queried table does not exist.
-   */
-  async readPairs(sql: string): Promise<ReadonlyMap<string, string>> {
-    const { body } = await this.#catalog.query({
-      ...NO_BOUNDS,
-      level: 'none',
-      work: workOf([[sql]], true),
-      timeoutMs: READ_MS,
-      forward: false,
-    });
-    const [result] = readTyped(body, false);
-    const pairs = new Map<string, string>();
-    if (result?.kind !== 'done') {
-      if (result?.message.includes('no such table') === true) return pairs;
-      throw new QuorliteError(
-        'corrupt',
-        `Cannot read the system catalog: ${result?.message ?? 'no result'}`,
-      );
-    }
-    const { values } = result;
-    for (let at = 0; at < values.length; at += 2)
-      pairs.set(String(values[at]), String(values[at + 1]));
-    return pairs;
-  }
-
-  /**
-   * Saves the local catalog to disk with a checkpoint. After a restart, this node can then read the
-   * catalog even if no other node is reachable. Returns false on failure, for example if the disk
-   * is full or another checkpoint is running.
-   */
-  async persist(): Promise<boolean> {
-    const { changedIndex } = this.#catalog.status();
-    return (await this.#catalog.checkpoint()) >= changedIndex;
-  }
-
-  /** Resolves when this node has applied all catalog changes committed before the call. */
-  caughtUp(timeoutMs: number): Promise<void> {
-    return this.#catalog.caughtUp(timeoutMs);
-  }
-
-  /**
-   * Executes statements in one transaction, at most once even if the request is retried.
-   *
-   * @throws {QuorliteError} `name-taken` if the change would give two databases the same name
-   */
-  async change(changes: readonly Change[], timeoutMs: number): Promise<Changed> {
-    const statements = [...SCHEMA.map((sql): Change => [sql]), ...changes];
-    const { body } = await this.#catalog.execute({
-      work: workOf(statements, true),
-      timeoutMs,
-      forward: true,
-      key: {
-        client: hexadecimal(this.#random, 32),
-        number: 1,
-        received: 0,
-        since: this.index,
-        digest: '',
-      },
-    });
-    const result = readTyped(body, false).at(-1);
-    if (result?.kind !== 'done') throw errorOf(result);
-    return {
-      rowsAffected: result.rowsAffected,
-      lastInsertRowid: Number(result.lastInsertRowid),
-      values: result.values,
-    };
-  }
+/** A row of `databases`. An older catalog lacks the later columns. */
+interface DatabaseRow {
+  readonly id: number;
+  readonly name: string | null;
+  readonly founders?: string;
+  readonly maker?: string | null;
+  readonly replaces?: number | null;
+  readonly settings?: string;
+  readonly optimized?: number;
+  readonly vacuumed?: number;
+  readonly revision?: number;
+  readonly applied?: number;
+  readonly epoch?: number;
+  readonly named?: number;
+  readonly sealed?: number;
+  readonly generation?: number | null;
+  readonly begins?: number;
 }
 
-/** Parses the result of `READ_RECORDS`, the query that lists all databases in the catalog. */
-export function recordsIn(body: Uint8Array): Records {
-  const [result] = readTyped(body, false);
-  if (result?.kind === 'done') return recordsOf(result.values);
-  const reason = result?.message ?? 'no result';
-  if (reason.includes('no such table')) return MAIN_ONLY;
-  throw new QuorliteError('corrupt', `Cannot read the system catalog: ${reason}`);
+/** Interprets a row of the table `databases`. */
+export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
+  const row = given as unknown as DatabaseRow;
+  const { id, name, settings: stored = '{}', revision = 0, epoch = 0 } = row;
+  // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
+  const settings = settingsOf(JSON.parse(stored) as Partial<DatabaseSettings>);
+  return {
+    id,
+    name,
+    founders: JSON.parse(row.founders ?? '[]') as Member[],
+    maker: row.maker ?? null,
+    replaces: row.replaces ?? null,
+    settings,
+    stored,
+    optimizedMs: row.optimized ?? null,
+    vacuumedMs: row.vacuumed ?? null,
+    header: { revision, epoch, isSealed: row.sealed === 1, limits: limitsOf(settings) },
+    applied: row.applied ?? 0,
+    named: row.named ?? 0,
+    // No other database can take the name `main`, and release 0.2 cannot read a generation.
+    generation: name === MAIN || !isUpgraded ? 0 : (row.generation ?? id),
+    begins: row.begins ?? 0,
+  };
 }
 
-function recordsOf(values: readonly unknown[]): Records {
-  const databases: DatabaseRecord[] = [];
-  for (let at = 0; at < values.length; at += COLUMNS) {
-    const row = values.slice(at, at + COLUMNS) as Row;
-    const [id, name, founders, maker, replaces, settings, optimizedMs, vacuumedMs] = row;
-    databases.push({
-      id,
-      name,
-      founders: JSON.parse(founders) as Member[],
-      maker,
-      replaces,
-      // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
-      settings: settingsOf(JSON.parse(settings) as Partial<DatabaseSettings>),
-      optimizedMs,
-      vacuumedMs,
-    });
-  }
-  return { databases, newestId: Number(values[COLUMNS - 1] ?? 1) };
+function operationOf({ token, kind, phase, old, made, name, forced }: Row): Operation {
+  return { token, kind, phase, old, made, name, isForced: forced === 1 } as Operation;
+}
+
+/** Whether the database's log has the header that the catalog asks for. */
+export function isAligned({ applied, header }: DatabaseRecord): boolean {
+  return applied === header.revision;
 }
 
 /**
@@ -256,11 +174,4 @@ export function settingsOf(given: Partial<DatabaseSettings>): DatabaseSettings {
   const settings = { ...DEFAULT_SETTINGS, ...given };
   const changes = settings.changes || Object.keys(settings.sinks).length > 0;
   return { ...settings, changes };
-}
-
-function errorOf(result: TypedResult | undefined): QuorliteError {
-  if (result?.kind === 'error' && result.code === 'SQLITE_CONSTRAINT_UNIQUE')
-    return new QuorliteError('name-taken', 'another database already has this name');
-  const reason = result?.kind === 'error' ? result.message : 'no result';
-  return new QuorliteError('sql', `Cannot change the system catalog: ${reason}`);
 }

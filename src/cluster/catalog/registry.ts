@@ -7,7 +7,7 @@ import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts
 /** The description of a database that is returned to clients. */
 export interface DatabaseInfo {
   readonly name: string;
-  /** The id of the database's replication group. Renaming or replacing the database changes it. */
+  /** The id of the database's replication group. A load or a change of protocol changes it. */
   readonly id: number;
   readonly settings: DatabaseSettings;
   /** The chain's nodes, if the database uses chain replication. */
@@ -47,10 +47,7 @@ export interface DatabaseRegistry {
   configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo>;
   /** Saves a sink's position. Returns false if the sink or its database has changed or is gone. */
   saveSinkPosition(position: SinkPosition, timeoutMs: number): Promise<boolean>;
-  /**
-   * Renames a database by copying it and dropping the original. During the rename, requests to the
-   * database wait or are rejected.
-   */
+  /** Renames a database. It keeps its change history, its sinks and its stored replies. */
   rename(name: string, to: string, timeoutMs: number): Promise<void>;
   /** Creates the database `to` as an independent copy of `name`. */
   fork(name: string, to: string): Promise<DatabaseInfo>;
@@ -59,9 +56,14 @@ export interface DatabaseRegistry {
    * the whole file is received and checked.
    * @throws {QuorliteError} `invalid-request` if the file is invalid or damaged; `disk-full`
    */
-  load(name: string, pieces: AsyncIterable<Uint8Array>, caller?: Caller): Promise<DatabaseInfo>;
+  load(
+    name: string,
+    pieces: AsyncIterable<Uint8Array>,
+    caller?: Caller,
+    isForced?: boolean,
+  ): Promise<DatabaseInfo>;
   /** Returns this node's metrics, or null if it is not in a cluster. */
   report(): NodeReport | null;
-  /** Deletes a database and all its data. */
-  drop(name: string, timeoutMs: number): Promise<void>;
+  /** Deletes a database and all its data. With `isForced`, that needs no leader of the database. */
+  drop(name: string, timeoutMs: number, isForced?: boolean): Promise<void>;
 }

@@ -8,7 +8,7 @@ import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { ThreadSlots } from '../../database/state/thread-slots.ts';
 import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
-import { READ_MS, READ_RECORDS, recordsIn } from './records.ts';
+import { CatalogReader, READ_MS } from './table.ts';
 
 export type { KeptDatabase, Survivor } from '../../replication/host/survivor.ts';
 
@@ -33,9 +33,12 @@ export function openSurvivor(directory: string, logger: Logger): Promise<Survivo
 }
 
 async function readNames(catalog: DatabaseMachine): Promise<ReadonlyMap<GroupId, string | null>> {
-  const body = await new Promise<Uint8Array>((resolve, reject: (error: QuorliteError) => void) => {
-    const query = { work: READ_RECORDS, statementTimeoutMs: 0, timeoutMs: READ_MS };
-    catalog.query(query, { resolve, reject });
-  });
-  return new Map(recordsIn(body).databases.map(({ id, name }) => [id, name]));
+  const reader = new CatalogReader(
+    (work) =>
+      new Promise((resolve, reject: (error: QuorliteError) => void) => {
+        catalog.query({ work, statementTimeoutMs: 0, timeoutMs: READ_MS }, { resolve, reject });
+      }),
+  );
+  const { databases } = await reader.read();
+  return new Map([...databases.values()].map(({ id, name }) => [id, name]));
 }

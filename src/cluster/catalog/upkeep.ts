@@ -1,12 +1,17 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import type { Database } from '../../database/requests/database.ts';
+import type { Headers } from '../../database/requests/headers.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { ask, run } from './ask.ts';
-import type { Followed } from './followed.ts';
-import type { MakingParts } from './making.ts';
+import { type Parts, STEP_MS } from './parts.ts';
+import { align } from './reconciler.ts';
+import { type DatabaseRecord, isAligned } from './records.ts';
 
 /**
  * Interval between checks for due maintenance. A database is maintained only if it had no write
@@ -16,8 +21,6 @@ const CHECK_INTERVAL_MS = 3000;
 
 /** A maintenance task that has never run on a database is due this long after the node starts. */
 const FIRST_MS = 3_600_000;
-
-const STEP_MS = 10_000;
 
 /** Timeout of one maintenance statement, which blocks other writes. */
 const WORK_MS = 60_000;
@@ -56,7 +59,8 @@ type Column = 'optimized' | 'vacuumed';
  * skipped while it is receiving writes, or while it is sleeping (closed because it is unused).
  */
 export class Upkeep {
-  readonly #parts: MakingParts;
+  readonly #parts: Parts;
+  readonly #gateOf: (name: string) => Database;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #startedMs: number;
@@ -68,8 +72,10 @@ export class Upkeep {
   /** The timer for the next check, or null once this node has stopped. */
   #timer: Timer | null;
 
-  constructor(parts: MakingParts, clock: Clock, logger: Logger) {
+  constructor(parts: Parts, gateOf: (name: string) => Database) {
+    const { clock, logger } = parts;
     this.#parts = parts;
+    this.#gateOf = gateOf;
     this.#clock = clock;
     this.#logger = logger;
     this.#startedMs = clock.calendar();
@@ -93,47 +99,45 @@ export class Upkeep {
   }
 
   async #look(): Promise<void> {
+    const { agent, node } = this.#parts;
     const before = this.#seen;
     this.#seen = new Map();
-    for (const followed of this.#parts.followed.all) {
-      const { record, group } = followed;
-      if (group.leader()?.id !== this.#parts.node.id) continue;
-      if (group.closedBy !== 0) {
-        await this.#reopen(followed).catch(() => {});
-        continue;
-      }
-      const columns = this.#dueOf(followed);
-      if (columns.length === 0) continue;
-      const { changedIndex } = group.status();
+    for (const [name, { record, held }] of agent.named) {
+      const { inside } = held;
+      if (inside === null || inside.leader()?.id !== node.id) continue;
+      await this.#checkHeader(record, inside.headers).catch(() => {});
+      const columns = this.#dueOf(record);
+      if (columns.length === 0 || record.header.isSealed) continue;
+      const { changedIndex } = inside.status();
       this.#seen.set(record.id, changedIndex);
       if (before.get(record.id) !== changedIndex) continue;
       for (const column of columns) {
         if (this.#timer === null) return;
-        const problem = await this.#keepUp(followed, column).catch(messageOf);
-        const about = { database: record.name, reason: problem };
+        const problem = await this.#keepUp(record.id, this.#gateOf(name), column).catch(messageOf);
+        const about = { database: name, reason: problem };
         const task = column === 'vacuumed' ? 'VACUUM' : 'PRAGMA optimize';
         if (problem !== null) this.#logger.warn?.(`Automatic ${task} failed`, about);
       }
     }
   }
 
-  /**
-   * A database rejects requests while a new database is taking its place, as in a restore. If that
-   * operation was aborted, this method makes the old database accept requests again.
-   */
-  async #reopen({ record, group }: Followed): Promise<void> {
-    const { followed, catchUp } = this.#parts;
-    const by = group.closedBy;
-    await catchUp(STEP_MS);
-    // The old database (`record.id`) was closed so that a new one (`by`) could replace it.
-    // If the old one no longer exists, the replacement is done. If both exist, the replacement
-    // is still in progress. In either case, do not reopen the old database.
-    if (followed.get(record.id) === undefined || followed.get(by) !== undefined) return;
-    await group.reopen(by, STEP_MS);
+  /** Repairs what the catalog cannot know: that the database's own log disagrees with it. */
+  async #checkHeader(record: DatabaseRecord, headers: Headers): Promise<void> {
+    const { agent } = this.#parts;
+    const { current, closedBy } = headers;
+    // After `quorlite recover`, the two logs can have lost different entries.
+    const isWrong =
+      current === null ? record.applied > 0 : !isDeepStrictEqual(current, record.header);
+    if (isWrong && isAligned(record)) await align(this.#parts, record.id);
+    if (closedBy === 0) return;
+    // Release 0.2 closed the database for a successor. If only the database is left, that failed.
+    await agent.catchUp(STEP_MS);
+    const { databases } = agent.catalog;
+    if (databases.has(record.id) && !databases.has(closedBy)) headers.reopen(closedBy, STEP_MS);
   }
 
   /** Returns the maintenance tasks that are due for a database. */
-  #dueOf({ record }: Followed): readonly Column[] {
+  #dueOf(record: DatabaseRecord): readonly Column[] {
     const { settings, optimizedMs, vacuumedMs } = record;
     const { optimizeIntervalMs, vacuumIntervalMs } = settings;
     const due: Column[] = [];
@@ -149,13 +153,13 @@ export class Upkeep {
   }
 
   /** Runs one maintenance task. Returns the reason for a failure, or null. */
-  async #keepUp({ record, group }: Followed, column: Column): Promise<string | null> {
-    const { table, catchUp } = this.#parts;
+  async #keepUp(id: GroupId, group: Database, column: Column): Promise<string | null> {
+    const { table, agent } = this.#parts;
     // Record the time first, so that neither this node nor another repeats the task right away.
     const sql = `UPDATE databases SET ${column} = ? WHERE id = ?`;
     const now = BigInt(Math.floor(this.#clock.calendar()));
-    await table.change([[sql, now, BigInt(record.id)]], STEP_MS);
-    await catchUp(STEP_MS);
+    await table.change([[sql, now, BigInt(id)]], STEP_MS);
+    await agent.catchUp(STEP_MS);
     if (column === 'optimized') return run(group, OPTIMIZE, WORK_MS);
     const free = await ask(group, FREE_SPACE, STEP_MS);
     if (free === 'little') return null;

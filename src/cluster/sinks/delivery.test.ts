@@ -67,7 +67,6 @@ test('run() waits a minute for an unreachable node before it skips changes', asy
   t.mock.method(performance, 'now', () => nowMs);
   const end = new AbortController();
   const sink = { ...DEFAULT_SINK, url: 'stdout:', position: '7', retryMs: 0 };
-  const cause = new QuorliteError('unavailable', 'node b did not answer');
   const asked: (number | null)[] = [];
   await new Delivery({
     clock: SYSTEM_CLOCK,
@@ -76,7 +75,7 @@ test('run() waits a minute for an unreachable node before it skips changes', asy
       asked.push(after);
       nowMs += 40_000;
       if (after === 0) end.abort();
-      return Promise.reject(new QuorliteError('not-kept', 'missing', { cause }));
+      return Promise.reject(new QuorliteError('not-kept', 'missing', { reason: 'unreachable' }));
     },
     sink,
     source: { database: 'main', node: 'a', sink },

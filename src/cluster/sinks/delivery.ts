@@ -2,12 +2,11 @@ import { WaitingCaller } from '../../base/pure/caller.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
+import { parsePosition, type StreamPosition } from '../../base/pure/stream-position.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
-import { mayBeKeptElsewhere } from '../../database/changes/changes.ts';
-import type { HistoryPart } from '../../database/changes/history-files.ts';
+import { ChangeCursor, type ChangesPart } from '../../database/changes/cursor.ts';
 import {
   type ChangedTransaction,
-  parsePosition,
   TransactionReader,
   wantsTables,
 } from '../../database/changes/transactions.ts';
@@ -45,12 +44,13 @@ const BATCH_BYTES = 4_194_304;
 const UNREACHABLE_MS = 60_000;
 
 /** The start position that makes a sink receive all changes that are still stored. */
-const ALL = { index: 1, count: 0 } as const;
+const ALL: StreamPosition = { index: 1, count: 0, generation: 0 };
 
 /** Changes that are sent together. `encoded` is null if none matched the sink's filters. */
 interface Batch {
   readonly encoded: Encoded | null;
   readonly through: number;
+  readonly generation: number;
 }
 
 /** The options of a `Delivery`. */
@@ -86,9 +86,9 @@ export class Delivery {
   readonly #caller = new WaitingCaller();
   readonly #wants: (change: Change) => boolean;
   /** Delivery resumes after the first `count` transactions of log entry `index`. */
-  #position: { readonly index: number; readonly count: number };
+  #position: StreamPosition;
   /** The changes that were read but did not fit into the previous batch. */
-  #rest: HistoryPart | null = null;
+  #rest: ChangesPart | null = null;
   #saved: string;
   #savedMs = -SAVE_IDLE_MS;
   /** When the sink stops waiting for an unreachable node, or null if it is not waiting. */
@@ -155,16 +155,20 @@ export class Delivery {
     let bytes = 0;
     const finish = (through: number): Batch => {
       const encoded = entries.length === 0 ? null : ENVELOPES[sink.envelope](entries, source);
-      return { encoded, through };
+      return { encoded, through, generation: cursor.generation };
     };
-    for (let after = this.#position.index - 1; ;) {
-      const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - clock.now())));
-      const request = { after, timeoutMs: leftMs, caller: this.#caller };
-      const { records, through } = this.#rest ?? (await changes(request));
+    const cursor = new ChangeCursor(async (request) => {
+      const part = this.#rest ?? (await changes({ ...request, caller: this.#caller }));
       this.#rest = null;
+      return part;
+    }, this.#position);
+    for (;;) {
+      const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - clock.now())));
+      const records = await cursor.records(leftMs);
+      const through = cursor.after ?? 0;
       for (const [at, record] of records.entries()) {
         bytes += record.bytes.length;
-        parts.push(...transactions.read(record));
+        parts.push(...transactions.read(record, cursor.generation));
         if (parts.length === 0 || parts.at(-1)?.id === null) continue;
         entries.push({ index: record.index, timeMs: record.clockMs, transactions: parts });
         parts = [];
@@ -176,7 +180,6 @@ export class Delivery {
         if (at + 1 < records.length) this.#rest = { records: records.slice(at + 1), through };
         return batch;
       }
-      after = through;
       if (until === Infinity) until = clock.now() + sink.batchDelayMs;
       const isFull = entries.length >= sink.batchSize || clock.now() >= until;
       // Never end a batch in the middle of a transaction. The history holds only complete
@@ -187,8 +190,8 @@ export class Delivery {
     }
   }
 
-  async #onSent({ encoded, through }: Batch): Promise<void> {
-    this.#position = { index: Math.max(through + 1, this.#position.index), count: 0 };
+  async #onSent({ encoded, through, generation }: Batch): Promise<void> {
+    this.#position = { index: Math.max(through + 1, this.#position.index), count: 0, generation };
     this.#counts.sent += encoded?.messages.length ?? 0;
     this.#counts.failures = 0;
     this.#counts.error = '';
@@ -218,7 +221,7 @@ export class Delivery {
    * node that may have them. The wait lasts at most `UNREACHABLE_MS`.
    */
   #waitsForNode(error: QuorliteError): boolean {
-    if (!mayBeKeptElsewhere(error)) return false;
+    if (error.reason !== 'unreachable') return false;
     this.#skipAtMs ??= this.#options.clock.now() + UNREACHABLE_MS;
     return this.#options.clock.now() < this.#skipAtMs;
   }

@@ -133,12 +133,12 @@ export class Sinks {
     const delivery = new Delivery({
       clock,
       open,
-      changes: async (request) => (await find()).changes(request),
+      changes: async (request) => (await find()).changes({ ...request, group: info.id }),
       sink,
       source: { database: info.name, node: node.id, sink },
       place: { database: info.name, sinkId: `${info.id}/${name}`, directory },
       save: async (position, timeoutMs) => {
-        if (!isCurrent(node.databases.known().find((known) => known.name === info.name))) return;
+        if (!isCurrent(node.databases.known().find((known) => known.id === info.id))) return;
         // A user can still change the sink after the check above. `saveSinkPosition` therefore
         // saves only if the stored URL and position match `url` and `from`.
         const change = { id: info.id, name, url: sink.url, from: [saved, saving], to: position };

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { Sfc32 } from '../../base/pure/prng.ts';
 import type { Change } from '../catalog/ask.ts';
-import type { CatalogTable } from '../catalog/records.ts';
+import type { CatalogTable } from '../catalog/table.ts';
 import { CatalogUsers } from './catalog-users.ts';
 import { Users } from './users.ts';
 

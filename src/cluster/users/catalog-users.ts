@@ -5,7 +5,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { mergePatch } from '../../base/pure/merge-patch.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Change } from '../catalog/ask.ts';
-import type { CatalogTable } from '../catalog/records.ts';
+import type { CatalogTable } from '../catalog/table.ts';
 import type { UserDirectory, UserInfo } from './directory.ts';
 import { hashPassword, isHashed } from './password.ts';
 import { isManager, NO_GRANTS, parseUser, type User } from './user.ts';
@@ -122,8 +122,10 @@ export class CatalogUsers implements UserDirectory {
         [SCHEMA, updateOf({ username, before, after, manager })],
         timeoutMs,
       );
-      await catchUp(timeoutMs);
-      if (rowsAffected === 1) return infoOf(user ?? parseUser({ username }));
+      if (rowsAffected === 0) continue;
+      // The change is committed, so it has succeeded even if this node cannot apply it yet.
+      await catchUp(timeoutMs).catch(() => {});
+      return infoOf(user ?? parseUser({ username }));
     }
     throw new QuorliteError('overloaded', `the user ${username} is being changed concurrently`);
   }

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Respond, RpcOutcome } from '../requests/rpc.ts';
 import { packBody } from '../state/entry.ts';
 import { Changes, type ChangesOptions } from './changes.ts';
@@ -13,6 +12,7 @@ test('read() limits a batch of changes by its decompressed size', async () => {
   const changes = new Changes({
     replica: { applied: 9 },
     isClosed: () => false,
+    isRenamed: () => false,
     kept: { after: 0, read: (after: number) => ({ records: all.slice(after), through: 9 }) },
     rpc: { handle: () => {} },
     clock: { now: () => 0 },
@@ -28,6 +28,7 @@ test('read() says if a node that may have the changes did not answer', async () 
     new Changes({
       replica: { leadership: {}, core: { config: { members: [{ id: 'b', role }] } } },
       isClosed: () => false,
+      isRenamed: () => false,
       kept: { after: 5, read: () => null },
       self: () => 'a',
       rpc: {
@@ -37,8 +38,11 @@ test('read() says if a node that may have the changes did not answer', async () 
       clock: { now: () => 0 },
     } as unknown as ChangesOptions).read({ after: 2, timeoutMs: 0 });
   const lost = { kind: 'lost', reason: '' } as const;
-  const cause = new QuorliteError('unavailable', 'node b did not answer');
-  await assert.rejects(read(lost), { code: 'not-kept', message: /b did not answer/, cause });
+  await assert.rejects(read(lost), {
+    code: 'not-kept',
+    message: /b did not answer/,
+    reason: 'unreachable',
+  });
   await assert.rejects(read(lost, 'witness'), /not kept any more/);
   await assert.rejects(
     read({ kind: 'answered', error: 'not-kept: no', body: NO_BYTES }),
@@ -57,6 +61,7 @@ test('read() waits for a new entry if the last applied entry is not in the histo
       },
     },
     isClosed: () => false,
+    isRenamed: () => false,
     kept: { after: 0, read: () => ({ records: [], through: 8 }) },
     rpc: { handle: () => {} },
     clock: { now: () => 0, after: () => ({ cancel: () => {} }) },
@@ -74,6 +79,7 @@ test('another node can ask for the changes after an entry that is not in the his
   void new Changes({
     replica: { applied: 9 },
     isClosed: () => false,
+    isRenamed: () => false,
     kept: { after: 0, read: () => ({ records: [], through: 8 }) },
     rpc: { handle },
   } as unknown as ChangesOptions);
@@ -88,8 +94,14 @@ test('another node can ask for the changes after an entry that is not in the his
 function withWitness(options: object): { readonly data: Changes; readonly witness: Changes } {
   let onAsked: (from: string, body: Uint8Array, to: Respond) => void;
   const common = {
-    replica: { applied: 9, leadership: {}, core: { config: { members: [{ id: 'b' }] } } },
+    replica: {
+      applied: 9,
+      leadership: {},
+      core: { config: { members: [{ id: 'b' }] } },
+      read: (_: number, done: (outcome: object) => void) => done({ kind: 'ready' }),
+    },
     isClosed: () => false,
+    isRenamed: () => false,
     self: () => 'a',
     clock: { now: () => 0 },
     rpc: {

@@ -3,7 +3,7 @@ import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { NodeId } from '../../base/pure/ids.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -11,6 +11,7 @@ import { outsideChain } from '../requests/no-data.ts';
 import type { Respond, Rpc } from '../requests/rpc.ts';
 import { unpackBody } from '../state/entry.ts';
 import { moved } from '../state/moved.ts';
+import { type CursorRequest, gap } from './cursor.ts';
 import type { HistoryPart } from './history-files.ts';
 import type { KeptChanges } from './kept-changes.ts';
 import { encodeRecords, readRecords } from './record.ts';
@@ -39,14 +40,9 @@ const NOT_RECORDED = 'this database does not record changes. Set "changes" to tr
 const UNPACKED_BYTES_MAX = 4_194_304;
 
 /** A client's request for row changes. */
-export interface ChangesRequest {
-  /**
-   * Return the changes after this log index. Pass 0 for all retained changes, or null for future
-   * changes only.
-   */
-  readonly after: Index | null;
-  /** How long to wait for the next change. */
-  readonly timeoutMs: number;
+export interface ChangesRequest extends CursorRequest {
+  /** If given, the request fails with `unknown-database` unless this group has the name. */
+  readonly group?: GroupId;
   readonly caller?: Caller | undefined;
   /** If true, return the changes as they are stored, without converting them for clients. */
   readonly isStored?: boolean;
@@ -62,6 +58,8 @@ export interface ChangesOptions {
   readonly kept: KeptChanges | null;
   /** Whether the database is closed because another one is replacing it. */
   readonly isClosed: () => boolean;
+  /** Whether the database was renamed after a request with `epoch` had found it. */
+  readonly isRenamed: (epoch: number) => boolean;
   readonly self: () => NodeId;
   readonly rpc: Rpc;
   readonly clock: Clock;
@@ -80,22 +78,23 @@ export class Changes {
   }
 
   /** Waits for the next changes. Returns no records on timeout or if the client disconnects. */
-  async read(request: ChangesRequest): Promise<HistoryPart> {
+  async read(request: ChangesRequest, epoch = 0): Promise<HistoryPart> {
     const { show } = this.#options;
-    const part = await this.#read(request);
+    const part = await this.#read(request, epoch);
     return show === undefined || request.isStored === true ? part : show(part);
   }
 
-  async #read({ after, timeoutMs, caller }: ChangesRequest): Promise<HistoryPart> {
+  async #read({ after, timeoutMs, caller }: ChangesRequest, epoch: number): Promise<HistoryPart> {
     const { replica, clock, kept } = this.#options;
-    this.#checkKept();
+    await this.#checkKept();
     if (after === null && this.#options.isClosed()) throw moved();
     if (after === null)
       return { records: [], through: kept?.startAfter(replica.applied) ?? (await this.#newest()) };
     const deadline = clock.now() + timeoutMs;
     for (let index = after === 0 ? await this.#oldest() : after; ;) {
+      await this.#checkKept();
+      if (this.#options.isRenamed(epoch)) throw moved();
       const { applied } = replica;
-      this.#checkKept();
       const own = this.#readOwn(index);
       const part = own ?? (await this.#askOthers(index));
       index = Math.max(index, part.through);
@@ -117,22 +116,38 @@ export class Changes {
    * catches up with the leader before it decides.
    */
   async #checkExists(index: Index): Promise<void> {
-    const { replica, clock } = this.#options;
-    const kind = await new Promise<string>((resolve) => {
-      replica.read(clock.now() + ASK_MS, (outcome) => {
-        resolve(outcome.kind);
-      });
-    });
-    if (kind === 'ready' && index > replica.applied)
-      throw notKept(`the log ends before entry ${index}. The database may have been replaced`);
+    const { replica, isClosed } = this.#options;
+    if (!(await this.#catchUp()) || index <= replica.applied) return;
+    // The position may come from this database's successor.
+    if (isClosed()) throw moved();
+    throw gap(
+      'replaced',
+      `the log ends before entry ${index}. The database may have been replaced`,
+    );
   }
 
-  #checkKept(): void {
+  /** Throws unless this node can serve changes. The setting may be on its way to this node. */
+  async #checkKept(): Promise<void> {
     const { kept, replica, self } = this.#options;
     if (replica.isOutside && !replica.core.config.learners.includes(self()))
       throw outsideChain(replica);
-    if (kept === null || kept.after !== null) return;
-    throw notKept(NOT_RECORDED);
+    const isOff = (): boolean => kept !== null && kept.after === null;
+    if (!isOff()) return;
+    const isCurrent = await this.#catchUp();
+    if (!isOff()) return;
+    if (isCurrent) throw gap('not-recorded', NOT_RECORDED);
+    throw new QuorliteError(
+      'no-leader',
+      'leader not found: cannot tell whether changes are recorded',
+    );
+  }
+
+  /** Resolves with whether this node has applied all entries that were committed before. */
+  #catchUp(): Promise<boolean> {
+    const { replica, clock } = this.#options;
+    return new Promise((resolve) => {
+      replica.read(clock.now() + ASK_MS, ({ kind }) => resolve(kind === 'ready'));
+    });
   }
 
   /** Returns the log index just before the start of the longest change history on any node. */
@@ -155,7 +170,7 @@ export class Changes {
     for (const to of this.#others) {
       const part = await this.#ask(to, NEWEST);
       if (typeof part !== 'string') return part.through;
-      if (part === 'not-kept') throw notKept(NOT_RECORDED);
+      if (part === 'not-kept') throw gap('not-recorded', NOT_RECORDED);
     }
     throw new QuorliteError('not-ready', 'Cannot read the changes: no node with data is ready');
   }
@@ -210,7 +225,7 @@ export class Changes {
     if (silent.length > 0) throw notReachable(index, silent);
     const oldest = this.#options.kept?.after ?? null;
     const reason = oldest === null ? '' : `; the history starts after entry ${oldest}`;
-    throw notKept(`the changes after entry ${index} are not kept any more${reason}`);
+    throw gap('expired', `the changes after entry ${index} are not kept any more${reason}`);
   }
 
   /** The other members that store data, with the leader first. */
@@ -245,9 +260,10 @@ export class Changes {
       return;
     }
     if (index === NEWEST && kept !== null) {
-      if (kept.after === null) answer(`not-kept: ${NOT_RECORDED}`, NO_BYTES);
-      else if (this.#options.isClosed()) answer(encodeError(moved()), NO_BYTES);
-      else answer(null, encodePart({ records: [], through: kept.startAfter(replica.applied) }));
+      this.#read({ after: null, timeoutMs: 0 }, Infinity).then(
+        (part) => answer(null, encodePart(part)),
+        (error: unknown) => answer(encodeError(QuorliteError.from(error, 'not-ready')), NO_BYTES),
+      );
       return;
     }
     const part = this.#readOwn(index);
@@ -257,26 +273,14 @@ export class Changes {
   }
 }
 
-/**
- * Given an error saying that row changes were not found (`not-kept`), returns whether some node did
- * not answer. That node may still have the changes, so a retry may succeed.
- */
-export function mayBeKeptElsewhere({ cause }: QuorliteError): boolean {
-  return cause instanceof QuorliteError && cause.code === 'unavailable';
-}
-
 function notReachable(index: Index, silent: readonly NodeId[]): QuorliteError {
   const nodes = `${silent.length === 1 ? 'node' : 'nodes'} ${silent.join(', ')}`;
-  const cause = new QuorliteError('unavailable', `${nodes} did not answer`);
   const text = `Cannot read the changes after entry ${index}: no reachable node has them`;
   const remedy =
     'Try again later, or get the current data from a new backup and read only later changes';
-  return new QuorliteError('not-kept', `${text}, and ${cause.message}. ${remedy}`, { cause });
-}
-
-function notKept(reason: string): QuorliteError {
-  const remedy = 'Take a backup to get the current data, then read the changes since that backup';
-  return new QuorliteError('not-kept', `Cannot read the changes: ${reason}. ${remedy}`);
+  return new QuorliteError('not-kept', `${text}, and ${nodes} did not answer. ${remedy}`, {
+    reason: 'unreachable',
+  });
 }
 
 /**

@@ -27,6 +27,10 @@ const MAGIC = 0x31434c51;
 const HEADER_BYTES = 40;
 const CHECKED_BYTES = 36;
 const FILE_BYTES = 16_777_216;
+
+/** A small history is spread over this many files, so that pruning removes only a part of it. */
+const FILES_LEAST = 4;
+
 const NAME = /^changes-(\d{16})\.log$/;
 
 /** The location and header fields of a block in a history file. */
@@ -105,12 +109,15 @@ export class HistoryFiles {
   *append(
     { records, through }: HistoryPart,
     after: Index,
-    { isLast, isInTransaction }: { readonly isLast: boolean; readonly isInTransaction: boolean },
+    how: { readonly isLast: boolean; readonly isInTransaction: boolean; readonly maxBytes: number },
   ): Task<void> {
+    const { isLast, isInTransaction, maxBytes } = how;
+    const fileBytes = Math.min(FILE_BYTES, maxBytes / FILES_LEAST);
     const { disk, clock, path: directory } = this.#place;
     const last = this.#blocks.at(-1);
-    const end = last === undefined ? FILE_BYTES : last.position + HEADER_BYTES + last.length;
-    const isNew = last === undefined || (end >= FILE_BYTES && !isInTransaction);
+    const end = last === undefined ? 0 : last.position + HEADER_BYTES + last.length;
+    const isNew =
+      last === undefined || (end >= fileBytes && !isInTransaction && records.length > 0);
     const path = isNew ? `${directory}/changes-${String(after).padStart(16, '0')}.log` : last.path;
     const position = isNew ? 0 : end;
     const payload = encodeRecords(records);
@@ -126,7 +133,7 @@ export class HistoryFiles {
       file.write(payload, position + HEADER_BYTES);
       file.write(header.view(), position);
       this.#blocks.push({ path, position, length, crc, after, through, clockMs });
-      const isFull = position + HEADER_BYTES + length >= FILE_BYTES;
+      const isFull = position + HEADER_BYTES + length >= fileBytes;
       yield isLast || isFull ? synced(file) : pause(clock);
     } finally {
       file.close();
@@ -135,15 +142,16 @@ export class HistoryFiles {
   }
 
   /**
-   * Removes the oldest files until the rest fit in `maxBytes`. Also removes files whose newest
-   * change was made before the time `sinceMs`.
+   * Removes the oldest files until the rest fit in `maxBytes`, but not the newest one. Also removes
+   * files whose newest change was made before the time `sinceMs`.
    */
   prune(maxBytes: number, sinceMs: number): void {
     let bytes = this.#blocks.reduce((sum, { length }) => sum + length, 0);
     while (this.#blocks.length > 0) {
       const path = this.#blocks[0]?.path;
       const oldest = this.#blocks.filter((block) => block.path === path);
-      if (bytes <= maxBytes && (oldest.at(-1)?.clockMs ?? 0) >= sinceMs) return;
+      const fits = bytes <= maxBytes || oldest.length === this.#blocks.length;
+      if (fits && (oldest.at(-1)?.clockMs ?? 0) >= sinceMs) return;
       bytes -= oldest.reduce((sum, { length }) => sum + length, 0);
       this.#blocks = this.#blocks.slice(oldest.length);
       this.#place.disk.remove(path ?? '');

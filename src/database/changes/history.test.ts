@@ -153,7 +153,7 @@ test('save() never removes only the first part of a transaction', () => {
 test('save() does not stop inside a transaction that was added while it ran', () => {
   const history = open(testDisk(clock), 0);
   history.add([recordOf(1, 2 ** 20), recordOf(2)], 2);
-  runTask(history.save({ ...LIMITS, maxBytes: 1000 }), { cancelled: false }, () => {});
+  runTask(history.save({ ...LIMITS, sinceMs: Infinity }), { cancelled: false }, () => {});
   history.add([recordOf(3, 2 ** 20), recordOf(4)], 4);
   clock.drain();
   assert.equal(history.after, 4);
@@ -164,4 +164,15 @@ test('save() does not treat a history without changes as expired', () => {
   history.add([], 6);
   save(history, { sinceMs: clock.calendar() - 1000 });
   assert.deepEqual(indexesAfter(history, 5), []);
+});
+
+test('save() keeps the newest changes, however small the size limit is', () => {
+  const history = open(testDisk(clock), 0);
+  for (let index = 1; index <= 20; index++) {
+    history.add([recordOf(index, index === 20 ? 100_000 : 10_000)], index);
+    save(history, { maxBytes: 65_536 });
+    assert.deepEqual(indexesAfter(history, index - 1), [index]);
+    if (index < 20) assert(history.after <= Math.max(0, index - 4), 'most of the limit is used');
+  }
+  assert(history.after >= 18);
 });

@@ -102,7 +102,7 @@ export class ChangeHistory {
       if (part.through > through && this.#continued.has(part.through)) through = this.#through;
       const isLast = part.through >= through;
       const isInTransaction = this.#continued.has(this.#saved);
-      yield* this.#files.append(part, this.#saved, { isLast, isInTransaction });
+      yield* this.#files.append(part, this.#saved, { isLast, isInTransaction, maxBytes });
       if (restarts !== this.#restarts) return;
       this.#recent.splice(0, part.records.length);
       this.#saved = part.through;

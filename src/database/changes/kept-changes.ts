@@ -78,8 +78,8 @@ export class KeptChanges {
 
   /** Makes the history durable. Runs before each checkpoint of the database. */
   save(): Task<void> {
-    const { changes: isKept, changesMaxBytes: maxBytes, changesMaxAgeMs } = this.#limits();
-    const sinceMs = this.#clock.calendar() - changesMaxAgeMs;
-    return this.#history.save({ isKept, maxBytes, sinceMs });
+    const { changes: isKept, changesMaxBytes, changesMaxAgeMs } = this.#limits();
+    const sinceMs = this.#clock.calendar() - (changesMaxAgeMs || Infinity);
+    return this.#history.save({ isKept, maxBytes: changesMaxBytes || Infinity, sinceMs });
   }
 }

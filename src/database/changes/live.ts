@@ -7,7 +7,7 @@ import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { ChangesReader } from '../../sqlite/rows/reader.ts';
 import { StatementSplitter } from '../../sqlite/text/splitter.ts';
-import type { HistoryPart } from './history-files.ts';
+import { ChangeCursor, type ChangesPart, type CursorRequest } from './cursor.ts';
 import type { ChangeRecord } from './record.ts';
 
 /** How long to wait for a change before checking whether any live queries remain. */
@@ -65,10 +65,7 @@ export interface LiveRows {
 /** A database that records its changes. */
 export interface LiveSource<Parameters> {
   readonly clock: Clock;
-  readonly changes: (request: {
-    readonly after: number | null;
-    readonly timeoutMs: number;
-  }) => Promise<HistoryPart>;
+  readonly changes: (request: CursorRequest) => Promise<ChangesPart>;
   /** Runs a read that sees all log entries up to `index`. @throws if the read fails */
   readonly read: (
     sql: string,
@@ -145,12 +142,12 @@ export class LiveQueries<Parameters> {
   async #follow(): Promise<void> {
     this.#isFollowing = true;
     let giveUpAtMs: number | null = null;
+    const cursor = new ChangeCursor(this.#source.changes, null);
     while (this.#followed.size > 0) {
-      const after = this.#index;
+      const { after } = cursor;
       try {
-        const timeoutMs = after === null ? 0 : WAIT_MS;
-        const { records, through } = await this.#source.changes({ after, timeoutMs });
-        this.#index = through;
+        const records = await cursor.records(after === null ? 0 : WAIT_MS);
+        this.#index = cursor.after;
         giveUpAtMs = null;
         if (records.length > 0) this.#markStale(records);
         if (after === null) this.#forgetTables();
@@ -168,6 +165,7 @@ export class LiveQueries<Parameters> {
             if (isLate || followed.rows === null) this.#fail(followed, error);
         }
         // Changes may have been missed, so all queries must run again.
+        cursor.restart('newest');
         this.#index = null;
         await sleep(this.#source.clock, RERUN_DELAY_MS);
       }

@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { parsePosition } from '../../base/pure/stream-position.ts';
 import { ValueRow } from '../../sqlite/result/value-row.ts';
 import { encodeTable } from '../../sqlite/rows/table.ts';
 import { ChangesWriter, type WrittenTable } from '../../sqlite/rows/writer.ts';
 import { transactionJson } from './json.ts';
 import type { ChangeRecord } from './record.ts';
-import {
-  type ChangedTransaction,
-  parsePosition,
-  TransactionReader,
-  wantsTables,
-} from './transactions.ts';
+import { type ChangedTransaction, TransactionReader, wantsTables } from './transactions.ts';
 
 function tableOf(name: string, keyPlace: number): WrittenTable {
   const columns = [{ name: 'a', keyPlace, isGenerated: false }];

@@ -1,5 +1,5 @@
+import { positionId, type StreamPosition } from '../../base/pure/stream-position.ts';
 import { foldName } from '../../base/pure/text.ts';
-import type { Index } from '../../replication/raft/entry.ts';
 import { type Change, ChangesReader } from '../../sqlite/rows/reader.ts';
 import type { ChangeRecord } from './record.ts';
 
@@ -18,11 +18,7 @@ export interface ChangedTransaction {
   readonly changes: readonly Change[];
 }
 
-/** A position in the change stream: after the first `count` transactions of log entry `index`. */
-interface Position {
-  readonly index: Index;
-  readonly count: number;
-}
+type Start = Pick<StreamPosition, 'index' | 'count'>;
 
 /**
  * Groups change records into transactions, and gives each transaction an id. A log entry can hold
@@ -31,13 +27,13 @@ interface Position {
  */
 export class TransactionReader {
   readonly #wants: (change: Change) => boolean;
-  readonly #start: Position;
+  readonly #start: Start;
   readonly #bigints: boolean;
   #changes: Change[] = [];
   #isInTransaction = false;
 
   /** Reads from `start`, a result of `parsePosition`. Skips changes for which `wants` is false. */
-  constructor(start: Position, wants: (change: Change) => boolean, bigints = false) {
+  constructor(start: Start, wants: (change: Change) => boolean, bigints = false) {
     this.#bigints = bigints;
     this.#start = start;
     this.#wants = wants;
@@ -52,13 +48,16 @@ export class TransactionReader {
   }
 
   /** Yields the non-empty transactions in a record. A large transaction is split into parts. */
-  *read({ index, clockMs: timeMs, bytes }: ChangeRecord): Generator<ChangedTransaction> {
+  *read(
+    { index, clockMs: timeMs, bytes }: ChangeRecord,
+    generation = 0,
+  ): Generator<ChangedTransaction> {
     const known = index === this.#start.index ? this.#start.count : 0;
     let count = 0;
     let last: readonly Change[] | null = null;
     for (const change of new ChangesReader(bytes, this.#bigints).items()) {
       if (last !== null && last.length > 0)
-        yield { id: `${index}.${count}`, timeMs, changes: last };
+        yield { id: positionId(generation, index, count), timeMs, changes: last };
       last = null;
       this.#isInTransaction = change !== null;
       if (change === null) {
@@ -71,17 +70,9 @@ export class TransactionReader {
         this.#changes.push(change);
       }
     }
-    if (last !== null && last.length > 0) yield { id: String(index), timeMs, changes: last };
+    if (last !== null && last.length > 0)
+      yield { id: positionId(generation, index), timeMs, changes: last };
   }
-}
-
-/** Parses a transaction id or a log index into a position; null if it is malformed. */
-export function parsePosition(id: string): Position | null {
-  const [, index = '', count] = /^(\d{1,15})(?:\.(\d{1,9}))?$/.exec(id) ?? [];
-  if (index === '') return null;
-  // An id without a count means "after this whole log entry", so start at the next entry.
-  if (count === undefined) return { index: Number(index) + 1, count: 0 };
-  return { index: Number(index), count: Number(count) };
 }
 
 /**

@@ -1,14 +1,16 @@
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
-import { retry } from '../../base/system/waiting.ts';
-import type { Usage } from '../../replication/host/groups/usage.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { ChangesRequest } from '../changes/changes.ts';
-import type { HistoryPart } from '../changes/history-files.ts';
-import type { GroupDatabase } from './group-database.ts';
+import { type ChangesPart, gap } from '../changes/cursor.ts';
+import { moved } from '../state/moved.ts';
+import type { Database } from './database.ts';
+import type { HeldDatabase } from './held-database.ts';
+import type { ReplicatedDatabase } from './replicated-database.ts';
 import type {
   Backup,
   BackupRequest,
@@ -21,118 +23,63 @@ import type {
 } from './request.ts';
 import type { Verified, VerifyRequest } from './verify.ts';
 
-/** Time limit for retrying a request while its database is being replaced. */
+/** Time limit for retrying a request while its database is being renamed or replaced. */
 const MOVE_MS = 5000;
 const RETRY_MS = 5;
 
-/** Errors from a database that is being replaced. They all mean that the request had no effect. */
-const MOVED: ReadonlySet<ErrorCode> = new Set(['moved', 'stopping', 'not-ready']);
+/** What a group answers when its node has just removed it. The request had no effect. */
+const CLOSED: ReadonlySet<ErrorCode> = new Set(['stopping', 'not-ready']);
 
-/** Records when a database is in use, and reloads it after it was unloaded for being idle. */
-export interface Sleeper {
-  readonly usage: Usage;
-  /** Starts loading the database into memory. Must pass it to `DatabaseGate.enter` when done. */
-  readonly wake: () => void;
+/** The database that has a name, as far as this node knows. */
+export interface Target {
+  readonly held: HeldDatabase;
+  readonly record: {
+    readonly id: GroupId;
+    readonly generation: number;
+    /** The log index of the copy from which the database started. */
+    readonly begins: Index;
+  };
+  /** The number with which the database's header must agree. */
+  readonly epoch: number;
+  /** Whether an operation may take the name away. */
+  readonly isMoving: boolean;
 }
 
+/** Finds databases by name. */
+export interface Names {
+  readonly clock: Clock;
+  /** Looks a name up in this node's catalog. */
+  target(name: string): Target | undefined;
+  /** Looks a name up in the current catalog. @throws {QuorliteError} `unknown-database` */
+  lookUp(name: string): Promise<Target>;
+  /** Returns the status of a node without the database. @throws {QuorliteError} while it starts */
+  outside(): DatabaseStatus;
+}
+
+type Run<T> = (database: ReplicatedDatabase, target: Target) => Promise<T>;
+
 /**
- * A proxy for a database that may be unavailable. It rejects all requests until the node has joined
- * a cluster, and again once `leave` is called. If the database was unloaded because it was idle, a
- * request reloads it and waits.
+ * A database name. Each request goes to the database that has the name. If that database loses the
+ * name first, the request goes to its successor, or fails with `unknown-database`.
  */
-export class DatabaseGate implements GroupDatabase {
-  /**
-   * True while another database is replacing this one. If the replacement causes a request to fail,
-   * the request is retried.
-   */
-  isMoving = false;
-  readonly #clock: Clock;
-  #onEnter: () => void = () => {};
-  #outside: (() => DatabaseStatus) | null = null;
-  #inside: GroupDatabase | null = null;
-  #sleeper: Sleeper | null = null;
-  #refusal = new QuorliteError('not-ready', 'store not ready: this node is still starting');
-  /** Resolves when the database has been loaded into memory. Null if no request is waiting. */
-  #waking: PromiseWithResolvers<GroupDatabase> | null = null;
-  #isUsable: ((status: DatabaseStatus) => boolean) | null = null;
-  #entering: Timer | null = null;
+export class DatabaseGate implements Database {
+  readonly #name: string;
+  readonly #names: Names;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /**
-   * Marks the node as started but not yet part of a cluster. The callback `outside` provides the
-   * status to report whenever the database is not loaded.
-   */
-  wait(outside: () => DatabaseStatus): void {
-    this.#outside = outside;
-    this.#refusal = new QuorliteError(
-      'not-ready',
-      'store not ready: this node is not part of a cluster yet',
-    );
-  }
-
-  /**
-   * Enables idle tracking. From now on, each request marks the database as in use, and reloads it
-   * if it was unloaded.
-   */
-  maySleep(sleeper: Sleeper): void {
-    this.#sleeper = sleeper;
-  }
-
-  /** Makes the next `enter` take effect only when `isUsable` accepts the database's status. */
-  holdUntil(isUsable: (status: DatabaseStatus) => boolean): void {
-    this.#isUsable = isUsable;
-  }
-
-  /** Routes all waiting and future requests to `database`. */
-  enter(database: GroupDatabase): void {
-    this.#entering?.cancel();
-    if (this.#isUsable?.(database.status()) === false) {
-      this.#entering = this.#clock.after(RETRY_MS, () => this.enter(database));
-      return;
-    }
-    this.#isUsable = null;
-    this.#inside = database;
-    this.#waking?.resolve(database);
-    this.#waking = null;
-    this.#onEnter();
-  }
-
-  /** Calls `done` as soon as the database is loaded or can be loaded on demand. */
-  whenReady(done: () => void): void {
-    if (this.#inside !== null || this.#sleeper !== null) done();
-    else this.#onEnter = done;
-  }
-
-  /** Stops tracking whether the database is idle. Call this if it will never be unloaded again. */
-  stayAwake(): void {
-    if (this.#inside !== null) this.#sleeper = null;
-  }
-
-  /** Called when the database is unloaded from memory. */
-  sleep(): void {
-    this.#inside = null;
-  }
-
-  /** Rejects all waiting and future requests with `reason`. */
-  leave(reason: QuorliteError): void {
-    this.#entering?.cancel();
-    this.#inside = null;
-    this.#sleeper = null;
-    this.#refusal = reason;
-    this.#waking?.reject(reason);
-    this.#waking = null;
+  constructor(name: string, names: Names) {
+    this.#name = name;
+    this.#names = names;
   }
 
   // Hot path: these methods are not `async`, which saves three microtasks per request.
   execute(request: WriteRequest): Promise<Reply> {
-    return this.#use((database) => database.execute(request));
+    return this.#use((database, { epoch }) => database.execute(request, epoch));
   }
 
   query(request: ReadRequest): Promise<Reply> {
-    return this.#use((database) => database.query(request));
+    // A part of a streamed result may have been sent already.
+    const patienceMs = request.channel === undefined ? MOVE_MS : 0;
+    return this.#use((database, { epoch }) => database.query(request, epoch), patienceMs);
   }
 
   abandon(transaction: string): void {
@@ -160,9 +107,7 @@ export class DatabaseGate implements GroupDatabase {
   }
 
   status(): DatabaseStatus {
-    if (this.#inside !== null) return this.#inside.status();
-    if (this.#outside !== null) return this.#outside();
-    throw this.#refusal;
+    return this.#names.target(this.#name)?.held.status() ?? this.#names.outside();
   }
 
   transferLeadership(to: NodeId | null, timeoutMs: number): Promise<void> {
@@ -177,69 +122,65 @@ export class DatabaseGate implements GroupDatabase {
     return this.#use((database) => database.verify(request));
   }
 
-  async backup(request: BackupRequest): Promise<Backup> {
-    const usage = this.#sleeper?.usage;
-    const backup = await this.#use((database) => database.backup(request));
-    usage?.begin();
-    backup.pieces.once('close', () => usage?.end());
-    return backup;
+  backup(request: BackupRequest): Promise<Backup> {
+    return this.#use(async (database, { epoch, record, held: { usage } }) => {
+      const backup = await database.backup(request, epoch);
+      usage?.begin();
+      backup.pieces.once('close', () => usage?.end());
+      return { ...backup, generation: record.generation };
+    });
   }
 
-  changes(request: ChangesRequest): Promise<HistoryPart> {
-    return this.#use((database) => database.changes(request));
-  }
-
-  copy(path: string): Promise<Index> {
-    return this.#use((database) => database.copy(path));
-  }
-
-  get closedBy(): GroupId {
-    return this.#inside?.closedBy ?? 0;
-  }
-
-  close(by: GroupId, timeoutMs: number): Promise<boolean> {
-    return this.#use((database) => database.close(by, timeoutMs));
-  }
-
-  reopen(by: GroupId | null, timeoutMs: number): Promise<void> {
-    return this.#use((database) => database.reopen(by, timeoutMs));
+  changes(request: ChangesRequest): Promise<ChangesPart> {
+    return this.#use(async (database, { epoch, record }) => {
+      const { id, generation, begins } = record;
+      if ((request.group ?? id) !== id) throw lostName(this.#name);
+      if ((request.generation || generation) !== generation) {
+        // This node may not have heard yet that another database has the name.
+        const current = await this.#names.lookUp(this.#name);
+        if (current.record.generation === request.generation) throw moved();
+        throw gap('replaced', `the position belongs to another database than ${this.#name} is now`);
+      }
+      const after = request.after || Infinity;
+      if (after < begins) throw gap('replaced', `the content was replaced after entry ${after}`);
+      return { ...(await database.changes(request, epoch)), generation };
+    });
   }
 
   compact(): Promise<boolean> {
     return this.#use((database) => database.compact());
   }
 
-  #use<T>(run: (database: GroupDatabase) => Promise<T>): Promise<T> {
-    if (this.#sleeper !== null) return this.#useSleeper(this.#sleeper, run);
-    if (this.isMoving) return this.#useMoving(run);
-    return this.#inside === null ? Promise.reject(this.#refusal) : run(this.#inside);
+  get #inside(): ReplicatedDatabase | null {
+    return this.#names.target(this.#name)?.held.inside ?? null;
   }
 
-  async #useSleeper<T>({ usage, wake }: Sleeper, run: (database: GroupDatabase) => Promise<T>) {
-    usage.begin();
-    try {
-      return await run(this.#inside ?? (await this.#woken(wake)));
-    } finally {
-      usage.end();
-    }
+  #use<T>(run: Run<T>, patienceMs = MOVE_MS, deadline: number | null = null): Promise<T> {
+    const attempt = (target: Target): Promise<T> =>
+      target.held
+        .use((database) => run(database, target))
+        .catch(async (error: unknown) => {
+          if (!this.#isMove(error, target)) throw error;
+          const { clock } = this.#names;
+          deadline ??= clock.now() + patienceMs;
+          if (clock.now() >= deadline) throw moved();
+          await sleep(clock, RETRY_MS);
+          return this.#use(run, patienceMs, deadline);
+        });
+    const known = this.#names.target(this.#name);
+    return known === undefined ? this.#names.lookUp(this.#name).then(attempt) : attempt(known);
   }
 
-  /** Retries a request until the replacement database accepts it or `MOVE_MS` has passed. */
-  #useMoving<T>(run: (database: GroupDatabase) => Promise<T>): Promise<T> {
-    const clock = this.#clock;
-    const when = (error: unknown): boolean =>
-      this.#inside !== null && error instanceof QuorliteError && MOVED.has(error.code);
-    const pauses = { pauseMs: RETRY_MS, pauseMsMax: RETRY_MS };
-    return retry({ clock, ...pauses, deadline: clock.now() + MOVE_MS, when }, () => {
-      if (this.#inside === null) throw this.#refusal;
-      return run(this.#inside);
-    });
+  /** Whether a request had no effect because its database is losing the name. */
+  #isMove(error: unknown, { held }: Target): boolean {
+    if (!(error instanceof QuorliteError)) return false;
+    if (error.code === 'moved') return true;
+    const isMoving = held.isRemoved || this.#names.target(this.#name)?.isMoving === true;
+    return isMoving && CLOSED.has(error.code);
   }
+}
 
-  #woken(wake: () => void): Promise<GroupDatabase> {
-    this.#waking ??= Promise.withResolvers();
-    const { promise } = this.#waking;
-    wake();
-    return promise;
-  }
+/** The error of a request whose database has lost its name. It names no other database. */
+export function lostName(name: string): QuorliteError {
+  return new QuorliteError('unknown-database', `the database ${name} was dropped or renamed`);
 }

@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { ChangesRequest } from '../changes/changes.ts';
-import type { HistoryPart } from '../changes/history-files.ts';
+import type { ChangesPart } from '../changes/cursor.ts';
 import type {
   Backup,
   BackupRequest,
@@ -57,7 +57,7 @@ export interface Database {
   /** Starts a consistent backup of this node's data, without blocking other requests. */
   backup(request: BackupRequest): Promise<Backup>;
   /** Returns the row changes after a given log index, waiting for new ones if there are none. */
-  changes(request: ChangesRequest): Promise<HistoryPart>;
+  changes(request: ChangesRequest): Promise<ChangesPart>;
   /** Makes the state durable and compacts the log. Returns false if no entry was removed. */
   compact(): Promise<boolean>;
 }

@@ -33,20 +33,32 @@ test('a forwarded request has a stable encoding', () => {
 
 test('unknown header fields are skipped, but a newer format version is rejected', () => {
   const write = (version: string): Uint8Array =>
-    fromHex(`${version}08020100000000ffff${WORK_BYTES}`);
+    fromHex(`${version}0b020100000000000000ffff${WORK_BYTES}`);
   const read = (version: string): Uint8Array =>
-    fromHex(`${version}0d0201000003000000010000ffff${WORK_BYTES}`);
+    fromHex(`${version}0f02010000030000000100000000ffff${WORK_BYTES}`);
   assert.deepEqual(
     [decodeForwardedWrite(write('01')), decodeForwardedRead(read('01'))],
-    [WRITE, READ],
+    [WRITE, READ].map((request) => ({ ...request, epoch: 0 })),
   );
-  for (const refused of [decodeForwardedWrite(write('03')), decodeForwardedRead(read('03'))]) {
+  for (const refused of [decodeForwardedWrite(write('04')), decodeForwardedRead(read('04'))]) {
     assert(refused instanceof QuorliteError);
     assert.deepEqual(
       [refused.code, /newer version/.test(refused.message)],
       ['wrong-version', true],
     );
   }
+});
+
+test('a request to a renamed database carries the epoch, and needs version 3', () => {
+  const [write, read] = [
+    { ...WRITE, epoch: 5 },
+    { ...READ, epoch: 5 },
+  ];
+  assert.equal(toHex(encodeForwardedWrite(write)), `0309020100000000000005${WORK_BYTES}`);
+  assert.equal(toHex(encodeForwardedRead(read)), `030d02010000030000000100000005${WORK_BYTES}`);
+  assert.deepEqual(decodeForwardedWrite(encodeForwardedWrite(write)), write);
+  const late = { ...read, minIndex: 7 };
+  assert.deepEqual(decodeForwardedRead(encodeForwardedRead(late)), late);
 });
 
 test('a request in a transaction and its reply have a stable encoding', () => {

@@ -19,6 +19,7 @@ import { readKey, type RequestKey, writeKey } from '../../sqlite/request/request
  *       u8   1 if an idempotency key follows, else 0    (writes, from version 2 on)
  *       u8   1 if the reply may precede the commit      (writes with chain replication; optional)
  *       u8   1 if a u53 log index to wait for follows   (reads with chain replication; optional)
+ *       varint epoch of the database's name, if not 0   (from version 3 on; see state/header.ts)
  *       any fields added by newer versions
  *     the statements (see sqlite/request/layout.ts)
  *
@@ -34,7 +35,10 @@ import { readKey, type RequestKey, writeKey } from '../../sqlite/request/request
  */
 
 /** The newest version of the forwarded request format that this node understands. */
-const VERSION = 2;
+const VERSION = 3;
+
+/** The newest version of release 0.2. It has no epoch. */
+const VERSION_TRANSACTIONS = 2;
 
 /** The oldest format version. Requests use it when possible, so that old nodes accept them. */
 const VERSION_LEAST = 1;
@@ -59,6 +63,7 @@ export interface ForwardedWrite extends InTransaction {
   readonly timeoutMs: number;
   readonly key: RequestKey | null;
   readonly isEarly?: boolean;
+  readonly epoch?: number | undefined;
 }
 
 /** A read forwarded to another node. */
@@ -79,7 +84,14 @@ export interface ForwardedReply {
 
 /** Encodes a forwarded write. */
 export function encodeForwardedWrite(write: ForwardedWrite): Uint8Array {
-  return encode(write, new ByteWriter(64).u32(write.timeoutMs), write.key);
+  const { key, isEarly = false, epoch = 0 } = write;
+  const header = new ByteWriter(64).u32(write.timeoutMs);
+  const version = versionOf(write, key !== null || isEarly);
+  if (version > VERSION_LEAST) writeTransaction(header, write);
+  if (key !== null) writeKey(header.u8(1), key);
+  else if (isEarly || epoch > 0) header.u8(0);
+  if (isEarly || epoch > 0) header.u8(Number(isEarly));
+  return encode(write, version, header);
 }
 
 /** Decodes a forwarded write. Returns an error if it is malformed or its version is too new. */
@@ -89,33 +101,41 @@ export function decodeForwardedWrite(body: Uint8Array): ForwardedWrite | Quorlit
     const rest = readTransaction(header);
     const hasKey = header.left > 0 && header.u8() === 1;
     const write = { work, timeoutMs, ...rest, key: hasKey ? readKey(header) : null };
-    return header.left > 0 && header.u8() === 1 ? { ...write, isEarly: true } : write;
+    const early = header.left > 0 && header.u8() === 1 ? { ...write, isEarly: true } : write;
+    return header.left > 0 ? { ...early, epoch: header.varint() } : early;
   });
 }
 
 /** Encodes a forwarded read. */
 export function encodeForwardedRead(read: ForwardedRead): Uint8Array {
   const header = new ByteWriter(64).u32(read.timeoutMs).u32(read.statementTimeoutMs);
-  return encode(read, header.u8(READ_LEVELS.indexOf(read.level)));
+  const { minIndex = 0, epoch = 0 } = read;
+  const version = versionOf(read, minIndex > 0);
+  header.u8(READ_LEVELS.indexOf(read.level));
+  if (version > VERSION_LEAST) writeTransaction(header, read);
+  if (minIndex > 0) header.u8(1).u53(Math.min(Math.ceil(minIndex), Number.MAX_SAFE_INTEGER));
+  else if (epoch > 0) header.u8(0);
+  return encode(read, version, header);
+}
+
+/** Returns the oldest format version that can express a request. */
+function versionOf(request: Omit<ForwardedWrite, 'key'>, hasOptions: boolean): number {
+  if ((request.epoch ?? 0) > 0) return VERSION;
+  return hasOptions || isTransactional(request) ? VERSION_TRANSACTIONS : VERSION_LEAST;
+}
+
+function writeTransaction(header: ByteWriter, { mayStayOpen, transaction }: InTransaction): void {
+  header.u8(mayStayOpen ? 1 : 0).text(transaction ?? '');
 }
 
 function encode(
-  request: Omit<ForwardedWrite, 'key'> & Pick<ForwardedRead, 'minIndex'>,
+  { work, epoch = 0 }: Omit<ForwardedWrite, 'key'>,
+  version: number,
   header: ByteWriter,
-  key: RequestKey | null = null,
 ): Uint8Array {
-  const payload = encodeWork(request.work);
-  const writer = new ByteWriter(payload.length + 96);
-  const { isEarly = false, minIndex = 0 } = request;
-  if (isTransactional(request) || key !== null || isEarly || minIndex > 0) {
-    writer.u8(VERSION);
-    header.u8(request.mayStayOpen ? 1 : 0).text(request.transaction ?? '');
-    if (key !== null) writeKey(header.u8(1), key);
-    else if (isEarly) header.u8(0);
-    if (isEarly) header.u8(1);
-    if (minIndex > 0) header.u8(1).u53(Math.min(Math.ceil(minIndex), Number.MAX_SAFE_INTEGER));
-  } else writer.u8(VERSION_LEAST);
-  return writer.blob(header.view()).raw(payload).copy();
+  const payload = encodeWork(work);
+  if (epoch > 0) header.varint(epoch);
+  return new ByteWriter(payload.length + 96).u8(version).blob(header.view()).raw(payload).copy();
 }
 
 /**
@@ -142,7 +162,8 @@ export function decodeForwardedRead(body: Uint8Array): ForwardedRead | QuorliteE
     const rest = readTransaction(header);
     if (level === undefined) return null;
     const read = { work, timeoutMs, statementTimeoutMs, level, ...rest };
-    return header.left > 0 && header.u8() === 1 ? { ...read, minIndex: header.u53() } : read;
+    const late = header.left > 0 && header.u8() === 1 ? { ...read, minIndex: header.u53() } : read;
+    return header.left > 0 ? { ...late, epoch: header.varint() } : late;
   });
 }
 

@@ -26,7 +26,7 @@ test('a forwarded request that the leader cannot decode is an error, not an empt
   const replica = { propose: never } as unknown as Replica;
   const common = { ...NODE, replica, rpc, clock: new ManualClock() };
   const reads = {
-    engine: { closedBy: 0, query: never, keep: never },
+    engine: { accepts: () => true, query: never, keep: never },
     leaderWaitMs: 0,
     leaderContactAgeMs: () => 0,
   };
@@ -61,7 +61,7 @@ test("a forwarded request that times out still gets the leader's response", () =
   const writes = new WriteService({ ...common, execute: never });
   const reads = new ReadService({
     ...common,
-    engine: { closedBy: 0, query: never, keep: never },
+    engine: { accepts: () => true, query: never, keep: never },
     leaderWaitMs: 1000,
     leaderContactAgeMs: () => 0,
   });
@@ -91,7 +91,7 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
       ...common,
       replica: replicaOf(true),
       engine: {
-        closedBy: 0,
+        accepts: () => true,
         query: () => () => void ended.push('the read'),
         keep: () => assert.fail(),
       },
@@ -105,7 +105,7 @@ test('a forwarded read is cancelled on the leader when the client disconnects', 
     ...common,
     replica: replicaOf(false),
     engine: {
-      closedBy: 0,
+      accepts: () => true,
       query: () => assert.fail('a follower must not run the read'),
       keep: () => assert.fail(),
     },

@@ -10,13 +10,18 @@ export type DatabaseEngine = Pick<
   | 'execute'
   | 'query'
   | 'keep'
+  | 'accepts'
+  | 'isSealed'
+  | 'header'
+  | 'setHeader'
+  | 'pragmas'
   | 'closedBy'
   | 'setClosedBy'
   | 'digestAt'
   | 'holdNext'
   | 'contentHash'
   | 'backup'
-  | 'snapshot'
+  | 'copy'
   | 'onlyReads'
 > & {
   /** The history of row changes, or null on a witness node, which stores no data. */
@@ -25,6 +30,10 @@ export type DatabaseEngine = Pick<
 
 /** A stub engine for witness nodes, which vote but store no data. Data operations all fail. */
 export const NO_DATA: DatabaseEngine = {
+  accepts: () => true,
+  isSealed: false,
+  header: null,
+  pragmas: 0,
   closedBy: 0,
   changes: null,
   // A witness has no schema with which to analyze statements. Treat them all as writes, so that
@@ -34,12 +43,13 @@ export const NO_DATA: DatabaseEngine = {
   contentHash: (_index, settle) => {
     settle.reject(noData(null));
   },
-  snapshot: (_path, done) => {
+  copy: (_path, done) => {
     done({ ok: false, reason: noData(null).message });
   },
   execute: refuse,
   query: refuse,
   keep: refuse,
+  setHeader: refuse,
   setClosedBy: refuse,
   holdNext: refuse,
   backup: refuse,

@@ -6,10 +6,13 @@ import type { WrittenReply } from './write.ts';
 export class OpenRead implements Settle<WrittenReply> {
   /** Cancels the operation that the read is currently waiting for. */
   endWait: () => void = nothing;
+  /** See `Header.epoch`. */
+  readonly epoch: number;
   readonly #settle: Settle<WrittenReply>;
   #isOver = false;
 
-  constructor(settle: Settle<WrittenReply>) {
+  constructor(settle: Settle<WrittenReply>, epoch: number) {
+    this.epoch = epoch;
     this.#settle = settle;
   }
 

@@ -77,3 +77,8 @@ function refusal(reason: RefusalReason): QuorliteError {
       return new QuorliteError('not-ready', 'The requested cluster membership change is invalid');
   }
 }
+
+/** Returns the error of a read on a replica that was closed. */
+export function stopping(): QuorliteError {
+  return new QuorliteError('stopping', 'Cannot read: the node is stopping');
+}

@@ -20,7 +20,7 @@ interface NodeState {
   /** The number of requests that are already waiting. */
   waiting?: number;
   /** If the database is closed, the id of the database that replaces it. */
-  closedBy?: number;
+  isSealed?: boolean;
 }
 
 /**
@@ -67,7 +67,7 @@ function read(
     ...NODE,
     replica: replica as unknown as Replica,
     engine: {
-      closedBy: state.closedBy ?? 0,
+      accepts: (_epoch, mayBeStale) => mayBeStale || state.isSealed !== true,
       keep: () => assert.fail('the read must not start a transaction'),
       query: (_request, settle) => {
         settle.resolve(encodeText('rows'));
@@ -191,7 +191,13 @@ test('read() checks strict freshness on the leader too', () => {
 });
 
 test('read() with a staleness limit does not use a chain that has been replaced', () => {
-  const state = { isReady: true, damaged: false, closedBy: 5, isChain: true, isWithin: () => true };
+  const state = {
+    isReady: true,
+    damaged: false,
+    isSealed: true,
+    isChain: true,
+    isWithin: () => true,
+  };
   assert.deepEqual(read('none', state, { maxLag: 0 }).ended, ['moved']);
   assert.deepEqual(read('none', state, { freshnessMs: Infinity }).ended, ['moved']);
   assert.deepEqual(read('none', state).ended, ['rows']);

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Histogram } from '../../base/pure/histogram.ts';
-import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
@@ -31,7 +31,7 @@ import {
   transactionEnded,
   type TransactionLimits,
 } from './open-transactions.ts';
-import { errorOf, isLeaderChanging } from './outcome-errors.ts';
+import { errorOf, isLeaderChanging, stopping } from './outcome-errors.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import type { Respond, Rpc } from './rpc.ts';
 import { tryAgain } from './try-again.ts';
@@ -46,11 +46,8 @@ const MIN_INDEX_WAIT_MS = 30_000;
 
 /** The engine that answers reads from this node's data. */
 export interface ReadEngine {
-  /**
-   * If another database is replacing this one, the id of the replication group that holds the new
-   * database. Otherwise 0.
-   */
-  readonly closedBy: GroupId;
+  /** Whether the database still has the name for which a request with `epoch` was meant. */
+  accepts(epoch: number, mayBeStale: boolean): boolean;
   /** Starts a read. Returns a function that cancels it. */
   query(request: EngineRead, settle: Settle<Uint8Array>): () => void;
   /**
@@ -128,8 +125,8 @@ export class ReadService {
   }
 
   /** Runs a read, cancelling it if the client disconnects. `settle` is called exactly once. */
-  read(request: ReadRequest, settle: Settle<WrittenReply>): void {
-    const open = new OpenRead(settle);
+  read(request: ReadRequest, settle: Settle<WrittenReply>, epoch = 0): void {
+    const open = new OpenRead(settle, epoch);
     this.#begin(request, open);
     if (open.isOver) return;
     request.caller?.onDisconnect(() => {
@@ -325,11 +322,11 @@ export class ReadService {
   #forward(leader: NodeId, request: ReadRequest, until: Deadlines, open: OpenRead): void {
     const { clock, rpc, replica } = this.#options;
     const timeoutMs = Math.max(1, Math.ceil(until.deadline - clock.now()));
-    const { transaction = null, mayStayOpen = false } = request;
+    const [{ transaction = null, mayStayOpen = false }, { epoch }] = [request, open];
     // Pass `minIndex` on if this node has not applied that log entry. This happens when the node is
     // not a member of the replication chain: it receives no entries, so it cannot wait for one.
     const minIndex = request.minIndex > replica.applied ? request.minIndex : 0;
-    const forwarded = { ...request, timeoutMs, transaction, mayStayOpen, minIndex };
+    const forwarded = { ...request, timeoutMs, transaction, mayStayOpen, minIndex, epoch };
     const body = encodeForwardedRead(forwarded);
     const question = { to: leader, topic: TOPIC.read, body, timeoutMs: timeoutMs + ANSWER_MS };
     open.endWait = rpc.ask(question, (answer) => {
@@ -358,10 +355,10 @@ export class ReadService {
   }
 
   #wait(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
-    const now = this.#options.clock.now();
-    if (now >= deadline || now >= leaderDeadline) {
-      const { replica } = this.#options;
-      if (replica.isOutside) open.reject(outsideChain(replica));
+    const { replica, clock } = this.#options;
+    if (replica.isClosed || clock.now() >= Math.min(deadline, leaderDeadline)) {
+      if (replica.isClosed) open.reject(stopping());
+      else if (replica.isOutside) open.reject(outsideChain(replica));
       else open.reject(new QuorliteError('no-leader', 'leader not found'));
       return;
     }
@@ -378,11 +375,10 @@ export class ReadService {
       open.reject(damagedHere());
       return;
     }
-    // If `closedBy` is set, another database replaces this one and receives all new writes. With
-    // chain replication, this node then cannot tell how stale its data is, so it must reject reads
-    // that set a staleness limit.
+    // Another database may have taken the name, and receive all new writes. With chain replication,
+    // this node then cannot tell how stale its data is, so it also rejects reads that limit that.
     const isBounded = replica.isChain && (request.freshnessMs > 0 || request.maxLag !== undefined);
-    if (engine.closedBy !== 0 && (request.level !== 'none' || isBounded)) {
+    if (!engine.accepts(open.epoch, request.level === 'none' && !isBounded)) {
       open.reject(moved());
       return;
     }
@@ -441,7 +437,7 @@ export class ReadService {
       return undefined;
     }
     const caller = new WaitingCaller();
-    const { transaction, ...request } = forwarded;
+    const { transaction, epoch, ...request } = forwarded;
     const goesOn = transaction === null ? {} : { transaction };
     this.read(
       { ...NO_BOUNDS, ...request, ...goesOn, forward: false, caller },
@@ -453,6 +449,7 @@ export class ReadService {
           answer(encodeError(error), NO_BYTES);
         },
       },
+      epoch,
     );
     return () => {
       caller.leave();
@@ -481,8 +478,4 @@ function damagedHere(): QuorliteError {
     'Cannot read here: the local database file is damaged. This node is waiting for a copy ' +
       'from a peer. Ask another node',
   );
-}
-
-function stopping(): QuorliteError {
-  return new QuorliteError('stopping', 'Cannot read: the node is stopping');
 }

@@ -2,14 +2,13 @@ import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { decodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { ClusterRequests } from '../../replication/host/membership/requests.ts';
 import type { Transfers } from '../../replication/host/membership/transfers.ts';
 import { decodePong } from '../../replication/host/pong.ts';
 import type { Config, Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import type { Machine } from '../../replication/replica/machine.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { checkBackup } from '../../sqlite/request/backup.ts';
@@ -18,12 +17,14 @@ import { checkWork, WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { Changes, ChangesRequest } from '../changes/changes.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
+import { moved } from '../state/moved.ts';
 import { ROLLBACK } from '../state/rollback.ts';
 import { type BackUp, beginBackup } from './backup.ts';
-import type { Closing } from './closing.ts';
-import type { GroupDatabase } from './group-database.ts';
-import { noData, outsideChain } from './no-data.ts';
+import type { Database } from './database.ts';
+import type { Headers } from './headers.ts';
+import { type DatabaseEngine, noData, outsideChain } from './no-data.ts';
 import { onlyReads } from './open-transactions.ts';
+import { stopping } from './outcome-errors.ts';
 import type { ReadService } from './read.ts';
 import {
   type Backup,
@@ -89,9 +90,9 @@ export interface DatabaseParts {
   readonly leaderWaitMs: number;
   readonly trailingBytes: number;
   readonly backup: BackUp;
-  readonly copy: Machine['snapshot'];
-  readonly closing: Closing;
-  readonly onlyReads: GroupDatabase['onlyReads'];
+  readonly machine: Pick<DatabaseEngine, 'copy' | 'header' | 'pragmas'>;
+  readonly headers: Headers;
+  readonly onlyReads: Database['onlyReads'];
   readonly connected: () => readonly PeerView[];
   /** Returns false while the local replica cannot be used, for example because it is damaged. */
   readonly usable: () => boolean;
@@ -99,7 +100,7 @@ export interface DatabaseParts {
 }
 
 /** A replicated database on this node. All client protocols use this class. */
-export class ReplicatedDatabase implements GroupDatabase {
+export class ReplicatedDatabase implements Database {
   readonly #parts: DatabaseParts;
   /** The bytes of pending requests that count towards `PENDING_BYTES_MAX`. */
   #bytes = 0;
@@ -108,7 +109,17 @@ export class ReplicatedDatabase implements GroupDatabase {
     this.#parts = parts;
   }
 
-  execute(request: WriteRequest): Promise<Reply> {
+  get headers(): Headers {
+    return this.#parts.headers;
+  }
+
+  /** The PRAGMA values that all connections share, encoded by `packSettings`. */
+  get pragmas(): number {
+    return this.#parts.machine.pragmas;
+  }
+
+  /** `epoch` identifies the name under which the client knows the database (`Header.epoch`). */
+  execute(request: WriteRequest, epoch = 0): Promise<Reply> {
     const { work, timeoutMs, forward, caller } = request;
     const { transaction = null, mayStayOpen = false, key = null } = request;
     return this.#answer(work, (settle) => {
@@ -129,15 +140,16 @@ export class ReplicatedDatabase implements GroupDatabase {
           key,
           isEarly: request.acknowledge === 'head',
           caller,
+          epoch,
         },
         settle,
       );
     });
   }
 
-  query(request: ReadRequest): Promise<Reply> {
+  query(request: ReadRequest, epoch = 0): Promise<Reply> {
     return this.#answer(request.work, (settle) => {
-      this.#parts.reads.read(request, settle);
+      this.#parts.reads.read(request, settle, epoch);
     });
   }
 
@@ -184,6 +196,7 @@ export class ReplicatedDatabase implements GroupDatabase {
       replica.read(clock.now() + timeoutMs, (outcome) => {
         if (outcome.kind === 'ready') resolve();
         else if (outcome.kind === 'outside') reject(outsideChain(replica));
+        else if (outcome.kind === 'stopping') reject(stopping());
         else reject(new QuorliteError('timeout', 'Cannot catch up with the leader in time'));
       });
     });
@@ -211,41 +224,32 @@ export class ReplicatedDatabase implements GroupDatabase {
     });
   }
 
-  async backup(request: BackupRequest): Promise<Backup> {
+  async backup(request: BackupRequest, epoch = 0): Promise<Backup> {
     const { content, level, timeoutMs, caller } = request;
     checkBackup(content);
     if (this.#parts.replica.isWitness) throw noData(this.leader());
     if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
     const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
     // Run an empty read first. It waits until the local data meets the consistency level.
-    const { servedBy } = await this.query(caller === undefined ? read : { ...read, caller });
+    const { servedBy } = await this.query(caller === undefined ? read : { ...read, caller }, epoch);
     return { ...(await beginBackup(this.#parts.backup, request)), servedBy };
   }
 
-  changes(request: ChangesRequest): Promise<HistoryPart> {
-    return this.#parts.changes.read(request);
+  changes(request: ChangesRequest, epoch = 0): Promise<HistoryPart> {
+    return this.#parts.changes.read(request, epoch);
   }
 
-  async copy(path: string): Promise<Index> {
+  /** Writes all acknowledged data to a file from which another group can start. */
+  async copy(path: string, epoch: number): Promise<Index> {
+    const { machine } = this.#parts;
     await this.caughtUp(COPY_MS);
+    if (epoch !== (machine.header?.epoch ?? 0)) throw moved();
     return new Promise((resolve, reject) => {
-      this.#parts.copy(path, (outcome) => {
+      machine.copy(path, (outcome) => {
         if (outcome.ok) resolve(outcome.index);
         else reject(new QuorliteError('not-ready', `Cannot copy the database: ${outcome.reason}`));
       });
     });
-  }
-
-  get closedBy(): GroupId {
-    return this.#parts.closing.closedBy;
-  }
-
-  close(by: GroupId, timeoutMs: number): Promise<boolean> {
-    return this.#parts.closing.set('close', by, timeoutMs);
-  }
-
-  async reopen(by: GroupId | null, timeoutMs: number): Promise<void> {
-    await this.#parts.closing.set('open', by ?? 0, timeoutMs);
   }
 
   /** Tries to write a checkpoint. Returns the last log index known to be in the database file. */

@@ -116,6 +116,8 @@ export interface BackupRequest {
 export interface Backup {
   /** The last log index included in the backup. */
   readonly index: number;
+  /** With `index`, the position at which the change stream goes on. 0 or absent for any. */
+  readonly generation?: number;
   /** The client address of the node that makes the backup. */
   readonly servedBy: Address;
   /**

@@ -9,7 +9,7 @@ import type { Member } from '../../replication/raft/config.ts';
 import type { ProposalOutcome } from '../../replication/replica/outcome.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { errorOf } from './outcome-errors.ts';
+import { errorOf, stopping } from './outcome-errors.ts';
 import type { NodeChecksum } from './request.ts';
 import type { Respond, Rpc } from './rpc.ts';
 import { tryAgain } from './try-again.ts';
@@ -99,7 +99,7 @@ export class Verification {
     this.#options.replica.read(deadline, (outcome) => {
       if (outcome.kind === 'ready') settle.resolve(outcome.index);
       else if (outcome.kind === 'outside') this.#hold(deadline, settle);
-      else settle.reject(noLeader());
+      else settle.reject(outcome.kind === 'stopping' ? stopping() : noLeader());
     });
   }
 
@@ -124,7 +124,7 @@ export class Verification {
       // The request may just have woken the database, so an election is under way.
       if (clock.now() < deadline && !replica.isClosed)
         tryAgain(this.#options, () => this.#hold(deadline, settle));
-      else settle.reject(noLeader());
+      else settle.reject(replica.isClosed ? stopping() : noLeader());
     } else {
       const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
       const body = new ByteWriter(4).u32(timeoutMs).copy();

@@ -50,6 +50,8 @@ export interface OutgoingWrite {
   readonly key: RequestKey | null;
   /** For chain replication: reply once the first node has the write on disk, before the commit. */
   readonly isEarly?: boolean;
+  /** See `Header.epoch`. Default: 0. */
+  readonly epoch?: number | undefined;
   /** Notifies this write if its client disconnects. */
   readonly caller?: Caller | undefined;
 }
@@ -242,14 +244,14 @@ export class WriteService {
    *   its statements were passed to a worker thread.
    */
   #commandOf(
-    { work, key, mayStayOpen, caller }: OutgoingWrite,
+    { work, key, mayStayOpen, caller, epoch }: OutgoingWrite,
     deadline: number,
   ): { readonly run: () => Uint8Array | null; refusal: QuorliteError | null; isDone: boolean } {
     const command = {
       refusal: null as QuorliteError | null,
       isDone: false,
       run: () => {
-        const result = this.#execute(work, deadline, { mayStayOpen, key, caller });
+        const result = this.#execute(work, deadline, { mayStayOpen, key, caller, epoch });
         command.isDone = result !== null;
         if (!(result instanceof QuorliteError)) return result;
         command.refusal = result;

@@ -22,6 +22,20 @@ const HEADER: EntryHeader = {
   base: '000102030405060708090a0b0c0d0e0f',
   replies: [],
   rows: null,
+  newHeader: null,
+};
+
+const SEALED = {
+  revision: 300,
+  epoch: 2,
+  isSealed: true,
+  limits: {
+    changes: true,
+    maxBytes: 3,
+    statementTimeoutMs: 4,
+    changesMaxBytes: 5,
+    changesMaxAgeMs: 6,
+  },
 };
 
 /** A sample response to a client's write, in the form in which a log entry stores it. */
@@ -46,6 +60,7 @@ test('decodeEntry() reverses encodeEntry()', () => {
         }),
         replies: fc.constantFrom([], [REPLY, { ...REPLY, results: null }]),
         rows: fc.constantFrom(null, { compression: 0, bytes: Buffer.of(1, 0, 5) }),
+        newHeader: fc.constantFrom(null, SEALED),
       }),
       fc.uint8Array({ maxLength: 9000 }),
       (header, body) => {
@@ -70,6 +85,12 @@ test('encodeEntry() matches the golden bytes', () => {
   assert.equal(
     Buffer.from(bytes).toString('hex'),
     '010300007bf28b65a201000001000102030405060708090a0b0c0d0e0f00070809',
+  );
+  assert.equal(
+    Buffer.from(encodeEntry({ ...HEADER, newHeader: SEALED }, packBody(Uint8Array.of()))).toString(
+      'hex',
+    ),
+    '030300007bf28b65a201000001000102030405060708090a0b0c0d0e0f0a0008ac02020303040506',
   );
 });
 

@@ -1,7 +1,7 @@
 /**
  * An entry of the log, little endian:
  *
- *     u8     format                2 if the entry has optional fields, otherwise 1
+ *     u8     format                3 if it sets the header, 2 with other optional fields, else 1
  *     u8     flags                 bit mask: 1 begins a transaction, 2 ends a transaction,
  *                                  4 nodes take a snapshot here, to compare their databases
  *     u8     compression           0 none, 1 zstd
@@ -12,8 +12,9 @@
  *     16 B   state                 digest of the previous entry
  *     varint header bytes          total length of the optional fields, which are indented below;
  *                                  readers skip any further fields that they do not know
- *       replies                    stored replies for retries (kept-replies.ts); format 2 only
+ *       replies                    stored replies for retries (kept-replies.ts); from format 2 on
  *       varint group               group id of the replacement database; only if `settings & 4`
+ *       header                     a varint length, then the header (header.ts); format 3 only
  *       u8     compression         compression of the changed rows; absent if not recorded
  *       rows                       a varint length, then the changed rows (sqlite/rows/layout.ts)
  *     body                         changed byte ranges (sqlite/pages/ranges.ts), possibly
@@ -29,11 +30,15 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { assert } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { encodeHeader, type Header, readHeader } from './header.ts';
 import { type KeptReply, readReplies, writeReplies } from './kept-replies.ts';
 import { closedBy, settingsByte, withCloser } from './settings.ts';
 
 /** The newest log entry format that this version of quorlite can read and write. */
-export const ENTRY_FORMAT = 2;
+export const ENTRY_FORMAT = 3;
+
+/** The newest format of release 0.2. It has optional fields, but no header. */
+const ENTRY_FORMAT_FIELDS = 2;
 
 /** The format written when an entry needs no feature of a newer format. */
 const ENTRY_FORMAT_LEAST = 1;
@@ -92,6 +97,8 @@ export interface EntryHeader {
   readonly replies: readonly KeptReply[];
   /** The rows that the entry changes, or null if they were not recorded. */
   readonly rows: PackedBody | null;
+  /** The database's new header, or null if the entry leaves it as it is. */
+  readonly newHeader: Header | null;
 }
 
 /** The changes of an entry in their stored, possibly compressed form. */
@@ -129,12 +136,13 @@ export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'ne
 
 /** Encodes an entry. Small entries are allocated from Node's shared buffer pool. */
 export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedBody): Uint8Array {
-  const { begins, ends, holds, clockMs, settings, base, replies, rows } = header;
+  const { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader } = header;
   const closer = closedBy(settings);
-  const isPlain = replies.length === 0 && closer === 0 && rows === null;
+  const isPlain = replies.length === 0 && closer === 0 && rows === null && newHeader === null;
   const fields = isPlain ? NO_FIELDS : fieldsOf(header, closer);
   const entry = Buffer.allocUnsafe(HEADER_AT + fields.length + bytes.length);
-  entry[0] = isPlain ? ENTRY_FORMAT_LEAST : ENTRY_FORMAT;
+  const format = newHeader === null ? ENTRY_FORMAT_FIELDS : ENTRY_FORMAT;
+  entry[0] = isPlain ? ENTRY_FORMAT_LEAST : format;
   entry[1] = (begins ? FLAG.begins : 0) | (ends ? FLAG.ends : 0) | (holds ? FLAG.holds : 0);
   entry[2] = compression;
   entry[3] = 0;
@@ -147,10 +155,11 @@ export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedB
   return entry;
 }
 
-function fieldsOf({ replies, rows }: EntryHeader, closer: GroupId): Uint8Array {
+function fieldsOf({ replies, rows, newHeader }: EntryHeader, closer: GroupId): Uint8Array {
   const writer = new ByteWriter(1024);
   writeReplies(writer, replies);
   if (closer > 0) writer.varint(closer);
+  if (newHeader !== null) writer.blob(encodeHeader(newHeader));
   if (rows !== null) writer.u8(rows.compression).blob(rows.bytes);
   return new ByteWriter(writer.length + 8).blob(writer.view()).view();
 }
@@ -172,9 +181,12 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   const fields = new ByteReader(reader.blob());
   const replies = format > ENTRY_FORMAT_LEAST ? readReplies(fields) : NO_REPLIES;
   const closer = closedBy(settings) === 0 ? 0 : fields.varint();
+  const stored = format > ENTRY_FORMAT_FIELDS ? new ByteReader(fields.blob()) : null;
+  const newHeader = stored === null ? null : readHeader(stored);
   const rows = fields.left > 0 ? { compression: fields.u8(), bytes: fields.blob() } : null;
   const bytes = reader.raw(reader.left);
-  if (reader.failed || fields.failed || format < ENTRY_FORMAT_LEAST) return null;
+  const isMalformed = reader.failed || fields.failed || stored?.failed === true;
+  if (isMalformed || format < ENTRY_FORMAT_LEAST) return null;
   if (flags > (FLAG.begins | FLAG.ends | FLAG.holds) || cipher !== 0) return 'newer';
   const body = unpackBody({ compression, bytes });
   if (body === null || body === 'newer') return body;
@@ -187,6 +199,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
     base,
     replies,
     rows,
+    newHeader,
     body,
   };
 }

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock } from '../../base/pure/clock.ts';
@@ -11,6 +13,7 @@ import type { ConnectionWork } from '../../sqlite/execute/work.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
+import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
 import { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
@@ -20,6 +23,7 @@ import { KeptChanges } from '../changes/kept-changes.ts';
 import { type BegunBackup, Copies } from './copies.ts';
 import { NO_BODY, NO_REPLIES, type PackedBody, packBody, unpackBody } from './entry.ts';
 import { failureOf } from './failure.ts';
+import type { Header } from './header.ts';
 import { LocalSqlite } from './local-sqlite.ts';
 import { LongCommands } from './long-commands.ts';
 import {
@@ -33,7 +37,7 @@ import { factsOf, stateOf } from './metadata.ts';
 import { moved } from './moved.ts';
 import { Queries, type Query } from './queries.ts';
 import { Replies } from './replies.ts';
-import { type Fields, Sequence } from './sequence.ts';
+import { type Fields, Sequence, type State } from './sequence.ts';
 import { closedBy, packSettings, withCloser } from './settings.ts';
 import type { SharedSqlite, SqliteFacts } from './shared-sqlite.ts';
 import { TimeLimitedBase } from './time-limited-base.ts';
@@ -52,8 +56,8 @@ export interface DatabaseMachineOptions {
   readonly spillBytesMax: number;
   /** Time limit of one write request; other writes wait while it runs. */
   readonly writeTimeoutMs: number;
-  /** Returns the current limits of this database. */
-  readonly limits: () => DatabaseLimits;
+  /** Returns the limits in force, given those in the database's header. */
+  readonly limits: (stored: DatabaseLimits | null) => DatabaseLimits;
   readonly makeLongWork: (versions: PageVersions) => LongWork;
 }
 
@@ -65,6 +69,8 @@ export interface ExecutionOptions {
   readonly key: RequestKey | null;
   /** The client. If it disconnects before the response, its open transaction is rolled back. */
   readonly caller?: Caller | undefined;
+  /** See `Header.epoch`. Default: 0. */
+  readonly epoch?: number | undefined;
 }
 
 const DEFAULT_TERMS: ExecutionOptions = { mayStayOpen: false, key: null };
@@ -95,6 +101,8 @@ export class DatabaseMachine implements Machine {
   #isBroken = false;
   /** Settings such as PRAGMA values, packed into one number. They may not be committed yet. */
   #settings: number;
+  /** The newest header, which may not be committed yet. */
+  #header: Header | null;
 
   constructor(options: DatabaseMachineOptions) {
     const { main, clock, spillPath, memoryBytes, spillBytesMax, sqlite } = options;
@@ -108,20 +116,23 @@ export class DatabaseMachine implements Machine {
     this.#replies = new Replies(replies);
     this.#applied = start.index;
     this.#settings = start.settings;
-    this.changes = new KeptChanges(main, clock, options.limits);
+    this.#header = start.header;
+    const limits = (): DatabaseLimits => options.limits(this.#header?.limits ?? null);
+    this.changes = new KeptChanges(main, clock, limits);
     main.beforeCheckpoint = () => this.changes.save();
     this.#longWork = options.makeLongWork(this.#versions);
     this.#copies = new Copies({
       ...options,
       versions: this.#versions,
       longWork: this.#longWork,
-      facts: () => factsOf(this.#sequence.complete, this.#replies.kept),
+      facts: () => this.#facts(),
       isBroken: () => this.#isBroken,
       fail: (error) => this.#fail(error),
       isDamage: (error) => this.#isDamage(error),
     });
     this.#long = new LongCommands({
       ...options,
+      limits,
       longWork: this.#longWork,
       versions: this.#versions,
       onFailure: (error) => void this.#isDamage(error),
@@ -131,13 +142,13 @@ export class DatabaseMachine implements Machine {
       base,
       calendar: () => this.#calendar(),
       now,
-      limits: options.limits,
+      limits,
       sqlite,
     });
     this.#queries = new Queries({
       sqlite: this.#sqlite,
       longWork: this.#longWork,
-      limits: options.limits,
+      limits,
       onFailure: (error) => void this.#isDamage(error),
     });
   }
@@ -174,16 +185,16 @@ export class DatabaseMachine implements Machine {
   /**
    * Executes a command and returns its results. Returns null if the command needs a worker thread;
    * the caller must then call `finish`. Returns an error if the idempotency key is rejected, or if
-   * the database is being replaced.
+   * the database no longer has the name for which the request was meant.
    */
   execute(
     work: Work,
     deadline: number,
-    { key, mayStayOpen, caller }: ExecutionOptions = DEFAULT_TERMS,
+    { key, mayStayOpen, caller, epoch = 0 }: ExecutionOptions = DEFAULT_TERMS,
   ): Uint8Array | QuorliteError | null {
     const known = key === null ? null : this.#replies.find(key);
     if (known !== null) return known;
-    if (this.closedBy !== 0) return moved();
+    if (!this.#long.isOpen && !this.accepts(epoch)) return moved();
     const request: ConnectionWork = { ...work, mode: 'write', mayStayOpen };
     if (!this.#long.isOpen) this.#abandon();
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
@@ -211,7 +222,38 @@ export class DatabaseMachine implements Machine {
     }
   }
 
-  /** The id of this database's replacement, or 0 for none. If there is one, writes are rejected. */
+  /**
+   * Whether the database serves a request that carries `epoch`. One that `mayBeStale` is refused
+   * only if it could see what was written under a later name.
+   */
+  accepts(epoch: number, mayBeStale = false): boolean {
+    const own = this.#header?.epoch ?? 0;
+    return mayBeStale ? epoch >= own : epoch === own && !this.isSealed;
+  }
+
+  /** Whether the database is being replaced or dropped. */
+  get isSealed(): boolean {
+    return this.#header?.isSealed === true || this.closedBy !== 0;
+  }
+
+  get header(): Header | null {
+    return this.#header;
+  }
+
+  /** Makes the next entry set the header, unless it is outdated. Returns the resulting revision. */
+  setHeader(header: Header): number {
+    const revision = this.#header?.revision ?? 0;
+    const isNew = header.revision > 0 && !isDeepStrictEqual(header, this.#header);
+    if (isNew && header.revision >= revision) this.#header = header;
+    return Math.max(revision, header.revision);
+  }
+
+  /** The PRAGMA values that all connections share, encoded by `packSettings`. */
+  get pragmas(): number {
+    return withCloser(this.#sequence.complete.settings, 0);
+  }
+
+  /** The group for which a node of release 0.2 has closed this database, or 0. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
   }
@@ -224,7 +266,8 @@ export class DatabaseMachine implements Machine {
   }
 
   get hasChanges(): boolean {
-    const isSet = this.#settings !== this.#sequence.tip.settings;
+    const { settings, header } = this.#sequence.tip;
+    const isSet = this.#settings !== settings || this.#header !== header;
     return isSet || this.#versions.hasChanges || this.#replies.hasNew;
   }
 
@@ -271,7 +314,7 @@ export class DatabaseMachine implements Machine {
     this.#holdsNext = false;
     this.#sequence.follow();
     this.#replies.drop();
-    this.#settings = this.#sequence.tip.settings;
+    this.#adoptTip();
     this.#sqlite.dropChanges();
     this.#versions.dropAfter(Math.max(this.#sequence.last.index, this.#versions.committed));
   }
@@ -300,7 +343,12 @@ export class DatabaseMachine implements Machine {
   }
 
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
-    this.#copies.snapshot(path, done);
+    this.#copies.snapshot(path, this.#facts(), done);
+  }
+
+  /** Writes a snapshot from which another group can start. It is not sealed, and has no header. */
+  copy(path: string, done: (outcome: SnapshotOutcome) => void): void {
+    this.#copies.snapshot(path, this.#facts({ header: null, settings: this.pragmas }), done);
   }
 
   /** See `Copies.backup`. */
@@ -323,7 +371,7 @@ export class DatabaseMachine implements Machine {
       this.#replies = new Replies(replies);
       this.#applied = mark.index;
       this.changes.begin(mark.index);
-      this.#settings = this.#sequence.tip.settings;
+      this.#adoptTip();
       this.#isBroken = false;
       done(mark.index);
     });
@@ -360,6 +408,14 @@ export class DatabaseMachine implements Machine {
     this.#copies.close();
   }
 
+  #facts(changed: Partial<State> = {}): CheckpointInfo {
+    return factsOf({ ...this.#sequence.complete, ...changed }, this.#replies.kept);
+  }
+
+  #adoptTip(): void {
+    ({ settings: this.#settings, header: this.#header } = this.#sequence.tip);
+  }
+
   #fail(error: unknown): void {
     this.#isBroken = true;
     this.onFatal(failureOf(error));
@@ -393,7 +449,9 @@ export class DatabaseMachine implements Machine {
     const clockMs = this.#calendar();
     // A transaction's last log entry stores its replies, so a retried request gets the same reply.
     const replies = fields.ends ? this.#replies.take() : NO_REPLIES;
-    return this.#sequence.make(body, { ...fields, clockMs, settings: this.#settings, replies });
+    const newHeader = this.#header === this.#sequence.tip.header ? null : this.#header;
+    const settings = this.#settings;
+    return this.#sequence.make(body, { ...fields, clockMs, settings, replies, newHeader });
   }
 
   /** Yields the log entries for a command that a worker thread has executed. */
@@ -427,6 +485,6 @@ export class DatabaseMachine implements Machine {
     this.#replies.commit(index, replies);
     this.changes.take(index, step);
     if (holds) this.#copies.held.hold(index);
-    if (body !== null) this.#settings = this.#sequence.tip.settings;
+    if (body !== null) this.#adoptTip();
   }
 }

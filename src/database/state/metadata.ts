@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { CheckpointInfo, StateMark } from '../../sqlite/pages/state-record.ts';
+import { encodeHeader, readHeader } from './header.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { FIRST_STATE, type State } from './sequence.ts';
 import { closedBy, settingsByte, withCloser } from './settings.ts';
@@ -11,17 +12,20 @@ import { closedBy, settingsByte, withCloser } from './settings.ts';
  * - One byte of settings flags. The flag with value 4 means that the database is being replaced.
  * - Only if that flag is set: the replication group id of the new database (53-bit integer).
  * - The stored replies, which are used to answer retried requests (see kept-replies.ts).
+ * - Only if the database has a header: a varint length, then the header (see header.ts).
  */
 
 /** Encodes the digest and metadata to store with a checkpoint. */
 export function factsOf(
-  { digest, clockMs, settings }: State,
+  { digest, clockMs, settings, header }: State,
   replies: KeptReplies,
 ): CheckpointInfo {
   const kept = replies.encode();
   const writer = new ByteWriter(kept.length + 24).u53(clockMs).u8(settingsByte(settings));
   if (closedBy(settings) > 0) writer.u53(closedBy(settings));
-  return { digest: Buffer.from(digest, 'hex'), metadata: writer.raw(kept).view() };
+  writer.raw(kept);
+  if (header !== null) writer.blob(encodeHeader(header));
+  return { digest: Buffer.from(digest, 'hex'), metadata: writer.view() };
 }
 
 /** Decodes the state stored with a checkpoint. Returns the initial state if `mark` is null. */
@@ -35,6 +39,7 @@ export function stateOf(mark: StateMark | null): {
   const digest = Buffer.from(mark.digest).toString('hex');
   const byte = reader.u8();
   const settings = withCloser(byte, closedBy(byte) === 0 ? 0 : reader.u53());
-  const start = { index: mark.index, digest, clockMs, settings, ends: true };
-  return { start, replies: KeptReplies.decode(reader) };
+  const replies = KeptReplies.decode(reader);
+  const header = reader.left > 0 ? readHeader(new ByteReader(reader.blob())) : null;
+  return { start: { index: mark.index, digest, clockMs, settings, header, ends: true }, replies };
 }

@@ -3,9 +3,8 @@ import type { Clock } from '../../base/pure/clock.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
-import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { LongWork } from './long-work.ts';
-import { DatabaseMachine } from './machine.ts';
+import { DatabaseMachine, type DatabaseMachineOptions } from './machine.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
 import type { ThreadSlots } from './thread-slots.ts';
 import { ThreadedWork } from './threaded-work.ts';
@@ -57,7 +56,7 @@ export interface OpenDatabaseOptions {
   /** Maximum number of worker threads for long reads. Long writes use a separate thread. */
   readonly readWorkers: number;
   readonly writeTimeoutMs: number;
-  readonly limits: () => DatabaseLimits;
+  readonly limits: DatabaseMachineOptions['limits'];
   readonly sqlite: SharedSqlite;
   readonly slots: ThreadSlots;
   readonly sql: SqlPort;

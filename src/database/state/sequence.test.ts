@@ -13,6 +13,7 @@ const FIELDS = {
   settings: 1,
   replies: [],
   rows: null,
+  newHeader: null,
 };
 
 /** Creates the leader's next entry, with the log index `index`. */

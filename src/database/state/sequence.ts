@@ -11,6 +11,7 @@ import {
   FIRST_DIGEST,
   type PackedBody,
 } from './entry.ts';
+import type { Header } from './header.ts';
 import { RecentDigests } from './recent-digests.ts';
 
 /** The database's metadata as of one log entry. */
@@ -23,6 +24,7 @@ export interface State {
    */
   readonly clockMs: number;
   readonly settings: number;
+  readonly header: Header | null;
   /** Whether the entry was the last of its transaction. */
   readonly ends: boolean;
 }
@@ -52,6 +54,7 @@ export const FIRST_STATE: State = {
   digest: FIRST_DIGEST,
   clockMs: 0,
   settings: 0,
+  header: null,
   ends: true,
 };
 
@@ -112,7 +115,8 @@ export class Sequence {
   make(body: PackedBody, fields: Fields): Uint8Array {
     const data = encodeEntry({ ...fields, base: this.#tip.digest }, body);
     const isChange = body.bytes.length > 0;
-    const own = { ...fields, index: 0, digest: digestOf(data), isChange };
+    const header = fields.newHeader ?? this.#tip.header;
+    const own = { ...fields, header, index: 0, digest: digestOf(data), isChange };
     this.#own.push(own);
     this.#tip = own;
     return data;
@@ -150,7 +154,8 @@ export class Sequence {
     const { base, body, begins, ends, clockMs, settings } = entry;
     if (base !== this.#last.digest) throw this.#diverged(index, base);
     const drops = begins && this.isOpen;
-    this.#advance({ index, digest: digestOf(data), clockMs, settings, ends });
+    const header = entry.newHeader ?? this.#last.header;
+    this.#advance({ index, digest: digestOf(data), clockMs, settings, header, ends });
     this.#tip = this.#last;
     return { ...entry, drops, isChange: body.length > 0 };
   }

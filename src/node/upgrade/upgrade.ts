@@ -16,8 +16,8 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { Value } from '../../base/pure/value.ts';
 import { SystemClock } from '../../base/system/system.ts';
 import type { DatabaseNode } from '../../cluster/catalog/database-node.ts';
+import type { NodeDatabases } from '../../cluster/catalog/databases.ts';
 import type { NodeOptions } from '../../cluster/catalog/node-options.ts';
-import type { DatabaseGate } from '../../database/requests/database-gate.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
 import { isUpToDate } from '../../replication/raft/election.ts';
 import type { Position } from '../../replication/raft/entry.ts';
@@ -37,7 +37,7 @@ export interface UpgradeParts {
     /** Executes statements in one transaction of the catalog. */
     change(changes: (readonly [string, ...Value[]])[], timeoutMs: number): Promise<unknown>;
   };
-  readonly main: DatabaseGate;
+  readonly databases: Pick<NodeDatabases, 'holdUntil'>;
   /** Starts the node's databases, and resolves when `main` accepts requests. */
   readonly enter: () => Promise<void>;
   /** Aborted when the node stops. */
@@ -111,7 +111,9 @@ export class Upgrade {
     }
     if (!(await this.#retry(parts, () => this.#agree(parts)))) return;
     // Until the snapshot has arrived, a read of local data would find an empty database.
-    parts.main.holdUntil(({ group, appliedIndex }) => group !== FIRST_GROUP || appliedIndex > 0);
+    parts.databases.holdUntil(
+      ({ group, appliedIndex }) => group !== FIRST_GROUP || appliedIndex > 0,
+    );
     let isEntered = false;
     void parts.enter().then(() => (isEntered = true));
     const isDone = await this.#retry(parts, () => {

@@ -1,6 +1,6 @@
 import type { Timer } from '../../base/pure/clock.ts';
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
-import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Hello, Packet, TransportEvents } from '../peer/transport.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config, Member } from '../raft/config.ts';
@@ -45,6 +45,10 @@ export class NodeHost implements TransportEvents {
   /** Handles requests to add a node to the cluster or to remove one. */
   readonly requests: ClusterRequests;
   readonly measures: Measures = new Measures();
+  /** Peers that understand only older entry formats than this are refused. */
+  leastFormat = 0;
+  /** The entry format of each node that this process has been connected to. */
+  readonly #formats = new Map<Incarnation, number>();
   readonly #options: NodeHostOptions;
   readonly #ports: NodePorts;
   readonly #events: NodeHostEvents;
@@ -68,6 +72,7 @@ export class NodeHost implements TransportEvents {
     this.#ports = ports;
     this.#events = events;
     this.#cluster = options.cluster;
+    this.#formats.set(options.incarnation, options.entryFormat);
     this.#roster = new Roster(options.incarnation);
     const { id: self, plan } = options;
     this.#contacts = new Contacts(ports, { self, plan, measures: this.measures });
@@ -90,7 +95,10 @@ export class NodeHost implements TransportEvents {
       measures: this.measures,
       port: {
         inside: () => this.#inside(),
-        refusal: (member) => this.admit({ ...this.#hello(), ...member, cluster: null }),
+        refusal: (member) => {
+          const entryFormat = this.formatOf(member.incarnation) ?? options.entryFormat;
+          return this.admit({ ...this.#hello(), ...member, entryFormat, cluster: null });
+        },
         mayJoin: options.mayJoin,
         schedule: () => this.#host.schedule(CLUSTER_GROUP),
       },
@@ -114,6 +122,11 @@ export class NodeHost implements TransportEvents {
 
   get isLeader(): boolean {
     return this.#awake.get(CLUSTER_GROUP)?.replica.isLeader === true;
+  }
+
+  /** Returns the newest entry format of a node, or null if this process has never met it. */
+  formatOf(incarnation: Incarnation): number | null {
+    return this.#formats.get(incarnation) ?? null;
   }
 
   /** Calls `done` as soon as this node has a cluster configuration. */
@@ -220,6 +233,7 @@ export class NodeHost implements TransportEvents {
 
   onConnected(peer: Hello): void {
     if (this.#stopped) return;
+    this.#formats.set(peer.incarnation, peer.entryFormat);
     this.#host.onConnected(peer);
     this.#contacts.onConnected(peer);
     this.groups.repairs.surveySoon();
@@ -239,7 +253,8 @@ export class NodeHost implements TransportEvents {
   admit(peer: Hello): string | null {
     const { removed } = this.#newRoster();
     const { id } = this.#options;
-    return admit({ id, cluster: this.#cluster, config: this.config, removed }, peer);
+    const { config, leastFormat } = this;
+    return admit({ id, cluster: this.#cluster, config, removed, leastFormat }, peer);
   }
 
   onRefused(address: Address, reason: string): void {

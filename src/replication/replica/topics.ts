@@ -1,7 +1,7 @@
 /**
  * Numbers that identify the type of a request or one-way message between nodes. They are listed
  * together to prevent collisions, and are never reused. 6 and 32774 are also taken, by
- * `src/replication/peer/calls.ts`.
+ * `src/replication/peer/calls.ts`, and 17 by release 0.2.
  */
 export const TOPIC = {
   /** Sends a chunk of a snapshot. The response is the offset that the receiver needs next. */
@@ -20,8 +20,6 @@ export const TOPIC = {
   sleep: 15,
   /** Requests the address at which a node serves gRPC. */
   grpcAddress: 16,
-  /** Asks a node to load the latest settings of all databases, and to respond afterwards. */
-  reloadSettings: 17,
   /** Asks a node where the logs of its Raft groups end. */
   logEnds: 18,
   /** An empty request, used to measure the round-trip time. */
@@ -39,8 +37,10 @@ export const TOPIC = {
   hold: 23,
   /** Requests the rows that were changed after a given log index. */
   changes: 24,
-  /** Asks the leader to close or reopen a database. Used when the database is being replaced. */
+  /** Asks the leader to close or reopen a database. Only release 0.2 sends it. */
   close: 25,
+  /** Asks the leader to write the header of a database. */
+  header: 26,
   /** A one-way chain replication message that carries no log entries. */
   chain: 30,
   /** A one-way chain replication message with log entries. It uses the channel for bulk data. */

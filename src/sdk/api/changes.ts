@@ -1,17 +1,17 @@
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { parseSince } from '../../base/pure/stream-position.ts';
 import type { Value } from '../../base/pure/value.ts';
 import { retry } from '../../base/system/waiting.ts';
-import type { HistoryPart } from '../../database/changes/history-files.ts';
+import { ChangeCursor } from '../../database/changes/cursor.ts';
 import {
   type ChangedTransaction,
-  parsePosition,
   TransactionReader,
   wantsTables,
 } from '../../database/changes/transactions.ts';
 import type { Change, ChangedRow } from '../../sqlite/rows/reader.ts';
 import type { ChangedTable } from '../../sqlite/rows/table.ts';
-import type { ChangesQuestion, Port } from './port.ts';
+import type { Port } from './port.ts';
 
 /** Options for subscribing to the changes of a database. */
 export interface ChangesOptions {
@@ -60,44 +60,30 @@ const RETRY_MS = 200;
  */
 export async function* follow(
   port: Pick<Port, 'changes' | 'clock'>,
-  { since, tables = [], signal }: ChangesOptions,
+  { since, tables = [], ...options }: ChangesOptions,
   closed: AbortSignal | null = null,
 ): AsyncGenerator<ChangedTransaction, void, undefined> {
-  const start = since === undefined ? { index: 0, count: 0 } : parsePosition(since);
-  if (start === null) {
-    const text = '"since" must be a transaction id, such as 812 or 812.1';
-    throw new QuorliteError('invalid-request', `Cannot read changes since ${since}: ${text}`);
-  }
-  const reader = new TransactionReader(start, wantsTables(tables));
-  let after = since === undefined ? null : start.index - 1;
-  for (;;) {
-    const part = await nextPart(port, { after, signal: signal ?? null }, closed);
-    if (part === null) return;
-    for (const record of part.records) yield* reader.read(record);
-    after = part.through;
-  }
-}
-
-/** Fetches the next changes, with retries. Returns null if aborted. @throws {QuorliteError} */
-async function nextPart(
-  port: Pick<Port, 'changes' | 'clock'>,
-  { after, signal }: Omit<ChangesQuestion, 'timeoutMs'>,
-  closed: AbortSignal | null,
-): Promise<HistoryPart | null> {
+  const signal = options.signal ?? null;
+  const start = since === undefined ? null : parseSince(since);
+  const reader = new TransactionReader(start ?? { index: 0, count: 0 }, wantsTables(tables));
+  const cursor = new ChangeCursor((asked) => port.changes({ ...asked, signal }), start);
   const { clock } = port;
   const isOver = (): boolean => signal?.aborted === true;
   const when = (error: unknown): boolean => {
-    const isLate = error instanceof QuorliteError && error.code === 'timeout';
-    return closed?.aborted !== true && (isLate || isWorthRetry(error, 'soon'));
+    const { code, reason } = QuorliteError.from(error, 'sql');
+    const mayPass = code === 'timeout' || reason === 'unreachable' || isWorthRetry(error, 'soon');
+    return closed?.aborted !== true && mayPass;
   };
-  const pauses = { pauseMs: RETRY_MS, pauseMsMax: RETRY_MS };
-  const retrying = { clock, ...pauses, deadline: clock.now() + RETRY_TIMEOUT_MS, when, signal };
-  if (isOver()) return null;
-  try {
-    return await retry(retrying, () => port.changes({ after, timeoutMs: WAIT_MS, signal }));
-  } catch (error) {
-    if (isOver()) return null;
-    throw error;
+  const retrying = { clock, pauseMs: RETRY_MS, pauseMsMax: RETRY_MS, when, signal };
+  while (!isOver()) {
+    const deadline = clock.now() + RETRY_TIMEOUT_MS;
+    const records = await retry({ ...retrying, deadline }, () => cursor.records(WAIT_MS)).catch(
+      (error: unknown) => {
+        if (isOver()) return [];
+        throw error;
+      },
+    );
+    for (const record of records) yield* reader.read(record, cursor.generation);
   }
 }
 

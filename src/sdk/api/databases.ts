@@ -88,7 +88,7 @@ export interface Databases {
    * await db.backup(`${folder}/monday.db`);
    * await db.databases.load('monday', `${folder}/monday.db`);
    */
-  load(name: string, source: DatabaseSource): Promise<void>;
+  load(name: string, source: DatabaseSource, options?: ForceOptions): Promise<void>;
 
   /**
    * Deletes a database and all of its data.
@@ -98,7 +98,16 @@ export interface Databases {
    * @example
    * await db.databases.drop('shop');
    */
-  drop(name: string): Promise<void>;
+  drop(name: string, options?: ForceOptions): Promise<void>;
+}
+
+/** Options for dropping or replacing a database. */
+export interface ForceOptions {
+  /**
+   * Goes ahead even if the database has no leader. Use it only if its nodes are lost: one that is
+   * merely cut off may still acknowledge writes to the old content.
+   */
+  readonly force?: boolean;
 }
 
 /** Reads `source` in chunks. @throws {QuorliteError} `disk` if reading fails */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { ReadLevel } from '../../base/pure/read-level.ts';
 import type { Value } from '../../base/pure/value.ts';
-import type { HistoryPart } from '../../database/changes/history-files.ts';
+import type { ChangesPart, CursorRequest } from '../../database/changes/cursor.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
 import type { Cluster } from './cluster.ts';
@@ -94,7 +94,7 @@ export interface Port {
   /** Starts a backup and returns its data as a stream. Aborting the request fails that stream. */
   backup(question: BackupQuestion): Promise<BackupAnswer>;
   /** Waits for the next row changes and returns them. The result is empty after a timeout. */
-  changes(question: ChangesQuestion): Promise<HistoryPart>;
+  changes(question: ChangesQuestion): Promise<ChangesPart>;
   /** Rolls back a transaction that the caller will not continue. */
   abandon(transaction: string): void;
   readonly cluster: Cluster;
@@ -111,10 +111,6 @@ export interface Port {
 }
 
 /** A request for the next changes. */
-export interface ChangesQuestion {
-  /** Return the changes after this log index, or only new changes if null. */
-  readonly after: number | null;
-  /** Maximum time to wait for a change. */
-  readonly timeoutMs: number;
+export interface ChangesQuestion extends CursorRequest {
   readonly signal: AbortSignal | null;
 }

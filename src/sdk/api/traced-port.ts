@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type Attributes, loadTracer, type Span, type Tracer } from '../../base/system/tracer.ts';
-import type { HistoryPart } from '../../database/changes/history-files.ts';
+import type { ChangesPart } from '../../database/changes/cursor.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
 import type { Cluster } from './cluster.ts';
@@ -76,7 +76,7 @@ class TracedPort implements Port {
     return this.#port.backup(question);
   }
 
-  changes(question: ChangesQuestion): Promise<HistoryPart> {
+  changes(question: ChangesQuestion): Promise<ChangesPart> {
     return this.#port.changes(question);
   }
 

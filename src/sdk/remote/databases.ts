@@ -42,10 +42,11 @@ export function databasesOf(send: Send): Databases {
       change('POST', name, `/rename?to=${encodeURIComponent(to)}`, { copies: true }),
     fork: (name, to) =>
       change('POST', name, `/fork?to=${encodeURIComponent(to)}`, { copies: true }),
-    load: async (name, source) => {
-      await upload(send, `/databases/${encodeURIComponent(name)}/load`, piecesOf(source));
+    load: async (name, source, { force = false } = {}) => {
+      const target = `/databases/${encodeURIComponent(name)}/load${force ? '?force' : ''}`;
+      await upload(send, target, piecesOf(source));
     },
-    drop: (name) => change('DELETE', name),
+    drop: (name, { force = false } = {}) => change('DELETE', name, force ? '?force' : ''),
   };
 }
 

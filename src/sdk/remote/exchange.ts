@@ -56,6 +56,9 @@ export interface Answer {
   readonly index: number;
   /** The error code in the `X-QUORLITE-ERROR` header. Empty if the header is absent. */
   readonly error: string;
+  /** The headers `X-QUORLITE-REASON` and `X-QUORLITE-POSITION`. Empty if absent. */
+  readonly reason: string;
+  readonly position: string;
 }
 
 /**
@@ -204,5 +207,7 @@ function answerOf(
     servedBy: header('x-rqlite-served-by'),
     index: Number(header('x-quorlite-index')),
     error: header('x-quorlite-error'),
+    reason: header('x-quorlite-reason'),
+    position: header('x-quorlite-position'),
   };
 }

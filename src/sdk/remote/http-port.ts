@@ -3,8 +3,9 @@ import { addAbortSignal, Readable } from 'node:stream';
 import { ByteReader } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { parsePosition, positionId } from '../../base/pure/stream-position.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
-import type { HistoryPart } from '../../database/changes/history-files.ts';
+import type { ChangesPart } from '../../database/changes/cursor.ts';
 import { readRecords } from '../../database/changes/record.ts';
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
@@ -162,14 +163,17 @@ export class HttpPort implements Port, AsyncDisposable {
     return { index, pieces: Readable.from(backupChunks(stream ?? [])) };
   }
 
-  async changes({ after, timeoutMs, signal }: ChangesQuestion): Promise<HistoryPart> {
-    const since = after === null ? '' : `&since=${after}`;
+  async changes(question: ChangesQuestion): Promise<ChangesPart> {
+    const { after, generation = 0, timeoutMs, signal } = question;
+    const since = after === null ? '' : `&since=${positionId(generation, after)}`;
     const target = `/db/changes?format=records&timeout=${timeoutMs}ms${since}`;
     const task = { method: 'GET', target, body: null, signal } as const;
-    const { bytes, index } = await this.#send({ ...task, timeoutMs: timeoutMs + CHANGES_MS });
+    const answer = await this.#send({ ...task, timeoutMs: timeoutMs + CHANGES_MS });
+    const { bytes, index: through, position } = answer;
     const reader = new ByteReader(bytes);
     const records = readRecords(reader);
-    if (!reader.failed) return { records, through: index };
+    if (!reader.failed)
+      return { records, through, generation: parsePosition(position)?.generation ?? 0 };
     throw new QuorliteError(
       'wrong-version',
       'Malformed change records: the node may run another version of quorlite',

@@ -1,5 +1,5 @@
 import { knownCode } from '../../base/pure/error-table.ts';
-import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
+import { type ErrorCode, MISSING_CHANGES, QuorliteError } from '../../base/pure/errors.ts';
 import type { Answer } from './exchange.ts';
 
 /**
@@ -23,13 +23,16 @@ const UNAUTHORIZED =
   'Not allowed: the user name or password is wrong, or the user lacks the permission';
 
 /** Converts a failed response to an error. Returns null for a successful response. */
-export function refusalOf({ status, text, error }: Answer): QuorliteError | null {
+export function refusalOf({ status, text, error, reason }: Answer): QuorliteError | null {
   if (status >= 200 && status < 300) return null;
   // A status that is not in `STATUSES` may come from a proxy that had already forwarded the
   // request. In that case it is unknown whether the request was executed.
   const code = knownCode(error) ?? STATUSES[status] ?? 'unknown-outcome';
   if (status === 401 && error === '') return new QuorliteError(code, UNAUTHORIZED);
-  return new QuorliteError(code, textOf(text) || `The server responded with status ${status}`);
+  const message = textOf(text) || `The server responded with status ${status}`;
+  return new QuorliteError(code, message, {
+    reason: MISSING_CHANGES.find((one) => one === reason),
+  });
 }
 
 /** Extracts the error message from a response body, which is either JSON or plain text. */

@@ -261,5 +261,5 @@ test('a request for changes is retried if its response is cut off', async () => 
   );
   await using port = portTo({ nodes: [server.url], discover: false });
   const part = await port.changes({ after: 1, timeoutMs: 30_000, signal: null });
-  assert.deepEqual(part, { records: [], through: 7 });
+  assert.deepEqual(part, { records: [], through: 7, generation: 0 });
 });

@@ -32,12 +32,13 @@ export function databaseRoutes(
     answers.json(response, info, pretty);
   };
   const drop: Handler = async (exchange) => {
-    await databases.drop(nameIn(exchange), exchange.parameters.timeoutMs);
+    const { timeoutMs, force } = exchange.parameters;
+    await databases.drop(nameIn(exchange), timeoutMs, force);
     answers.empty(exchange.response, 200);
   };
   const change: Handler = async (exchange) => {
     const { response, parameters, target } = exchange;
-    const { to, timeoutMs, pretty } = parameters;
+    const { to, timeoutMs, pretty, force } = parameters;
     const [, name = '', action] = /^([^/]*)\/(\w+)$/.exec(nameIn(exchange)) ?? [];
     switch (action) {
       case 'rename':
@@ -57,9 +58,11 @@ export function databaseRoutes(
         answers.json(response, await databases.configure(name, change, timeoutMs), pretty);
         return;
       }
-      case 'load':
-        answers.json(response, await databases.load(name, uploadOf(exchange), response), pretty);
+      case 'load': {
+        const loaded = await databases.load(name, uploadOf(exchange), response, force);
+        answers.json(response, loaded, pretty);
         return;
+      }
       default: {
         const text =
           'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /create, /settings or /load';

@@ -1,10 +1,11 @@
 import { Readable } from 'node:stream';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { parseSince } from '../../base/pure/stream-position.ts';
+import { ChangeCursor } from '../../database/changes/cursor.ts';
 import { transactionJson } from '../../database/changes/json.ts';
 import type { LiveChange } from '../../database/changes/live.ts';
 import { encodeRecords } from '../../database/changes/record.ts';
-import { parsePosition } from '../../database/changes/transactions.ts';
 import type { Gate } from '../gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -123,8 +124,8 @@ async function* liveEventsOf(
 }
 
 function errorEvent(cause: unknown): string {
-  const { code } = QuorliteError.from(cause, 'not-ready');
-  return `event: error\ndata: ${JSON.stringify({ code, error: messageOf(cause) })}\n\n`;
+  const { code, reason } = QuorliteError.from(cause, 'not-ready');
+  return `event: error\ndata: ${JSON.stringify({ code, reason, error: messageOf(cause) })}\n\n`;
 }
 
 async function* eventsOf(
@@ -153,15 +154,17 @@ function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
     const { access, database, name, parameters, response } = exchange;
     const { since, timeoutMs } = parameters;
     checkReadsAll(access, name);
-    const start = since === '' ? null : parsePosition(since);
-    const after = start === null ? null : start.index - 1;
-    const part = await database.changes({ after, timeoutMs, caller: response });
+    const start = since === '' ? null : parseSince(since);
+    const cursor = new ChangeCursor((one) => database.changes({ ...one, caller: response }), start);
+    const { after } = cursor;
+    const records = await cursor.records(timeoutMs);
     // Check the client's permissions again. They may have been revoked while it waited for changes.
     checkReadsAll(await gate.admit(exchange.sender, false), name);
     // A node that is cut off receives no changes. The error makes the client try another node.
-    if (part.through === after && database.leader() === null)
+    if (cursor.after === after && database.leader() === null)
       throw new QuorliteError('no-leader', 'Cannot wait for changes: this node has no leader');
-    const fields = { contentType: 'application/octet-stream', index: part.through };
-    answers.pieces(response, 200, fields, [encodeRecords(part.records)]);
+    const [index, position] = [cursor.after ?? 0, cursor.id];
+    const fields = { contentType: 'application/octet-stream', index, position };
+    answers.pieces(response, 200, fields, [encodeRecords(records)]);
   };
 }

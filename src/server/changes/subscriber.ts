@@ -1,9 +1,10 @@
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { parseSince } from '../../base/pure/stream-position.ts';
 import type { Access } from '../../cluster/users/access.ts';
+import { ChangeCursor } from '../../database/changes/cursor.ts';
 import {
   type ChangedTransaction,
-  parsePosition,
   TransactionReader,
   wantsTables,
 } from '../../database/changes/transactions.ts';
@@ -43,25 +44,26 @@ export interface ChangeBatch {
 
 /** Reads the changes of a database for one subscriber, transaction by transaction. */
 export class Subscriber {
-  readonly #followed: Subscription;
   readonly #caller = new WaitingCaller();
   readonly #transactions: TransactionReader;
   /** The log index that the client resumed from. Earlier positions are never sent to it. */
   readonly #start: number;
-  #after: number | null;
+  readonly #cursor: ChangeCursor;
 
   /** @throws {QuorliteError} `invalid-request` if `followed.since` is malformed */
   constructor(followed: Subscription) {
-    const { since, tables } = followed;
-    const start = since === '' ? { index: 0, count: 0 } : parsePosition(since);
-    if (start === null) {
-      const text = `"since" must be a transaction id, such as 812 or 812.1, not ${since}`;
-      throw new QuorliteError('invalid-request', text);
-    }
-    this.#followed = followed;
-    this.#start = start.index;
-    this.#after = since === '' ? null : start.index - 1;
-    this.#transactions = new TransactionReader(start, wantsTables(tables), followed.bigints);
+    const { database, name, access, since, tables } = followed;
+    const start = since === '' ? null : parseSince(since);
+    const caller = this.#caller;
+    this.#start = start?.index ?? 0;
+    this.#cursor = new ChangeCursor(async (asked) => {
+      const part = await database.changes({ ...asked, caller });
+      // The client may have lost its read permission during the wait.
+      checkReadsAll(await access(), name);
+      return part;
+    }, start);
+    const first = start ?? { index: 0, count: 0 };
+    this.#transactions = new TransactionReader(first, wantsTables(tables), followed.bigints);
   }
 
   /** Ends the subscription and cancels the wait of a pending `next`. */
@@ -76,16 +78,15 @@ export class Subscriber {
    * `unauthorized` if the client may no longer read the whole database
    */
   async next(timeoutMs: number = KEEP_ALIVE_MS): Promise<ChangeBatch | null> {
-    const { database, name, access } = this.#followed;
+    const cursor = this.#cursor;
     if (this.#caller.isGone) return null;
-    const request = { after: this.#after, timeoutMs, caller: this.#caller };
-    const { records, through } = await database.changes(request);
-    // The client may have lost its read permission during the wait.
-    checkReadsAll(await access(), name);
-    this.#after = through;
-    const transactions = records.flatMap((record) => [...this.#transactions.read(record)]);
+    const records = await cursor.records(timeoutMs);
+    const through = cursor.after ?? 0;
+    const transactions = records.flatMap((record) => [
+      ...this.#transactions.read(record, cursor.generation),
+    ]);
     const canResume = through >= this.#start && !this.#transactions.isInTransaction;
-    const id = canResume ? String(through) : null;
+    const id = canResume ? cursor.id : null;
     return { transactions, id, index: through };
   }
 }

@@ -23,6 +23,7 @@ export interface Refused {
   readonly text: string;
   /** quorlite's error code, sent as `X-QUORLITE-ERROR`. It is more precise than rqlite's text. */
   readonly code: ErrorCode;
+  readonly reason?: string;
 }
 
 const asIs = (message: string): string => message;
@@ -95,5 +96,6 @@ const WORDINGS: Readonly<Record<ErrorCode, Wording>> = {
 /** Converts `error` to an HTTP error response. */
 export function refuse(error: QuorliteError): Refused {
   const { inResults, status, text } = WORDINGS[error.code];
-  return { inResults, status, text: text(messageOf(error)), code: error.code };
+  const refused = { inResults, status, text: text(messageOf(error)), code: error.code };
+  return error.reason === undefined ? refused : { ...refused, reason: error.reason };
 }

@@ -26,6 +26,8 @@ export interface Parameters {
   readonly redirect: boolean;
   readonly raftIndex: boolean;
   readonly noLeader: boolean;
+  /** Drops or replaces a database even if it has no leader. */
+  readonly force: boolean;
   readonly nonVoters: boolean;
   readonly sync: boolean;
   /** quorlite extension for `/verify`: if true, each node checks its whole database on disk. */
@@ -207,6 +209,7 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
     redirect: values.has('redirect'),
     raftIndex: values.has('raft_index'),
     noLeader: values.has('noleader'),
+    force: values.has('force'),
     nonVoters: values.has('nonvoters'),
     sync: values.has('sync'),
     full: values.has('full'),

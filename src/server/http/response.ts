@@ -31,6 +31,10 @@ export interface HeadFields {
   readonly error?: ErrorCode;
   /** The log index that the response reflects, or 0 if unknown. */
   readonly index?: number;
+  /** The position in the change stream that the response reflects. */
+  readonly position?: string;
+  /** Why changes are missing. */
+  readonly reason?: string | undefined;
   readonly noSniff?: boolean;
   readonly retryAfterSeconds?: number;
   /** Additional headers, as a flat list of alternating names and values. */
@@ -193,11 +197,16 @@ export class Answers {
   /** Sends a plain text error in the format of Go's `http.Error`. */
   error(
     response: AnswerPort,
-    refused: { readonly status: number; readonly text: string; readonly code?: ErrorCode },
+    refused: Pick<HeadFields, 'reason'> & {
+      readonly status: number;
+      readonly text: string;
+      readonly code?: ErrorCode;
+    },
   ): void {
-    const { status, text, code } = refused;
+    const { status, text, code, reason } = refused;
     this.#text(response, status, `${text}\n`, {
       noSniff: true,
+      reason,
       ...(code === undefined ? undefined : { error: code }),
       ...(status === 503 ? { retryAfterSeconds: 1 } : undefined),
     });
@@ -284,6 +293,8 @@ export class Answers {
     if (fields.noSniff === true) head.push('X-Content-Type-Options', 'nosniff');
     if (fields.error !== undefined) head.push('X-QUORLITE-ERROR', fields.error);
     if (fields.index) head.push('X-QUORLITE-INDEX', String(fields.index));
+    if (fields.position !== undefined) head.push('X-QUORLITE-POSITION', fields.position);
+    if (fields.reason !== undefined) head.push('X-QUORLITE-REASON', fields.reason);
     if (fields.location !== undefined) head.push('Location', fields.location);
     if (fields.retryAfterSeconds !== undefined) {
       head.push('Retry-After', String(fields.retryAfterSeconds));

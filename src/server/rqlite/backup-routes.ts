@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 
 import { messageOf } from '../../base/pure/errors.ts';
+import { positionId } from '../../base/pure/stream-position.ts';
 import { type ClusterRoutesOptions, redirects } from '../admin/cluster-routes.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 
@@ -19,12 +20,13 @@ function backupHandler({ answers, logger }: Omit<ClusterRoutesOptions, 'server'>
     if (!noLeader && redirects(answers, exchange)) return;
     const level = noLeader ? 'none' : 'linearizable';
     const request = { content, level, timeoutMs, caller: response } as const;
-    const { index, servedBy, pieces } = await database.backup(request);
+    const { index, generation = 0, servedBy, pieces } = await database.backup(request);
+    const position = positionId(generation, index);
     if (method === 'HEAD') pieces.destroy();
     const contentType = content.format === 'sql' ? 'application/sql' : 'application/octet-stream';
     const body = method === 'HEAD' ? Readable.from([]) : pieces;
     try {
-      await answers.stream(response, { contentType, servedBy, index }, body);
+      await answers.stream(response, { contentType, servedBy, index, position }, body);
     } catch (error) {
       logger.info?.('A backup was interrupted', { reason: messageOf(error) });
     }

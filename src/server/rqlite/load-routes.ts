@@ -18,7 +18,7 @@ export function loadRoutes(
     const { response, parameters, database } = exchange;
     const { head, pieces } = await begin(exchange);
     if (head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      await databases.load(exchange.name, pieces, response);
+      await databases.load(exchange.name, pieces, response, parameters.force);
       answers.json(response, { results: [] }, parameters.pretty);
       return;
     }
@@ -26,7 +26,8 @@ export function loadRoutes(
     answers.json(response, { results: [result] }, parameters.pretty);
   };
   const boot: Handler = async (exchange) => {
-    await databases.load(exchange.name, uploadOf(exchange), exchange.response);
+    const { name, response, parameters } = exchange;
+    await databases.load(name, uploadOf(exchange), response, parameters.force);
     answers.empty(exchange.response, 200);
   };
   const route = (handler: Handler): Route => {

@@ -1,6 +1,7 @@
 import { type ChainPolicy, checkPolicy, type Protocol } from '../../base/pure/chain-policy.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { checkSinks, type SinkSettings } from './sink-settings.ts';
+import { mergePatch } from '../../base/pure/merge-patch.ts';
+import { checkSinks, checkWholeSink, type SinkSettings } from './sink-settings.ts';
 
 /** The settings of one database. They apply on every node. */
 export interface DatabaseSettings {
@@ -24,9 +25,9 @@ export interface DatabaseSettings {
   readonly vacuumIntervalMs: number;
   /** Whether row changes are recorded for subscribers (change capture). */
   readonly changes: boolean;
-  /** Approximate size limit of the change history. */
+  /** Approximate size limit of the change history. 0 means no limit. */
   readonly changesMaxBytes: number;
-  /** How long recorded changes are retained. */
+  /** How long recorded changes are retained. 0 means no limit. */
   readonly changesMaxAgeMs: number;
   /**
    * The id of the preferred leader node, or empty for no preference. Used only in sidecar mode,
@@ -45,6 +46,12 @@ export type DatabaseLimits = Omit<
   DatabaseSettings,
   'optimizeIntervalMs' | 'vacuumIntervalMs' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'
 >;
+
+/** Returns the settings that affect requests, and no other field. */
+export function limitsOf(settings: DatabaseLimits): DatabaseLimits {
+  const { changes, maxBytes, statementTimeoutMs, changesMaxBytes, changesMaxAgeMs } = settings;
+  return { changes, maxBytes, statementTimeoutMs, changesMaxBytes, changesMaxAgeMs };
+}
 
 const DAY_MS = 86_400_000;
 
@@ -121,6 +128,21 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
       throw refusal(`${name} must be 0 or an integer from ${min} to ${max}`);
   }
   return given;
+}
+
+/**
+ * Applies a patch that `checkSettings` has accepted, and checks the result.
+ *
+ * @throws {QuorliteError} `invalid-request` if a sink in the patch is incomplete
+ */
+export function mergeSettings(
+  stored: unknown,
+  patch: Partial<DatabaseSettings>,
+): Partial<DatabaseSettings> {
+  const merged = mergePatch(stored, patch) as Partial<DatabaseSettings>;
+  for (const [name, sink] of Object.entries(merged.sinks ?? {}))
+    if (Object.hasOwn(patch.sinks ?? {}, name)) checkWholeSink(name, sink);
+  return merged;
 }
 
 function refusal(reason: string): QuorliteError {

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { parsePosition } from '../../base/pure/stream-position.ts';
 
 /** Settings of a sink: an external destination for the changes of a database. */
 export interface SinkSettings {
@@ -86,6 +87,11 @@ export function checkSinks(given: unknown): void {
   }
 }
 
+/** Checks what only a sink's complete settings can show. @throws {QuorliteError} */
+export function checkWholeSink(name: string, { url }: Partial<SinkSettings>): void {
+  if (url === undefined) throw refusal(`the new sink "${name}" needs a "url"`);
+}
+
 function checkSink(name: string, given: unknown): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw refusal(`sink "${name}" must be an object, such as {"url":"https://example.com"}`);
@@ -116,6 +122,8 @@ function problemOf(field: string, value: unknown, usual: unknown, sink: string):
     return `${option} must begin with http://, https:// or nats://, or be "file:NAME" or "stdout:"`;
   if (field === 'envelope' && !ENVELOPES.includes(String(value)))
     return `${option} must be one of ${ENVELOPES.join(', ')}`;
+  if (field === 'position' && value !== '' && parsePosition(String(value)) === null)
+    return `${option} must be the id of a transaction or a log index, such as 812`;
   return field === 'match' ? problemOfPattern(option, String(value)) : null;
 }
 

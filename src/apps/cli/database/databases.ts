@@ -58,10 +58,10 @@ export function set(given: SetOptions, name: string): Promise<number> {
 }
 
 /** `quorlite database drop`: asks for confirmation unless `--yes` is given. */
-export async function drop({ yes, ...options }: DropOptions, name: string): Promise<number> {
+export async function drop({ yes, force, ...options }: DropOptions, name: string): Promise<number> {
   if (!yes && !(await confirm(`Drop ${name} with all of its data?`))) {
     const text = `Cannot drop ${name}: not confirmed; use --yes to skip the confirmation`;
     throw new QuorliteError('invalid-request', text);
   }
-  return withDatabases(options, (databases) => databases.drop(name));
+  return withDatabases(options, (databases) => databases.drop(name, { force }));
 }

@@ -10,6 +10,8 @@ export interface AdmissionView {
   readonly config: Config | null;
   /** The data directory ids of the nodes that are known to have been removed from the cluster. */
   readonly removed: ReadonlySet<Incarnation>;
+  /** The entry format that every node must understand. */
+  readonly leastFormat?: number;
 }
 
 /** Returns the error message for a node that was removed from the cluster. */
@@ -33,6 +35,12 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
       `but node ${view.id} belongs to cluster ${view.cluster}. Check the join addresses of ` +
       `${peer.id}. If the old cluster of ${peer.id} no longer exists and you want to move the ` +
       'node, start it with an empty data directory'
+    );
+  }
+  if (peer.entryFormat < (view.leastFormat ?? 0)) {
+    return (
+      `wrong-version: Cannot join: node ${peer.id} runs an older quorlite than this cluster has ` +
+      'been upgraded to. Update the node'
     );
   }
   const member = view.config?.members.find(({ id }) => id === peer.id);

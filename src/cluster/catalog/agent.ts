@@ -1,0 +1,226 @@
+import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { messageOf, type QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { pauseAfter } from '../../base/pure/polling.ts';
+import type { Target } from '../../database/requests/database-gate.ts';
+import type { HeldDatabase } from '../../database/requests/held-database.ts';
+import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import type { Layout } from '../../replication/chain/layout.ts';
+import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { chainsOf, saveLayouts } from './chains.ts';
+import type { DatabaseNode } from './database-node.ts';
+import { MAIN } from './names.ts';
+import { type Catalog, catalogOf, type DatabaseRecord } from './records.ts';
+import type { CatalogTable } from './table.ts';
+
+/** Timeout of one attempt to catch up at startup. */
+const START_MS = 5000;
+
+/** The pauses after failures to read the catalog, or to save it to disk. */
+const PAUSES = { pauseMs: 500, pauseMsMax: 30_000 };
+
+/** What the agent works with. */
+export interface AgentParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly node: DatabaseNode;
+  readonly table: CatalogTable;
+}
+
+/** What the agent tells its owner. */
+export interface AgentEvents {
+  /** Gets the users, before any database is usable. Returns whether they have changed. */
+  onUsers(documents: Catalog['users']): boolean;
+  /** Called when this node matches a catalog that it has just read. */
+  onMatched(): void;
+}
+
+/** A database that has a name. */
+export interface Named extends Target {
+  readonly record: DatabaseRecord;
+}
+
+/** Makes this node match the catalog, after each change and again after each failure. */
+export class Agent {
+  /** The newest catalog that this node matches. */
+  catalog: Catalog = catalogOf({});
+  /** The databases on this node, sorted by name. */
+  named: ReadonlyMap<string, Named> = new Map();
+  /** Whether `catalog` was up to date at some time since the node started. */
+  isCurrent = false;
+  /** Whether the users are loaded. Until then, requests cannot be authorized and are rejected. */
+  knowsUsers = false;
+  readonly #parts: AgentParts;
+  readonly #events: AgentEvents;
+  /** Whether this node started with a usable catalog. False if it is new or lost the catalog. */
+  readonly #hadCatalog: boolean;
+  #hasCaughtUp = false;
+  /** Whether the catalog on disk lacks something that the node needs to start without its peers. */
+  #isUnsaved = false;
+  #failures = 0;
+  #retry: Timer | null = null;
+  /** Resolves when the catalog read that is in progress has ended. It never rejects. */
+  #reading: Promise<void> = Promise.resolve();
+  /** The queued catalog read, or null. All callers that arrive before it starts share it. */
+  #next: Promise<void> | null = null;
+  readonly #waiting = new Set<() => void>();
+  #stopped: QuorliteError | null = null;
+
+  constructor(parts: AgentParts, events: AgentEvents) {
+    this.#parts = parts;
+    this.#events = events;
+    this.#hadCatalog = parts.table.index > 0 || parts.node.hadEmptyCatalog;
+  }
+
+  /** Follows the catalog from now on. */
+  start(catalog: Pick<ReplicatedDatabase, 'whenNewer'>): void {
+    const follow = (): void => {
+      // After shutdown `whenNewer` fires immediately, so stop here to avoid an endless loop.
+      if (this.#stopped !== null) return;
+      catalog.whenNewer(follow);
+      this.#refreshLater();
+    };
+    // A node that has just joined the cluster accepts no clients until it has caught up.
+    const begin = (): void => {
+      if (this.#stopped !== null) return;
+      this.catchUp(START_MS).catch(() => this.#parts.clock.after(PAUSES.pauseMs, begin));
+    };
+    follow();
+    begin();
+  }
+
+  /** Makes all databases reject requests with `reason`. */
+  stop(reason: QuorliteError): void {
+    this.#stopped = reason;
+    this.#retry?.cancel();
+    for (const held of this.#parts.node.held.values()) held.leave(reason);
+    for (const look of this.#waiting) look();
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped !== null;
+  }
+
+  /** Resolves when this node matches all changes that were committed before the call. */
+  async catchUp(timeoutMs: number): Promise<void> {
+    await this.#parts.table.caughtUp(timeoutMs);
+    this.#hasCaughtUp = true;
+    await this.#refresh();
+  }
+
+  /** Resolves with true when `catalog` meets a condition, and with false if that takes too long. */
+  until(holds: (catalog: Catalog) => boolean, timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#waiting.delete(look);
+        resolve(holds(this.catalog));
+      };
+      const look = (): void => {
+        if (this.isStopped || holds(this.catalog)) end();
+      };
+      const timer = this.#parts.clock.after(timeoutMs, end);
+      this.#waiting.add(look);
+      look();
+    });
+  }
+
+  #refreshLater(): void {
+    // `#refresh` has logged the failure, and has planned the next attempt.
+    this.#refresh().catch(() => {});
+  }
+
+  /** Reads the local catalog and matches it. One read runs at a time. */
+  #refresh(): Promise<void> {
+    this.#next ??= this.#reading.then(() => {
+      this.#next = null;
+      const reading = this.#read();
+      this.#reading = reading.catch((error: unknown) => {
+        if (this.isStopped) return;
+        const fields = { reason: messageOf(error) };
+        this.#parts.logger.warn?.('Cannot reload the databases and users', fields);
+        this.#tryAgain();
+      });
+      return reading;
+    });
+    return this.#next;
+  }
+
+  #throwIfStopped(): void {
+    if (this.#stopped !== null) throw this.#stopped;
+  }
+
+  #tryAgain(): void {
+    this.#retry?.cancel();
+    const pauseMs = pauseAfter(this.#failures++, PAUSES);
+    this.#retry = this.#parts.clock.after(pauseMs, () => this.#refreshLater());
+  }
+
+  async #read(): Promise<void> {
+    const { node, table } = this.#parts;
+    this.#throwIfStopped();
+    const [isCurrent, { index }] = [this.#hasCaughtUp, table];
+    const catalog = await table.read();
+    const wasMember = this.#hadCatalog && [...catalog.databases.keys()].some((id) => node.had(id));
+    this.knowsUsers ||= isCurrent || wasMember;
+    // A node that restarts while its peers are down relies on the catalog on its disk. If that were
+    // outdated, a removed user could log in.
+    const hasNewUsers = this.knowsUsers && this.#events.onUsers(catalog.users);
+    this.#isUnsaved ||= hasNewUsers || catalog.isUpgraded !== this.catalog.isUpgraded;
+    if (this.#isUnsaved) this.#isUnsaved = !(await table.persist());
+    this.#throwIfStopped();
+    if (this.#isUnsaved) this.#tryAgain();
+    else this.#failures = 0;
+    node.followChains({ records: chainsOf(catalog), index, save: this.#saveLayouts });
+    this.#match(catalog, isCurrent);
+    this.#events.onMatched();
+    for (const look of this.#waiting) look();
+  }
+
+  #match(catalog: Catalog, isCurrent: boolean): void {
+    const { node } = this.#parts;
+    if (catalog.isUpgraded) node.refuseOlderNodes();
+    const records = [...catalog.databases.values()];
+    const moving = new Set([
+      ...records.map(({ replaces }) => replaces),
+      ...catalog.operations.map(({ old }) => old),
+    ]);
+    const named = new Map<string, Named>();
+    for (const record of records) {
+      // An outdated catalog may list a database that was dropped, so it adds no new one.
+      if (!isCurrent && !node.held.has(record.id) && !node.had(record.id)) continue;
+      const [held, isMoving] = [this.#hold(record), moving.has(record.id)];
+      if (record.name !== null)
+        named.set(record.name, { held, record, epoch: record.named, isMoving });
+    }
+    // Groups that are only on disk remain from a crash during their removal.
+    const stored = isCurrent && !this.isCurrent ? node.stored : [];
+    [this.catalog, this.named, this.isCurrent] = [catalog, named, isCurrent];
+    for (const id of new Set([...node.held.keys(), ...stored]))
+      if (!catalog.databases.has(id) && id <= catalog.newestId && id !== CLUSTER_GROUP)
+        node.remove(id);
+  }
+
+  #hold({ id, name, founders, maker, settings }: DatabaseRecord): HeldDatabase {
+    const { node } = this.#parts;
+    // The limits could interrupt the check of a new database. It gets them before its name.
+    const { maxBytes, statementTimeoutMs } = name === null ? DEFAULT_SETTINGS : settings;
+    node.limit(id, { ...settings, maxBytes, statementTimeoutMs });
+    const held = node.held.get(id) ?? node.add({ group: id, founders, staysAwake: name === MAIN });
+    // The node that makes a database must write its first data before it loads the group.
+    const isChain = settings.protocol === 'chain' && maker !== node.incarnation;
+    if (name === MAIN || isChain) node.keepAwake(id);
+    return held;
+  }
+
+  readonly #saveLayouts = (layouts: ReadonlyMap<GroupId, Layout>, done: () => void): void => {
+    const saved = saveLayouts(this.#parts.table, layouts).then(() => this.#refresh());
+    saved.then(done, (error: unknown) => {
+      const fields = { reason: messageOf(error) };
+      this.#parts.logger.warn?.('Cannot save the member list of a replication chain', fields);
+      done();
+    });
+  };
+}

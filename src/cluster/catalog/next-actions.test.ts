@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Member } from '../../replication/raft/config.ts';
+import { LOST_MS, nextActions, type Situation } from './next-actions.ts';
+import { catalogOf, type Tables } from './records.ts';
+
+const MEMBERS = ['a', 'b'].map((id) => ({ id, incarnation: id, role: 'voter' }) as Member);
+const MAIN = { id: 1, name: 'main' };
+
+function actions(tables: Tables, situation: Partial<Situation> = {}) {
+  const usual = { members: MEMBERS, mayUpgrade: true, absentMs: () => 0 };
+  return nextActions(catalogOf(tables), { ...usual, ...situation });
+}
+
+test('the catalog is upgraded once all members can follow, but not for main on one node', () => {
+  assert.deepEqual(actions({}), [{ kind: 'upgrade' }]);
+  assert.deepEqual(actions({}, { mayUpgrade: false }), []);
+  assert.deepEqual(actions({}, { members: MEMBERS.slice(1) }), []);
+  assert.deepEqual(actions({ operations: [] }), []);
+});
+
+test('a copy is aborted only when its maker has been away for long', () => {
+  const tables = {
+    operations: [],
+    databases: [MAIN, { id: 2, name: null, maker: 'b', revision: 1 }],
+  };
+  assert.deepEqual(actions(tables, { absentMs: () => LOST_MS - 1 }), []);
+  assert.deepEqual(actions(tables, { absentMs: () => LOST_MS }), [{ kind: 'abort', id: 2 }]);
+});
+
+test('a decided operation ends when both databases have their headers, or by force', () => {
+  const load = { token: 't', kind: 'load', phase: 'decided', old: 1, made: 2, name: 'main' };
+  const tables = (old: number, made: number, forced = 0) => ({
+    operations: [{ ...load, forced }],
+    databases: [
+      { ...MAIN, revision: 1, applied: old },
+      { id: 2, name: null, revision: 1, applied: made },
+    ],
+  });
+  const finish = { kind: 'finish', token: 't' };
+  assert.deepEqual(actions(tables(0, 1)), [{ kind: 'align', id: 1 }]);
+  assert.deepEqual(actions(tables(1, 0)), [{ kind: 'align', id: 2 }]);
+  assert.deepEqual(actions(tables(1, 1), { absentMs: () => LOST_MS }), [finish]);
+  assert.deepEqual(actions(tables(0, 1, 1)).at(-1), finish);
+});
+
+test('the departure of a leaving node is recorded once', () => {
+  const members = MEMBERS.map((member) => ({ ...member, role: 'leaving' }) as const);
+  const tables = { operations: [], departures: [{ incarnation: 'a' }] };
+  assert.deepEqual(actions(tables, { members }), [{ kind: 'depart', incarnation: 'b' }]);
+});

@@ -1,0 +1,56 @@
+/** What the catalog's leader must do next. This is a pure function of durable state and reports. */
+
+import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import type { Member } from '../../replication/raft/config.ts';
+import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
+
+/** An operation is aborted if the node that makes its copy has been unreachable for this long. */
+export const LOST_MS = 6000;
+
+/** What the leader knows about the nodes. */
+export interface Situation {
+  readonly members: readonly Member[];
+  /** Whether every member is known to understand headers. */
+  readonly mayUpgrade: boolean;
+  /** How long the leader has been unable to reach a node; 0 if it is connected. */
+  absentMs(incarnation: Incarnation): number;
+}
+
+/** An idempotent step. `transitions.ts` has the effect of each. */
+export type Action =
+  | { readonly kind: 'upgrade' }
+  | { readonly kind: 'align' | 'abort'; readonly id: GroupId }
+  | { readonly kind: 'finish'; readonly token: string }
+  | { readonly kind: 'depart'; readonly incarnation: Incarnation };
+
+/** Returns the steps that are due. They do not depend on each other. */
+export function nextActions(catalog: Catalog, situation: Situation): Action[] {
+  const { databases, operations, departures } = catalog;
+  const actions: Action[] = [];
+  if (wantsUpgrade(catalog, situation) && situation.mayUpgrade) actions.push({ kind: 'upgrade' });
+  for (const record of databases.values()) {
+    const { id, maker } = record;
+    if (maker === null && !isAligned(record)) actions.push({ kind: 'align', id });
+    if (maker !== null && situation.absentMs(maker) >= LOST_MS) actions.push({ kind: 'abort', id });
+  }
+  const isReady = (id: GroupId | null): boolean =>
+    id === null || isAligned(databases.get(id) as DatabaseRecord);
+  for (const { token, phase, old, made, isForced } of operations)
+    if (phase === 'decided' && (isForced || (isReady(old) && isReady(made))))
+      actions.push({ kind: 'finish', token });
+  for (const { role, incarnation } of situation.members)
+    if (role === 'leaving' && !departures.has(incarnation))
+      actions.push({ kind: 'depart', incarnation });
+  return actions;
+}
+
+/** Whether a step may become due without a change of the catalog. */
+export function isWaiting(catalog: Catalog, situation: Situation): boolean {
+  const isMade = ({ maker }: DatabaseRecord): boolean => maker !== null;
+  return wantsUpgrade(catalog, situation) || [...catalog.databases.values()].some(isMade);
+}
+
+/** A single node with only `main` leaves its catalog empty, and so starts faster. */
+function wantsUpgrade({ isUpgraded, databases }: Catalog, { members }: Situation): boolean {
+  return !isUpgraded && (members.length > 1 || databases.size > 1);
+}

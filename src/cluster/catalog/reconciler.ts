@@ -1,0 +1,147 @@
+import type { Timer } from '../../base/pure/clock.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { ENTRY_FORMAT } from '../../database/state/entry.ts';
+import { Absence } from '../../replication/host/membership/absence.ts';
+import type { Member } from '../../replication/raft/config.ts';
+import { type Action, isWaiting, nextActions, type Situation } from './next-actions.ts';
+import { type Parts, STEP_MS } from './parts.ts';
+import { abort, finish, noteDeparture, noteHeader, UPGRADE } from './transitions.ts';
+
+/** The pause after a failed step, and between two looks at steps that wait for a node. */
+const AGAIN_MS = 500;
+
+/**
+ * Performs the steps that `nextActions` asks for while this node leads the catalog, and repeats
+ * them until the catalog no longer asks. On every node, it also aborts what that node has given up.
+ */
+export class Reconciler {
+  /** The tokens of the operations for which this process is making a copy. */
+  readonly staging: Set<string> = new Set();
+  readonly #parts: Parts;
+  readonly #absence: Absence;
+  /** The steps that are under way, as JSON. */
+  readonly #running = new Set<string>();
+  /** The leaving nodes that a full disk has kept out of the catalog. */
+  readonly #unwritten = new Set<Incarnation>();
+  #timer: Timer | null = null;
+  #isStopped = false;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#absence = new Absence(
+      parts.clock,
+      (node) => node === parts.node.incarnation || parts.node.isConnected(node),
+    );
+  }
+
+  /** Starts the steps that are due. Call it after each change of the catalog. */
+  look(): void {
+    const { node, agent, clock } = this.#parts;
+    if (this.#isStopped || !agent.isCurrent) return;
+    const situation: Situation = {
+      members: node.members,
+      mayUpgrade: olderMembers(this.#parts).length === 0,
+      absentMs: (incarnation) => this.#absence.of(incarnation),
+    };
+    const actions = node.isLeader ? nextActions(agent.catalog, situation) : [];
+    for (const action of [...actions, ...this.#givenUp()]) this.#start(action);
+    if (!node.isLeader || !isWaiting(agent.catalog, situation)) return;
+    this.#timer ??= clock.after(AGAIN_MS, () => {
+      this.#timer = null;
+      this.look();
+    });
+  }
+
+  /**
+   * Whether this node knows every database that may need the leaving node `id`. No database that
+   * is created after the node's departure needs it, and this node must be a member of the others.
+   */
+  knowsGroupsOf(id: NodeId): boolean {
+    const { node, agent } = this.#parts;
+    const { departures, databases } = agent.catalog;
+    const { incarnation = '' } = node.members.find((member) => member.id === id) ?? {};
+    if (!departures.has(incarnation) && !this.#unwritten.has(incarnation)) return false;
+    return [...databases.values()].every(
+      (record) => record.settings.protocol === 'chain' || !node.isJoining(record.id),
+    );
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** The copies that this node has begun, and no longer works on. */
+  #givenUp(): Action[] {
+    const { node, agent } = this.#parts;
+    const { databases, operations } = agent.catalog;
+    const own = operations.filter(({ token }) => this.staging.has(token)).map(({ made }) => made);
+    return [...databases.values()]
+      .filter(({ id, maker }) => maker === node.incarnation && !own.includes(id))
+      .map(({ id }) => ({ kind: 'abort', id }));
+  }
+
+  #start(action: Action): void {
+    const { agent, clock, logger } = this.#parts;
+    const key = JSON.stringify(action);
+    if (this.#running.has(key)) return;
+    this.#running.add(key);
+    const end = (): void => {
+      this.#running.delete(key);
+      this.look();
+    };
+    // The next look must see the effect of this step, or it would repeat the step.
+    this.#perform(action)
+      .then(() => agent.catchUp(STEP_MS))
+      .then(end, (error: unknown) => {
+        if (this.#isStopped) return;
+        const fields = { step: key, reason: messageOf(error) };
+        logger.info?.('A change of the databases has to wait', fields);
+        clock.after(AGAIN_MS, end);
+      });
+  }
+
+  async #perform(action: Action): Promise<unknown> {
+    const { table, agent } = this.#parts;
+    switch (action.kind) {
+      case 'upgrade':
+        return table.change(UPGRADE, STEP_MS);
+      case 'align':
+        return align(this.#parts, action.id);
+      case 'abort':
+        return table.change(abort(action.id, agent.catalog.isUpgraded), STEP_MS);
+      case 'finish':
+        return table.change(finish(action.token), STEP_MS);
+      case 'depart':
+        return this.#depart(action.incarnation);
+    }
+  }
+
+  async #depart(incarnation: Incarnation): Promise<void> {
+    const { table, agent } = this.#parts;
+    try {
+      await table.change(noteDeparture(incarnation), STEP_MS);
+    } catch (error) {
+      // A node must be able to leave a full disk, on which no database can be created either.
+      if (error instanceof QuorliteError && error.code === 'disk-full') {
+        await agent.catchUp(STEP_MS);
+        this.#unwritten.add(incarnation);
+      }
+      throw error;
+    }
+  }
+}
+
+/** Writes the header that the catalog asks for to a database's log, and records that. */
+export async function align({ node, table, agent }: Parts, id: GroupId): Promise<void> {
+  const [record, held] = [agent.catalog.databases.get(id), node.held.get(id)];
+  if (record === undefined || held === undefined) return;
+  const found = await held.use(({ headers }) => headers.set(record.header, STEP_MS));
+  await table.change(noteHeader(id, record.header.revision, found), STEP_MS);
+}
+
+/** Returns the members that run release 0.2, or that this process has not met. */
+export function olderMembers({ node }: Parts): readonly Member[] {
+  return node.members.filter(({ incarnation }) => (node.formatOf(incarnation) ?? 0) < ENTRY_FORMAT);
+}

@@ -1,0 +1,236 @@
+/**
+ * Every change of the list of databases, each as one transaction. A transition checks its own
+ * conditions, so it does no harm if it is repeated, delayed, or based on an outdated catalog.
+ */
+
+import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import type { Member } from '../../replication/raft/config.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { Change } from './ask.ts';
+import { MAIN } from './names.ts';
+import type { DatabaseRecord, OperationKind } from './records.ts';
+import type { SinkPosition } from './registry.ts';
+
+/** The tables of release 0.2. These statements precede every change. */
+export const SCHEMA: readonly Change[] = [
+  [
+    `CREATE TABLE IF NOT EXISTS databases (
+     id INTEGER PRIMARY KEY AUTOINCREMENT,
+     name TEXT UNIQUE,
+     founders TEXT NOT NULL DEFAULT '[]',
+     maker TEXT,
+     replaces INTEGER,
+     settings TEXT NOT NULL DEFAULT '{}',
+     optimized INTEGER NOT NULL DEFAULT (unixepoch() * 1000),
+     vacuumed INTEGER NOT NULL DEFAULT (unixepoch() * 1000)
+   ) STRICT`,
+  ],
+  ['CREATE TABLE IF NOT EXISTS departures (id INTEGER PRIMARY KEY, incarnation TEXT NOT NULL)'],
+  [
+    `INSERT INTO databases(id, name) SELECT 1, '${MAIN}'
+     WHERE NOT EXISTS (SELECT 1 FROM databases)`,
+  ],
+];
+
+/** Adds operations and headers. It fails, and changes nothing, if that was done before. */
+export const UPGRADE: readonly Change[] = [
+  [
+    `CREATE TABLE operations (
+     id INTEGER PRIMARY KEY,
+     token TEXT NOT NULL UNIQUE,
+     kind TEXT NOT NULL,
+     phase TEXT NOT NULL,
+     old INTEGER,
+     made INTEGER,
+     name TEXT,
+     forced INTEGER NOT NULL DEFAULT 0
+   ) STRICT`,
+  ],
+  ['CREATE INDEX operations_by_phase ON operations (phase)'],
+  ...['revision', 'applied', 'epoch', 'named', 'sealed', 'begins'].map((column): Change => [
+    `ALTER TABLE databases ADD COLUMN ${column} INTEGER NOT NULL DEFAULT 0`,
+  ]),
+  ['ALTER TABLE databases ADD COLUMN generation INTEGER'],
+];
+
+/** How many ended operations, and how many departed nodes, stay listed for delayed requests. */
+const KEPT_MAX = 1000;
+
+const ACTIVE = "phase IN ('staging', 'decided')";
+
+/** The condition that no database has the name, and that none is about to get it. */
+function isFree(name: string): string {
+  return `NOT EXISTS (SELECT 1 FROM databases AS d WHERE d.name = ${name}) AND
+    NOT EXISTS (SELECT 1 FROM operations AS o WHERE o.phase = 'decided' AND o.name = ${name})`;
+}
+
+/** The settings of the database `id`, for a copy. Only a successor keeps the sinks. */
+function settingsLike(id: string, isSuccessor: boolean): string {
+  const left = `'$.chain.restartEpoch'${isSuccessor ? '' : ", '$.sinks'"}`;
+  return `ifnull((SELECT json_remove(settings, ${left}) FROM databases WHERE id = ${id}), '{}')`;
+}
+
+function integer(value: number | null): bigint | null {
+  return value === null ? null : BigInt(value);
+}
+
+/** Creates an empty database, and returns its row. Founders that are leaving are left out. */
+export function create(
+  name: string,
+  founders: readonly Member[],
+  like: GroupId | null,
+  settings: object,
+): Change[] {
+  const staying = `(SELECT iif(count(*) = 0, ?2, json_group_array(json(value))) FROM json_each(?2)
+    WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;
+  const sql = `INSERT INTO databases(name, founders, settings)
+    SELECT ?1, ${staying}, json_patch(${settingsLike('?3', false)}, ?4) WHERE ${isFree('?1')}
+    RETURNING *`;
+  return [[sql, name, JSON.stringify(founders), integer(like), JSON.stringify(settings)]];
+}
+
+/** Patches the settings of `record` if they are still the same, and returns its new row. */
+export function configure(record: DatabaseRecord, patch: object, isInHeader: boolean): Change[] {
+  const set = `settings = json_patch(settings, ?4)${isInHeader ? ', revision = revision + 1' : ''}`;
+  const isSame = 'id = ?1 AND name = ?2 AND settings = ?3';
+  const values = [BigInt(record.id), record.name, record.stored, JSON.stringify(patch)];
+  const successor = `replaces IN (SELECT id FROM databases WHERE ${isSame})`;
+  return [
+    [`UPDATE databases SET ${set} WHERE ${successor}`, ...values],
+    [`UPDATE databases SET ${set} WHERE ${isSame} RETURNING *`, ...values],
+  ];
+}
+
+/** Saves the position of a sink, unless the sink has changed. */
+export function saveSinkPosition({ id, name, url, from, to }: SinkPosition): Change[] {
+  const sql = `UPDATE databases SET settings = json_set(settings, ?2 || '.position', ?5)
+    WHERE id = ?1 AND settings ->> (?2 || '.url') = ?3 AND
+    ifnull(settings ->> (?2 || '.position'), '') IN (SELECT value FROM json_each(?4))`;
+  return [[sql, BigInt(id), `$.sinks."${name}"`, url, JSON.stringify(from), to]];
+}
+
+/** The beginning of an operation. */
+export interface Beginning {
+  readonly token: string;
+  readonly kind: OperationKind;
+  readonly old: DatabaseRecord | null;
+  readonly name: string | null;
+  readonly isForced: boolean;
+  /** The node that makes the new database, the source of its settings, and a patch of them. */
+  readonly copy: { maker: Incarnation; like: GroupId | null; patch: object } | null;
+}
+
+/**
+ * Begins an operation, unless another one uses its database or its name. Returns the row of the new
+ * database, or any row if there is none. A rename and a drop are decided at once.
+ */
+export function begin({ token, kind, old, name, isForced, copy }: Beginning): Change[] {
+  const isIdle = `(?4 IS NULL OR EXISTS (SELECT 1 FROM databases WHERE id = ?4 AND name = ?7)
+    AND NOT EXISTS (SELECT 1 FROM operations WHERE ${ACTIVE} AND old = ?4))`;
+  const insert = `INSERT INTO operations(token, kind, phase, old, name, forced)
+    SELECT ?1, ?2, ?3, ?4, ?5, ?6 WHERE ${isIdle} AND (?2 <> 'rename' OR ${isFree('?5')})`;
+  const phase = copy === null ? 'decided' : 'staging';
+  const values = [integer(old?.id ?? null), name, BigInt(isForced), old?.name ?? null];
+  const changes: Change[] = [
+    [`DELETE FROM operations WHERE NOT ${ACTIVE} AND id <= ${newest('operations')} - ${KEPT_MAX}`],
+    [insert, token, kind, phase, ...values],
+  ];
+  const own = 'FROM operations WHERE token = ?1';
+  // A conversion copies the database, so it must stop changing first.
+  const mark = kind === 'rename' ? 'epoch = revision + 1' : 'sealed = 1';
+  const fence = `UPDATE databases SET ${mark}, revision = revision + 1
+    WHERE id = (SELECT old ${own})`;
+  if (copy === null || kind === 'convert') changes.push([fence, token]);
+  if (copy === null) return [...changes, [`SELECT id ${own}`, token]];
+  const make = `INSERT INTO databases(maker, replaces, settings, revision, generation)
+    SELECT ?2, old, json_patch(${settingsLike('?3', old !== null)}, ?4), 1,
+      (SELECT ifnull(generation, id) FROM databases WHERE id = old) ${own}`;
+  return [
+    ...changes,
+    [make, token, copy.maker, integer(copy.like), JSON.stringify(copy.patch)],
+    ['UPDATE operations SET made = last_insert_rowid() WHERE token = ?1', token],
+    [`SELECT * FROM databases WHERE id = (SELECT made ${own})`, token],
+  ];
+}
+
+/** Decides an operation whose copy is ready, unless its name is in use. Returns its phase. */
+export function decide(token: string, begins: Index): Change[] {
+  const own = "FROM operations WHERE token = ?1 AND phase = 'decided'";
+  return [
+    [
+      `UPDATE operations SET phase = 'decided' WHERE token = ?1 AND phase = 'staging'
+       AND made IN (SELECT id FROM databases)
+       AND (old IS NOT NULL OR ${isFree('operations.name')})`,
+      token,
+    ],
+    [
+      `UPDATE databases SET sealed = 1, revision = revision + 1
+       WHERE NOT sealed AND id = (SELECT old ${own})`,
+      token,
+    ],
+    [
+      `UPDATE databases SET maker = NULL, begins = ?2 WHERE id = (SELECT made ${own})`,
+      token,
+      BigInt(begins),
+    ],
+    ['SELECT phase FROM operations WHERE token = ?1', token],
+  ];
+}
+
+/** Removes the unfinished database `made`, and ends its operation, unless that is decided. */
+export function abort(made: GroupId, isUpgraded: boolean): Change[] {
+  const id = BigInt(made);
+  const remove: Change = ['DELETE FROM databases WHERE id = ?1 AND maker IS NOT NULL', id];
+  if (!isUpgraded) return [remove];
+  const own = "made = ?1 AND phase = 'staging'";
+  const reopen = `UPDATE databases SET sealed = 0, revision = revision + 1
+    WHERE sealed AND id = (SELECT old FROM operations WHERE ${own})`;
+  return [remove, [reopen, id], [`UPDATE operations SET phase = 'failed' WHERE ${own}`, id]];
+}
+
+/** Lets a decided operation end without its headers. */
+export function force(token: string): Change[] {
+  return [["UPDATE operations SET forced = 1 WHERE token = ?1 AND phase = 'decided'", token]];
+}
+
+/**
+ * Records that a database has answered the header `sent` with the revision `found`. It can be ahead
+ * of the catalog after `quorlite recover`. The catalog then overtakes it, and so prevails.
+ */
+export function noteHeader(id: GroupId, sent: number, found: number): Change[] {
+  const sql =
+    sent === found
+      ? 'UPDATE databases SET applied = max(applied, ?2) WHERE id = ?1'
+      : 'UPDATE databases SET revision = ?2 + 1 WHERE id = ?1 AND revision < ?2';
+  return [[sql, BigInt(id), BigInt(found)]];
+}
+
+/** Ends a decided operation whose databases have their headers: the name moves. */
+export function finish(token: string): Change[] {
+  const own = "operations AS o WHERE o.phase = 'ending'";
+  return [
+    [
+      `UPDATE operations SET phase = 'ending' WHERE token = ?1 AND phase = 'decided' AND (forced OR
+       NOT EXISTS (SELECT 1 FROM databases WHERE id IN (old, made) AND applied <> revision))`,
+      token,
+    ],
+    [`DELETE FROM databases WHERE id = (SELECT old FROM ${own} AND kind <> 'rename')`],
+    [
+      `UPDATE databases SET name = o.name, named = epoch, replaces = NULL
+       FROM ${own} AND databases.id = ifnull(made, old)`,
+    ],
+    ["UPDATE operations SET phase = 'done' WHERE phase = 'ending'"],
+  ];
+}
+
+/** Records that a node is leaving, so that no later database needs it. */
+export function noteDeparture(incarnation: Incarnation): Change[] {
+  return [
+    ['INSERT INTO departures(incarnation) VALUES (?)', incarnation],
+    [`DELETE FROM departures WHERE id <= ${newest('departures')} - ${KEPT_MAX}`],
+  ];
+}
+
+function newest(table: string): string {
+  return `(SELECT max(id) FROM ${table})`;
+}

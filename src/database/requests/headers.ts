@@ -1,0 +1,121 @@
+import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { decodeError, encodeError } from '../../base/pure/error-table.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { encodeHeader, type Header, readHeader } from '../state/header.ts';
+import type { DatabaseEngine } from './no-data.ts';
+import { errorOf, unknownOutcome } from './outcome-errors.ts';
+import type { Respond, Rpc } from './rpc.ts';
+import { tryAgain } from './try-again.ts';
+
+/** The dependencies of `Headers`. */
+export interface HeadersOptions {
+  readonly replica: Replica;
+  readonly machine: Pick<DatabaseEngine, 'header' | 'setHeader' | 'closedBy' | 'setClosedBy'>;
+  readonly rpc: Rpc;
+  readonly clock: Clock;
+}
+
+/** Writes the header of a database to its log, from any node. */
+export class Headers {
+  readonly #options: HeadersOptions;
+
+  constructor(options: HeadersOptions) {
+    this.#options = options;
+    options.rpc.handle(TOPIC.header, (_from, body, answer) => this.#onHeader(body, answer));
+    options.rpc.handle(TOPIC.close, (_from, body, answer) => this.#onClose(body, answer));
+  }
+
+  /** The newest header that this node has. */
+  get current(): Header | null {
+    return this.#options.machine.header;
+  }
+
+  /** The group for which a node of release 0.2 has closed this database, or 0. */
+  get closedBy(): GroupId {
+    return this.#options.machine.closedBy;
+  }
+
+  /**
+   * Commits `header`, unless the database has a newer one. Resolves with the revision that the
+   * database then has. The request is idempotent, and is repeated until the timeout.
+   */
+  async set(header: Header, timeoutMs: number): Promise<number> {
+    const { clock, replica } = this.#options;
+    for (const deadline = clock.now() + timeoutMs; ;) {
+      const leftMs = Math.max(1, Math.ceil(deadline - clock.now()));
+      const body = new ByteWriter(64).u32(leftMs).raw(encodeHeader(header)).view();
+      const outcome = await this.#askLeader(body, leftMs);
+      if (typeof outcome === 'number') return outcome;
+      // A node that has stopped, or was removed from the group, will never hear from a leader.
+      const isOut = replica.isClosed || replica.core.refusal === 'removed';
+      if (isOut || clock.now() >= deadline) throw outcome;
+      await new Promise<void>((resolve) => void tryAgain(this.#options, resolve));
+    }
+  }
+
+  /** On the leader, ends the closing for group `by`. A failure is left to the next attempt. */
+  reopen(by: GroupId, timeoutMs: number): void {
+    this.#onClose(new ByteWriter(16).u8(0).u53(by).u32(timeoutMs).view(), () => {});
+  }
+
+  #askLeader(body: Uint8Array, timeoutMs: number): Promise<number | QuorliteError> {
+    const { replica, rpc } = this.#options;
+    const { leader: to } = replica.leadership;
+    return new Promise((resolve) => {
+      const answer: Respond = (error, result) => {
+        resolve(error === null ? new ByteReader(result).u53() : decodeError(error, 'not-ready'));
+      };
+      if (replica.isLeader) this.#onHeader(body, answer);
+      else if (to === null) resolve(new QuorliteError('no-leader', 'leader not found'));
+      else {
+        rpc.ask({ to, topic: TOPIC.header, body, timeoutMs }, (reply) => {
+          if (reply.kind === 'answered') answer(reply.error, reply.body);
+          else if (reply.kind === 'lost') resolve(unknownOutcome(reply.reason));
+          else resolve(new QuorliteError('no-leader', reply.reason));
+        });
+      }
+    });
+  }
+
+  #onHeader(body: Uint8Array, answer: Respond): void {
+    const reader = new ByteReader(body);
+    const [timeoutMs, header] = [reader.u32(), readHeader(reader)];
+    const run = (): Uint8Array =>
+      new ByteWriter(8).u53(this.#options.machine.setHeader(header)).view();
+    this.#propose(reader.failed ? null : run, timeoutMs, answer);
+  }
+
+  /** Release 0.2 closes a database that it replaces, and reopens it if the replacement fails. */
+  #onClose(body: Uint8Array, answer: Respond): void {
+    const { machine } = this.#options;
+    const reader = new ByteReader(body);
+    const [closes, by, timeoutMs] = [reader.u8() === 1, reader.u53(), reader.u32()];
+    const run = (): Uint8Array => {
+      const now = machine.closedBy;
+      const opened = by === 0 || by === now ? 0 : now;
+      // Of two attempts, record the newer one, which has the higher group id.
+      return Uint8Array.of(Number(machine.setClosedBy(closes ? Math.max(now, by) : opened)));
+    };
+    this.#propose(reader.failed ? null : run, timeoutMs, answer);
+  }
+
+  #propose(run: (() => Uint8Array) | null, timeoutMs: number, answer: Respond): void {
+    const { replica, clock } = this.#options;
+    if (run === null) {
+      answer('invalid-request: Malformed request to change a database', NO_BYTES);
+      return;
+    }
+    replica.propose({
+      deadline: clock.now() + timeoutMs,
+      run,
+      done: (outcome) => {
+        if (outcome.kind === 'applied') answer(null, outcome.result);
+        else answer(encodeError(errorOf(outcome)), NO_BYTES);
+      },
+    });
+  }
+}
