@@ -23,7 +23,7 @@ export class Faults {
     for (const fault of world.plan.faults) this.#schedule(fault);
     const [ambushes, draw] = [[...world.plan.ambushes], world.drawFor('ambushes')];
     world.onOperation = () => {
-      const fault = draw.percent(15) ? ambushes.pop() : undefined;
+      const fault = draw.percent(5) ? ambushes.pop() : undefined;
       if (fault !== undefined) this.#schedule(fault);
     };
   }

@@ -4,6 +4,7 @@ import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
+import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
 import { type AssembledNode, assembleNode } from '../../src/node/assemble.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
 import { portOf } from '../../src/node/node-port.ts';
@@ -108,6 +109,7 @@ export class Machine {
     const { lifetime } = this;
     const { network, now } = this.#world;
     if (lifetime !== null) {
+      for (const phase of new Set(this.#world.phases)) this.#world.count(`crash in ${phase}`);
       lifetime.end();
       network.onProcessEnd(lifetime, how === 'power');
       this.disk.onProcessEnd(now);
@@ -209,8 +211,11 @@ export class Machine {
   }
 
   #logger(): Logger {
-    const line: Logger['warn'] = (message, fields) =>
-      this.#world.note(this.id, `${message} ${JSON.stringify(fields ?? {})}`);
+    const line: Logger['warn'] = (message, fields) => {
+      const text = `${message} ${JSON.stringify(fields ?? {})}`;
+      this.#world.note(this.id, text);
+      if (message === WRONG_HEADER) this.#world.violate('header', `${this.id}: ${text}`);
+    };
     return { ...silentLogger, warn: line, error: line };
   }
 }

@@ -3,20 +3,33 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
+import { BUGS } from './bugs.ts';
+import { findBug } from './find-bug.ts';
+import { PHASES } from './phases.ts';
 import { drawPlan, type Plan } from './plan.ts';
 import { type Report, run } from './run.ts';
 
 const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
+  --seeds N       run this many seeds instead
+  --until-failure stop at the first seed that fails
+  --bugs [TEXT]   search for each deliberate bug whose name has the text
   --from N        the first seed (default: derived from the current time)
   --seed N        run one seed twice, compare the traces, and print its plan
   --replay FILE   the same for a plan that was saved as JSON
   --verbose       print the trace of --seed or --replay`;
 
-const { values } = parseArgs({
+/** How many seeds may pass before a deliberate bug counts as missed. */
+const BUG_SEEDS = 300;
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     seconds: { type: 'string', default: '60' },
     from: { type: 'string', default: String(Math.floor(Date.now() / 1000) * 1000) },
+    seeds: { type: 'string' },
+    'until-failure': { type: 'boolean', default: false },
+    bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
     verbose: { type: 'boolean', default: false },
@@ -29,13 +42,26 @@ const [seconds, from, seed] = [values.seconds, values.from, values.seed ?? '0'].
   number,
 ];
 
-if (values.help || ![seconds, from, seed].every(Number.isSafeInteger)) {
+if (values.help || ![seconds, from, seed, Number(values.seeds ?? 0)].every(Number.isSafeInteger)) {
   console.error(USAGE);
   process.exitCode = values.help ? 0 : 2;
 } else if (values.replay !== undefined)
   await runTwice(JSON.parse(readFileSync(values.replay, 'utf8')) as Plan);
 else if (values.seed !== undefined) await runTwice(drawPlan(seed));
+else if (values.bugs) await findBugs(positionals[0] ?? '');
 else await soak();
+
+async function findBugs(text: string): Promise<void> {
+  const names = Object.keys(BUGS).filter((name) => name.includes(text));
+  let found = 0;
+  for (const name of names) {
+    const line = await findBug(name, BUG_SEEDS);
+    if (line !== null) found++;
+    console.log(`${name.padEnd(48)} ${line?.slice(0, 70) ?? `MISSED by ${BUG_SEEDS} seeds`}`);
+  }
+  console.log(`${found} of ${names.length} deliberate bugs found`);
+  if (found < names.length) process.exitCode = 1;
+}
 
 async function runTwice(plan: Plan): Promise<void> {
   console.log(JSON.stringify(plan));
@@ -47,11 +73,15 @@ async function runTwice(plan: Plan): Promise<void> {
 }
 
 async function soak(): Promise<void> {
-  const counts = new Map<string, number>();
+  const counts = new Map(PHASES.map((phase) => [`crash in ${phase}`, 0]));
   const add = (name: string, count: number): void =>
     void counts.set(name, (counts.get(name) ?? 0) + count);
   let [seeds, ranMs] = [0, 0];
-  for (const end = performance.now() + seconds * 1000; performance.now() < end; seeds++) {
+  const end = performance.now() + seconds * 1000;
+  const isOver = (): boolean =>
+    (values['until-failure'] && process.exitCode === 1) ||
+    (values.seeds === undefined ? performance.now() >= end : seeds >= Number(values.seeds));
+  for (; !isOver(); seeds++) {
     const plan = drawPlan(from + seeds);
     const report = await run(plan);
     show(plan, report);

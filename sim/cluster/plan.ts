@@ -88,7 +88,7 @@ export function drawPlan(seed: number): Plan {
     hasChains: !isCalm && !roles.includes('witness') && draw.percent(30),
     isCalm,
     faults: faultsUntil(draw.between(1, 10), workMs).sort((a, b) => a.atMs - b.atMs),
-    ambushes: faultsUntil(draw.below(6), draw.pick([5, 50, 500])),
+    ambushes: faultsUntil(draw.below(8), draw.pick([1, 5, 50, 500])),
   };
   if (!isCalm) return plan;
   const lasting = { atMs: 0, forMs: workMs, node: draw.below(3), other: 0 };

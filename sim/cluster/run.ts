@@ -4,8 +4,10 @@ import { banNondeterminism } from '../globals.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Cluster } from './cluster.ts';
 import { Faults } from './faults.ts';
+import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
 import { Names } from './names.ts';
+import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
 import { UserChanges } from './users.ts';
@@ -34,6 +36,7 @@ export async function run(
   const onRejection = (error: unknown): void =>
     world.violate('running', `unhandled: ${error instanceof Error ? error.stack : String(error)}`);
   process.on('unhandledRejection', onRejection);
+  const endWatch = watchPhases(world);
   const ban = banNondeterminism();
   try {
     await world.run(story(new Cluster(world)));
@@ -41,6 +44,7 @@ export async function run(
     onRejection(error);
   } finally {
     ban.lift();
+    endWatch();
     process.off('unhandledRejection', onRejection);
   }
   const { violations, counts, hash, now: ranMs } = world;
@@ -55,6 +59,7 @@ async function story(cluster: Cluster): Promise<void> {
     new Names(cluster, 'a', 0.5),
     new Names(cluster, 'b', 3),
     ...RECORDED.map((name) => new Recorded(cluster, name)),
+    new Limits(cluster),
     new UserChanges(cluster),
   ];
   const working = Promise.all(workloads.map((workload) => workload.run()));
@@ -63,6 +68,8 @@ async function story(cluster: Cluster): Promise<void> {
   world.note('run', 'the faults end');
   await Promise.all([faults.repairAll(), working]);
   await checkAtRest(cluster);
+  if (world.phases.length > 0)
+    world.violate('available', `still under way: ${world.phases.join()}`);
   for (const workload of workloads) await workload.check();
 }
 
@@ -80,6 +87,6 @@ async function setUp(cluster: Cluster): Promise<void> {
     await insist(machine, 'list', ({ db }) => db.databases.list());
   const first = cluster.machines[0] as Machine;
   await insist(first, 'add root', ({ db }) => db.users.add('*', { perms: ['all'] }));
-  for (const name of RECORDED.slice(1))
+  for (const name of [...RECORDED.slice(1), LIMITED])
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
 }

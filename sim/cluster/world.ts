@@ -19,6 +19,8 @@ export type Invariant =
   | 'copies'
   | 'equal'
   | 'files'
+  | 'header'
+  | 'limits'
   | 'names'
   | 'recorded'
   | 'running'
@@ -52,7 +54,9 @@ export class World {
   isWorking = true;
   /** The mean duration of a read on a worker thread. */
   sqlMs = 1;
-  /** Called when an operation on a database starts or ends. */
+  /** The kind and phase of each operation on a database that is under way. */
+  phases: readonly string[] = [];
+  /** Called when an operation on a database starts, ends or enters a phase. */
   onOperation: () => void = () => {};
   readonly #print: ((line: string) => void) | null;
   #serial = 0;

@@ -6,7 +6,8 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Database } from '../../database/requests/database.ts';
-import type { Headers } from '../../database/requests/headers.ts';
+import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import type { Header } from '../../database/state/header.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { ask, run } from './ask.ts';
 import { type Parts, STEP_MS } from './parts.ts';
@@ -51,6 +52,9 @@ export const FREE_SPACE: string = `SELECT CASE
   FROM (SELECT (SELECT freelist_count FROM ${BUILT_IN}.pragma_freelist_count) AS free,
     (SELECT page_count FROM ${BUILT_IN}.pragma_page_count) AS pages,
     (SELECT page_size FROM ${BUILT_IN}.pragma_page_size) AS size)`;
+
+/** The warning when the log of a database has lost its header, or the catalog has. */
+export const WRONG_HEADER = 'The settings of a database differ from the catalog: repairing them';
 
 type Column = 'optimized' | 'vacuumed';
 
@@ -105,7 +109,7 @@ export class Upkeep {
     for (const [name, { record, held }] of agent.named) {
       const { inside } = held;
       if (inside === null || inside.leader()?.id !== node.id) continue;
-      await this.#checkHeader(record, inside.headers).catch(() => {});
+      await this.#checkHeader(record, inside).catch(() => {});
       const columns = this.#dueOf(record);
       if (columns.length === 0 || record.header.isSealed) continue;
       const { changedIndex } = inside.status();
@@ -122,18 +126,22 @@ export class Upkeep {
   }
 
   /** Repairs what the catalog cannot know: that the database's own log disagrees with it. */
-  async #checkHeader(record: DatabaseRecord, headers: Headers): Promise<void> {
-    const { agent } = this.#parts;
+  async #checkHeader(record: DatabaseRecord, database: ReplicatedDatabase): Promise<void> {
+    const [{ agent }, { headers }] = [this.#parts, database];
     const { current, closedBy } = headers;
-    // After `quorlite recover`, the two logs can have lost different entries.
-    const isWrong =
-      current === null ? record.applied > 0 : !isDeepStrictEqual(current, record.header);
-    if (isWrong && isAligned(record)) await align(this.#parts, record.id);
-    if (closedBy === 0) return;
-    // Release 0.2 closed the database for a successor. If only the database is left, that failed.
+    if (closedBy === 0 && agrees(current, record)) return;
     await agent.catchUp(STEP_MS);
     const { databases } = agent.catalog;
-    if (databases.has(record.id) && !databases.has(closedBy)) headers.reopen(closedBy, STEP_MS);
+    const now = databases.get(record.id);
+    if (now === undefined) return;
+    // Release 0.2 closed the database for a successor. If only the database is left, that failed.
+    if (closedBy !== 0 && !databases.has(closedBy)) headers.reopen(closedBy, STEP_MS);
+    // After `quorlite recover`, the two logs can have lost different entries.
+    if (!isDeepStrictEqual(now.header, record.header) || agrees(current, record)) return;
+    await database.caughtUp(STEP_MS);
+    if (headers.current !== current) return;
+    this.#logger.warn?.(WRONG_HEADER, { database: record.name });
+    await align(this.#parts, record.id);
   }
 
   /** Returns the maintenance tasks that are due for a database. */
@@ -170,4 +178,10 @@ export class Upkeep {
       'make a backup with --vacuum, then restore that backup'
     );
   }
+}
+
+/** Whether a database has the header that the catalog expects, or is about to get it. */
+function agrees(header: Header | null, record: DatabaseRecord): boolean {
+  if (!isAligned(record)) return true;
+  return header === null ? record.applied === 0 : isDeepStrictEqual(header, record.header);
 }

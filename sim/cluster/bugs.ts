@@ -1,0 +1,89 @@
+/** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
+
+/** A replacement of text that occurs once in a file under `src`. */
+export type Edit = readonly [file: string, right: string, wrong: string];
+
+const ACTIONS = 'cluster/catalog/next-actions.ts';
+const AGENT = 'cluster/catalog/agent.ts';
+const DATABASES = 'cluster/catalog/databases.ts';
+const GATE = 'database/requests/database-gate.ts';
+const MACHINE = 'database/state/machine.ts';
+const RECONCILER = 'cluster/catalog/reconciler.ts';
+const REPAIRS = 'replication/host/groups/repairs.ts';
+const SQL = 'cluster/catalog/transitions.ts';
+
+/** The edits of each bug, by its name. */
+export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
+  'reconciler: never ends a drop': [
+    [
+      ACTIONS,
+      "phase === 'decided' &&",
+      "phase === 'decided' && (made !== null || old === null) &&",
+    ],
+  ],
+  'reconciler: ends before the headers': [
+    [ACTIONS, '(isForced || (isReady(old) && isReady(made)))', 'true'],
+    [SQL, 'AND (forced OR', 'AND (1 OR'],
+  ],
+  'reconciler: every node judges the maker': [
+    [
+      RECONCILER,
+      'node.isLeader ? nextActions(agent.catalog, situation) : []',
+      'nextActions(agent.catalog, situation)',
+    ],
+    [RECONCILER, '!node.isLeader || !isWaiting', '!isWaiting'],
+  ],
+  'reconciler: keeps a copy that was given up': [[RECONCILER, ', ...this.#givenUp()]', ']']],
+  'reconciler: gives up after a failed step': [[RECONCILER, 'clock.after(AGAIN_MS, end);', '']],
+  'reconciler: an abort leaves the seal': [[SQL, 'SET sealed = 0,', 'SET sealed = 1,']],
+  'reconciler: a rename reserves no name': [
+    [SQL, "o.phase = 'decided' AND o.name", '0 AND o.name'],
+  ],
+  'reconciler: converts before the seal': [
+    [SQL, "copy === null || kind === 'convert'", 'copy === null'],
+  ],
+  'agent: keeps a removed database': [
+    [AGENT, 'id <= catalog.newestId &&', 'id % 5 > 0 && id <= catalog.newestId &&'],
+  ],
+  'header: ignores the seal': [[MACHINE, ' && !this.isSealed;', ';']],
+  'header: ignores the epoch': [[MACHINE, 'epoch === own && ', '']],
+  'header: a forwarded write has no epoch': [
+    ['database/requests/write.ts', '{ ...write, timeoutMs }', '{ ...write, timeoutMs, epoch: 0 }'],
+  ],
+  'header: missing in checkpoints': [
+    ['database/state/metadata.ts', 'if (header !== null) writer', 'if (false) writer'],
+  ],
+  'header: a copy keeps it': [[MACHINE, '{ header: null, settings', '{ settings']],
+  'header: its limits are not used': [[MACHINE, 'this.#header?.limits ?? null', 'null']],
+  'header: a change of settings does not wait': [
+    [DATABASES, 'if (isAsked) await', 'if (false) await'],
+  ],
+  'sleep: nobody compares logs': [[REPAIRS, 'isLagging(hosted) || isOutdated', 'isOutdated']],
+  'sleep: voters are called only once': [
+    ['replication/host/groups/idle-groups.ts', '      this.#callForLeaders(awake);\n', ''],
+  ],
+  'sleep: a standby prevents it': [
+    [
+      'replication/host/groups/sleep.ts',
+      'isSettled(config) &&',
+      "config.members.every(({ role }) => role !== 'standby') &&",
+    ],
+  ],
+  'cursor: ignores the generation': [
+    [GATE, '(request.generation || generation) !== generation', 'false'],
+  ],
+  'cursor: skips an entry': [
+    [
+      'database/changes/cursor.ts',
+      'this.after = part.through;',
+      'this.after = part.through + Number(part.records.length > 1);',
+    ],
+  ],
+  'cursor: trusts a follower that records nothing': [
+    [
+      'database/changes/changes.ts',
+      'const isCurrent = await this.#catchUp();',
+      'const isCurrent = true;',
+    ],
+  ],
+};

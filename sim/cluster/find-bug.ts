@@ -1,0 +1,34 @@
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
+
+/** Runs `main.ts` in a process of its own, with a bug if one is named. Returns its output. */
+export function simulate(args: readonly string[], bug = ''): Promise<string> {
+  const edited = bug === '' ? [] : [`--import=${import.meta.resolve('./with-bug.ts')}`];
+  // The cache of compiled code must not get the edited source.
+  const env = {
+    ...process.env,
+    SIM_BUG: bug,
+    ...(bug === '' ? {} : { NODE_DISABLE_COMPILE_CACHE: '1' }),
+  };
+  return new Promise((resolve) => {
+    execFile(process.execPath, [...edited, MAIN, ...args], { env }, (_error, stdout, stderr) =>
+      resolve(stdout + stderr),
+    );
+  });
+}
+
+/**
+ * Runs up to `seeds` seeds with a bug. Returns the first violation, or null if there is none.
+ *
+ * @throws if that seed also fails without the bug
+ */
+export async function findBug(bug: string, seeds: number): Promise<string | null> {
+  const output = await simulate(['--from', '1', '--seeds', `${seeds}`, '--until-failure'], bug);
+  const [line, seed = ''] = /^seed (\d+), .*$/m.exec(output) ?? [];
+  if (line === undefined) return null;
+  const healthy = await simulate(['--from', seed, '--seeds', '1']);
+  if (/^seed \d+, /m.test(healthy)) throw new Error(`It fails without "${bug}" too: ${healthy}`);
+  return line;
+}

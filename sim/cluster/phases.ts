@@ -1,0 +1,41 @@
+import { type Catalog, isAligned } from '../../src/cluster/catalog/records.ts';
+import { CatalogTable } from '../../src/cluster/catalog/table.ts';
+import type { World } from './world.ts';
+
+/** Every phase in which a crash can meet an operation. `fenced`: all headers are written. */
+export const PHASES: readonly string[] = [
+  ...['fork', 'load', 'convert'].map((kind) => `${kind} staging`),
+  ...['fork', 'load', 'convert', 'rename', 'drop'].flatMap((kind) => [
+    `${kind} decided`,
+    `${kind} fenced`,
+  ]),
+  'configure decided',
+];
+
+/**
+ * Keeps `world.phases` equal to the newest catalog that any node has read, and lets faults follow
+ * each new phase. Returns a function that ends the watch.
+ */
+export function watchPhases(world: World): () => void {
+  const read = Reflect.get(CatalogTable.prototype, 'read');
+  let newest = 0;
+  CatalogTable.prototype.read = async function (this: CatalogTable): Promise<Catalog> {
+    const [{ index }, before] = [this, world.phases];
+    const catalog = await read.call(this);
+    if (index <= newest) return catalog;
+    [newest, world.phases] = [index, phasesOf(catalog)];
+    if (world.phases.some((phase) => !before.includes(phase))) world.onOperation();
+    return catalog;
+  };
+  return () => (CatalogTable.prototype.read = read);
+}
+
+function phasesOf({ operations, databases }: Catalog): string[] {
+  const behind = [...databases.values()].filter((one) => !isAligned(one)).map(({ id }) => id);
+  const used = new Set(operations.flatMap(({ old, made }) => [old, made]));
+  const phases = operations.map(({ kind, phase, old, made }) => {
+    const isFenced = phase === 'decided' && behind.every((id) => id !== old && id !== made);
+    return `${kind} ${isFenced ? 'fenced' : phase}`;
+  });
+  return behind.some((id) => !used.has(id)) ? [...phases, 'configure decided'] : phases;
+}
