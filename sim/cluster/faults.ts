@@ -1,7 +1,12 @@
+import type { NodeId } from '../../src/base/pure/ids.ts';
 import type { Role } from '../../src/base/pure/role.ts';
+import { NodeHost } from '../../src/replication/host/node-host.ts';
+import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
+import type { Packet } from '../../src/replication/peer/transport.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Fault } from './plan.ts';
+import type { World } from './world.ts';
 
 const MACHINES_MAX = 7;
 const ADDED_ROLES: readonly Role[] = ['voter', 'voter', 'replica', 'standby'];
@@ -101,6 +106,9 @@ export class Faults {
         return nothing;
       case 'slow-sql':
         return set(world, { sqlMs: 8000 }, { sqlMs: 1 });
+      case 'stale-catalog':
+        world.stale.add(machine.id);
+        return () => void world.stale.delete(machine.id);
       case 'transfer':
         this.#operate(other, `transfer to ${machine.id}`, (cluster) =>
           cluster.transferLeadership(machine.id),
@@ -164,6 +172,16 @@ export class Faults {
       this.#cluster.ask(machine, { client: 'operator', what, run: ({ db }) => run(db.cluster) }),
     );
   }
+}
+
+/** Makes the nodes in `world.stale` miss the catalog's log. Returns a function that ends this. */
+export function holdCatalogs(world: World): () => void {
+  const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
+  NodeHost.prototype.onPacket = function (this: NodeHost, from: NodeId, packet: Packet): void {
+    const isCatalog = packet.kind === 'raft' && packet.group === CLUSTER_GROUP;
+    if (!isCatalog || !world.stale.has(this.self.id)) onPacket.call(this, from, packet);
+  };
+  return () => (NodeHost.prototype.onPacket = onPacket);
 }
 
 /** Sets fields of `target`. The repair sets them to `normal`, or to 0. */

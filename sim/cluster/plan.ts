@@ -19,6 +19,7 @@ export const FAULT_KINDS = [
   'disk-error',
   'clock',
   'slow-sql',
+  'stale-catalog',
   'transfer',
   'add',
   'remove',
@@ -74,7 +75,7 @@ export function drawPlan(seed: number): Plan {
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
-  const kinds = [...some, 'blackout' as const];
+  const kinds = [...some, 'blackout', 'stale-catalog'] as const;
   const workMs = draw.pick([20_000, 40_000, 80_000]);
   const faultsUntil = (count: number, untilMs: number): Fault[] =>
     Array.from({ length: count }, () => drawFault(draw, kinds, untilMs));

@@ -3,7 +3,7 @@
 import { banNondeterminism } from '../globals.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Cluster } from './cluster.ts';
-import { Faults } from './faults.ts';
+import { Faults, holdCatalogs } from './faults.ts';
 import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
 import { Names } from './names.ts';
@@ -36,7 +36,7 @@ export async function run(
   const onRejection = (error: unknown): void =>
     world.violate('running', `unhandled: ${error instanceof Error ? error.stack : String(error)}`);
   process.on('unhandledRejection', onRejection);
-  const endWatch = watchPhases(world);
+  const patches = [watchPhases(world), holdCatalogs(world)];
   const ban = banNondeterminism();
   try {
     await world.run(story(new Cluster(world)));
@@ -44,7 +44,7 @@ export async function run(
     onRejection(error);
   } finally {
     ban.lift();
-    endWatch();
+    for (const undo of patches) undo();
     process.off('unhandledRejection', onRejection);
   }
   const { violations, counts, hash, now: ranMs } = world;

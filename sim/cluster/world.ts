@@ -54,6 +54,8 @@ export class World {
   isWorking = true;
   /** The mean duration of a read on a worker thread. */
   sqlMs = 1;
+  /** The nodes that receive no entries of the catalog. */
+  readonly stale: Set<string> = new Set();
   /** The kind and phase of each operation on a database that is under way. */
   phases: readonly string[] = [];
   /** Called when an operation on a database starts, ends or enters a phase. */

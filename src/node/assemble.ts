@@ -94,6 +94,7 @@ export async function assembleNode(
       mayJoin,
       usesDiscovery: discovery !== null,
       keepsChanges: own !== null || sidecar !== undefined,
+      placesLeaders: sidecar !== undefined,
       showChanges: sidecar?.showChanges.bind(sidecar),
     };
     node = await openNode({ ...given, initialFile, clientAddress, peerTls }, databases);

@@ -8,6 +8,7 @@ import type { NodeDatabases } from '../../src/cluster/catalog/databases.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
+import { NO_BOUNDS } from '../../src/database/requests/request.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows, workOf } from './sql.ts';
 
@@ -57,6 +58,8 @@ test('a position of one database is refused by the next one with its name', asyn
   for (let row = 0; row < 12; row++) await execute(swapped, ['INSERT INTO t VALUES (1)']);
   const resumed = swapped.changes({ after: through, generation, timeoutMs: 0 });
   await assert.rejects(resumed, { code: 'not-kept', reason: 'replaced' });
+  const plain = swapped.changes({ after: 2, timeoutMs: 0 });
+  await assert.rejects(plain, { code: 'not-kept', reason: 'replaced' });
   await assert.rejects(rows(green, 'SELECT 1'), { code: 'unknown-database' });
 });
 
@@ -101,6 +104,60 @@ test('a fork whose source is replaced meanwhile does not call the source dropped
   t.mock.method(ReplicatedDatabase.prototype, 'copy', late, { times: 1 });
   await assert.rejects(databases.fork('changing', 'copy'), { code: 'moved' });
   await databases.fork('changing', 'copy');
+});
+
+test('during a conversion, a streamed read waits, and no position outlives it', async (t) => {
+  const database = await make('converted');
+  const seen = { position: 0, read: Promise.resolve({}) };
+  async function late(this: ReplicatedDatabase, ...args: Parameters<ReplicatedDatabase['copy']>) {
+    const index = await this.copy(...args);
+    const work = workOf(['SELECT 1'], { rows: true });
+    const request = {
+      ...NO_BOUNDS,
+      work,
+      level: 'linearizable',
+      timeoutMs: MS,
+      forward: true,
+    } as const;
+    seen.read = database.query({ ...request, channel: new SharedArrayBuffer(1 << 20) });
+    for (let count = 0; count < 10; count++) await this.execute(request).catch(() => {});
+    seen.position = this.status().appliedIndex;
+    return index;
+  }
+  t.mock.method(ReplicatedDatabase.prototype, 'copy', late, { times: 1 });
+  await databases.configure('converted', { protocol: 'chain' }, MS);
+  await seen.read;
+  for (let row = 0; row < 30; row++) await execute(database, ['INSERT INTO t VALUES (1)']);
+  const resumed = database.changes({ after: seen.position, timeoutMs: 0 });
+  await assert.rejects(resumed, { reason: 'replaced' });
+});
+
+test('a conversion ends at once if its node cannot read the catalog', async (t) => {
+  await make('unsealed');
+  const changes = t.mock.method(CatalogTable.prototype, 'change').mock;
+  const read = Reflect.get(CatalogTable.prototype, 'read');
+  t.mock.method(CatalogTable.prototype, 'read', function (this: CatalogTable) {
+    const isMaker = changes.calls.some(
+      (call) => call.this === this && call.arguments[0][1]?.includes('convert'),
+    );
+    return isMaker ? Promise.reject(new Error('unreadable')) : read.call(this);
+  });
+  const maker = cluster.node(((await cluster.leader()) + 1) % 3).databases;
+  await assert.rejects(maker.configure('unsealed', { protocol: 'chain' }, MS), /unreadable/);
+  const healthy = cluster.node(await cluster.leader()).databases;
+  await until('the database to take writes', async () =>
+    execute(await healthy.find('unsealed'), ['INSERT INTO t VALUES (1)']).catch(() => null),
+  );
+});
+
+test('a change of limits keeps its timeout behind an open transaction', async () => {
+  const database = await make('busy');
+  const work = workOf(['BEGIN IMMEDIATE']);
+  const open = await database.execute({ work, mayStayOpen: true, timeoutMs: MS, forward: true });
+  const changed = databases.configure('busy', { maxBytes: 1e6 }, 1000);
+  await assert.rejects(changed, { code: 'unknown-outcome' });
+  database.abandon(open.transaction ?? '');
+  await databases.configure('busy', { maxBytes: 1e6 }, MS);
 });
 
 test('settings are checked as a whole, before anything is stored', async () => {

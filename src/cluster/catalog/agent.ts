@@ -207,8 +207,8 @@ export class Agent {
     const { node } = this.#parts;
     // The limits could interrupt the check of a new database. It gets them before its name.
     const { maxBytes, statementTimeoutMs } = name === null ? DEFAULT_SETTINGS : settings;
-    node.limit(id, { ...settings, maxBytes, statementTimeoutMs });
     const held = node.held.get(id) ?? node.add({ group: id, founders, staysAwake: name === MAIN });
+    node.configure(id, { ...settings, maxBytes, statementTimeoutMs });
     // The node that makes a database must write its first data before it loads the group.
     const isChain = settings.protocol === 'chain' && maker !== node.incarnation;
     if (name === MAIN || isChain) node.keepAwake(id);

@@ -35,7 +35,11 @@ import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { declareFunctions } from '../../sqlite/functions/declare.ts';
-import { type DatabaseLimits, DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import {
+  type DatabaseLimits,
+  type DatabaseSettings,
+  DEFAULT_SETTINGS,
+} from '../../sqlite/request/database-settings.ts';
 import type { InitialFile, NodeOptions } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 
@@ -271,9 +275,11 @@ export class DatabaseNode {
     return this.#held;
   }
 
-  /** Sets the limits that hold for a group as long as its database has no header. */
-  limit(group: GroupId, limits: DatabaseLimits): void {
-    this.#limits.set(group, limits);
+  /** Applies a database's settings. Their limits hold only as long as it has no header. */
+  configure(group: GroupId, settings: DatabaseSettings): void {
+    this.#limits.set(group, settings);
+    const isPlaced = settings.shardLeader !== '' || this.#options.placesLeaders === true;
+    this.#node.host.groups.pin(group, isPlaced);
   }
 
   /** Keeps a group in memory even when it is idle. */

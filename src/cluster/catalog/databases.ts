@@ -25,7 +25,7 @@ import { Agent, type Named } from './agent.ts';
 import { checkMinimum, checkNames, viewOf } from './chains.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { checkName, MAIN } from './names.ts';
-import { HEADER_MS, Operations } from './operations.ts';
+import { Operations } from './operations.ts';
 import type { Parts } from './parts.ts';
 import { Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, recordOf, settingsOf } from './records.ts';
@@ -41,9 +41,8 @@ const FIND_MS = 5000;
 const HOLD_MS = 5;
 
 /**
- * When an upload replaces a database, the new log starts this far above the old log's last index. A
- * client can ask a read to wait until the log reaches a given index, and that index may come from
- * the old log. The new log must already be past that index, or the read would hang.
+ * When a database is replaced, the new log starts this far above the old one. A client may still
+ * have an index of the old log. A read must not wait for it, and a stream must not resume there.
  */
 const INDEX_GAP = 1_000_000_000;
 
@@ -191,7 +190,7 @@ export class NodeDatabases implements DatabaseRegistry {
       const isAsked = Object.keys(patch).some(
         (key) => key === 'sinks' || key in record.header.limits,
       );
-      if (isAsked) await this.#whenInForce(changed);
+      if (isAsked) await this.#whenInForce(changed, timeoutMs);
       return this.#describe(name, changed);
     }
   }
@@ -232,7 +231,7 @@ export class NodeDatabases implements DatabaseRegistry {
     const source = operations.get(name);
     const { id: like, settings } = source.record;
     operations.keepFree(to);
-    const { write, isEmpty } = await this.#copying(source);
+    const { write, isEmpty } = await this.#copying(source, 0);
     if (isEmpty) return this.#create(to, like, { protocol: settings.protocol }, FIND_MS);
     this.#entered.node.checkMayFound(settings.protocol === 'chain');
     const copy = { like, patch: {}, write };
@@ -300,14 +299,21 @@ export class NodeDatabases implements DatabaseRegistry {
     node.checkMayFound(patch.protocol === 'chain');
     const made = await operations.run([name], false, async () => {
       const named = operations.get(name);
-      const copy = { like: named.record.id, patch, write: (await this.#copying(named)).write };
+      const copy = {
+        like: named.record.id,
+        patch,
+        write: (await this.#copying(named, INDEX_GAP)).write,
+      };
       return { kind: 'convert', old: named.record, name, isForced: false, copy };
     });
     return this.#describe(name, made);
   }
 
   /** Checks for free disk space, and returns a function that copies the database to a file. */
-  async #copying({ held, epoch }: Named): Promise<{ write: WriteCopy; isEmpty: boolean }> {
+  async #copying(
+    { held, epoch }: Named,
+    gap: number,
+  ): Promise<{ write: WriteCopy; isEmpty: boolean }> {
     const use = <T>(run: (database: ReplicatedDatabase) => Promise<T>): Promise<T> =>
       held.use(run).catch((error: unknown) => {
         throw held.isRemoved ? moved() : error;
@@ -316,17 +322,17 @@ export class NodeDatabases implements DatabaseRegistry {
       await database.caughtUp(FIND_MS);
       const { databaseBytes } = database.status();
       this.#entered.node.checkFreeSpace(databaseBytes);
-      const write: WriteCopy = (path) => use((source) => source.copy(path, epoch));
+      const write: WriteCopy = (path) => use((source) => source.copy(path, epoch, gap));
       return { write, isEmpty: databaseBytes === 0 && database.pragmas === 0 };
     });
   }
 
   /** Waits until the leader of a database has the settings in `record`. */
-  async #whenInForce({ id, header }: DatabaseRecord): Promise<void> {
+  async #whenInForce({ id, header }: DatabaseRecord, timeoutMs: number): Promise<void> {
     const isInForce = ({ databases, newestId }: Catalog): boolean =>
       id <= newestId && (databases.get(id)?.applied ?? Infinity) >= header.revision;
-    if (await this.#member?.agent.until(isInForce, HEADER_MS)) return;
-    const text = 'The settings are saved, and take effect when the database has a leader';
+    if (await this.#member?.agent.until(isInForce, timeoutMs)) return;
+    const text = 'The settings are saved, and take effect when the database can write again';
     throw new QuorliteError('unknown-outcome', text);
   }
 

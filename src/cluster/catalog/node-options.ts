@@ -45,6 +45,8 @@ export interface NodeOptions extends Participation {
   readonly functions: string | null;
   /** Whether to always record row changes, regardless of the database settings. */
   readonly keepsChanges: boolean;
+  /** Whether the program around the node chooses the leaders of all databases. Default: no. */
+  readonly placesLeaders?: boolean;
   /**
    * Transforms recorded row changes before they are sent to a client. Default: no transformation.
    */

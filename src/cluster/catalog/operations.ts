@@ -8,10 +8,10 @@ import { type Parts, STEP_MS } from './parts.ts';
 import { olderMembers, type Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, isAligned, recordOf } from './records.ts';
 import { aborted, type Content, stage } from './staging.ts';
-import { begin, type Beginning, decide, force, UPGRADE } from './transitions.ts';
+import { abort, begin, type Beginning, decide, force, UPGRADE } from './transitions.ts';
 
 /** How long a request waits for a header. It includes the wait for an open transaction. */
-export const HEADER_MS = 90_000;
+const HEADER_MS = 90_000;
 
 /** A request for an operation. */
 export interface Request extends Omit<Beginning, 'token' | 'copy'> {
@@ -98,7 +98,9 @@ export class Operations {
       await this.upgrade();
       const old = request.old?.id;
       const others = agent.catalog.operations.filter((one) => one.old === old);
-      if (others.some(({ phase }) => phase === 'staging')) throw busy();
+      const staged = others.find(({ phase }) => phase === 'staging')?.made ?? null;
+      if (staged !== null && !isForced) throw busy();
+      if (staged !== null) await table.change(abort(staged, true), STEP_MS);
       const token = hexadecimal(random, 32);
       const copy = request.copy && { ...request.copy, maker: node.incarnation };
       this.#reconciler.staging.add(token);
@@ -112,7 +114,7 @@ export class Operations {
           await this.#prepare(token, made.id, request, { ...copy, kind: request.kind });
         }
       } catch (error) {
-        await this.#giveUp(token);
+        await this.#giveUp(token, made);
         throw error;
       } finally {
         this.#reconciler.staging.delete(token);
@@ -165,13 +167,13 @@ export class Operations {
     }
   }
 
-  /** Lets the reconciler abort an operation that is not decided. A retry should not meet it. */
-  async #giveUp(token: string): Promise<void> {
+  /** Aborts an operation, unless it is decided. If that fails, the reconciler tries again. */
+  async #giveUp(token: string, made: DatabaseRecord | null): Promise<void> {
     this.#reconciler.staging.delete(token);
+    // This node's own catalog may lag, so do not wait for it to show the operation.
+    if (made !== null)
+      await this.#parts.table.change(abort(made.id, true), STEP_MS).catch(() => {});
     this.#reconciler.look();
-    const isGone = ({ operations }: Catalog): boolean =>
-      operations.every((one) => one.token !== token || one.phase !== 'staging');
-    await this.#parts.agent.until(isGone, STEP_MS);
   }
 
   /** Waits for the end of a decided operation. */

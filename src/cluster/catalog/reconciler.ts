@@ -6,7 +6,7 @@ import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { type Action, isWaiting, nextActions, type Situation } from './next-actions.ts';
 import { type Parts, STEP_MS } from './parts.ts';
-import { abort, finish, noteDeparture, noteHeader, UPGRADE } from './transitions.ts';
+import { abandon, abort, finish, noteDeparture, noteHeader, UPGRADE } from './transitions.ts';
 
 /** The pause after a failed step, and between two looks at steps that wait for a node. */
 const AGAIN_MS = 500;
@@ -137,8 +137,16 @@ export class Reconciler {
 export async function align({ node, table, agent }: Parts, id: GroupId): Promise<void> {
   const [record, held] = [agent.catalog.databases.get(id), node.held.get(id)];
   if (record === undefined || held === undefined) return;
-  const found = await held.use(({ headers }) => headers.set(record.header, STEP_MS));
-  await table.change(noteHeader(id, record.header.revision, found), STEP_MS);
+  // `quorlite recover` leaves a new database empty if the node had not received it yet. It must not
+  // take the place of the old one then.
+  const least = record.name === null ? record.begins : 0;
+  try {
+    const found = await held.use(({ headers }) => headers.set(record.header, STEP_MS, least));
+    await table.change(noteHeader(id, record.header.revision, found), STEP_MS);
+  } catch (error) {
+    if (!(error instanceof QuorliteError) || error.code !== 'not-kept') throw error;
+    await table.change(abandon(id), STEP_MS);
+  }
 }
 
 /** Returns the members that run release 0.2, or that this process has not met. */

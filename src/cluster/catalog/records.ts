@@ -41,6 +41,8 @@ export interface DatabaseRecord {
   readonly generation: number;
   /** The log index of the copy from which the group started, or 0. */
   readonly begins: Index;
+  /** The log index at which a rename gave the database its present name, or 0. */
+  readonly renamed: Index;
 }
 
 /** The kinds of operation that take several steps. */
@@ -130,6 +132,7 @@ interface DatabaseRow {
   readonly sealed?: number;
   readonly generation?: number | null;
   readonly begins?: number;
+  readonly renamed?: number;
 }
 
 /** Interprets a row of the table `databases`. */
@@ -154,6 +157,7 @@ export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
     // No other database can take the name `main`, and release 0.2 cannot read a generation.
     generation: name === MAIN || !isUpgraded ? 0 : (row.generation ?? id),
     begins: row.begins ?? 0,
+    renamed: row.named === epoch ? (row.renamed ?? 0) : 0,
   };
 }
 

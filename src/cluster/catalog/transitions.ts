@@ -4,11 +4,12 @@
  */
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import type { Revision } from '../../database/requests/headers.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Change } from './ask.ts';
 import { MAIN } from './names.ts';
-import type { DatabaseRecord, OperationKind } from './records.ts';
+import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
 import type { SinkPosition } from './registry.ts';
 
 /** The tables of release 0.2. These statements precede every change. */
@@ -47,9 +48,9 @@ export const UPGRADE: readonly Change[] = [
    ) STRICT`,
   ],
   ['CREATE INDEX operations_by_phase ON operations (phase)'],
-  ...['revision', 'applied', 'epoch', 'named', 'sealed', 'begins'].map((column): Change => [
-    `ALTER TABLE databases ADD COLUMN ${column} INTEGER NOT NULL DEFAULT 0`,
-  ]),
+  ...['revision', 'applied', 'epoch', 'named', 'sealed', 'begins', 'renamed'].map(
+    (column): Change => [`ALTER TABLE databases ADD COLUMN ${column} INTEGER NOT NULL DEFAULT 0`],
+  ),
   ['ALTER TABLE databases ADD COLUMN generation INTEGER'],
 ];
 
@@ -179,13 +180,24 @@ export function decide(token: string, begins: Index): Change[] {
 
 /** Removes the unfinished database `made`, and ends its operation, unless that is decided. */
 export function abort(made: GroupId, isUpgraded: boolean): Change[] {
-  const id = BigInt(made);
-  const remove: Change = ['DELETE FROM databases WHERE id = ?1 AND maker IS NOT NULL', id];
-  if (!isUpgraded) return [remove];
-  const own = "made = ?1 AND phase = 'staging'";
-  const reopen = `UPDATE databases SET sealed = 0, revision = revision + 1
-    WHERE sealed AND id = (SELECT old FROM operations WHERE ${own})`;
-  return [remove, [reopen, id], [`UPDATE operations SET phase = 'failed' WHERE ${own}`, id]];
+  if (isUpgraded) return fail(made, 'staging');
+  return [['DELETE FROM databases WHERE id = ?1 AND maker IS NOT NULL', BigInt(made)]];
+}
+
+/** Takes back a decided operation, because the database `made` has lost its data. */
+export function abandon(made: GroupId): Change[] {
+  return fail(made, 'decided');
+}
+
+function fail(made: GroupId, phase: Operation['phase']): Change[] {
+  const own = `made = ?1 AND phase = '${phase}'`;
+  const isUnfinished = phase === 'staging' ? 'maker IS NOT NULL' : 'name IS NULL';
+  return [
+    `DELETE FROM databases WHERE id = ?1 AND ${isUnfinished}`,
+    `UPDATE databases SET sealed = 0, revision = revision + 1
+     WHERE sealed AND id = (SELECT old FROM operations WHERE ${own})`,
+    `UPDATE operations SET phase = 'failed' WHERE ${own}`,
+  ].map((sql) => [sql, BigInt(made)]);
 }
 
 /** Lets a decided operation end without its headers. */
@@ -197,12 +209,15 @@ export function force(token: string): Change[] {
  * Records that a database has answered the header `sent` with the revision `found`. It can be ahead
  * of the catalog after `quorlite recover`. The catalog then overtakes it, and so prevails.
  */
-export function noteHeader(id: GroupId, sent: number, found: number): Change[] {
-  const sql =
-    sent === found
-      ? 'UPDATE databases SET applied = max(applied, ?2) WHERE id = ?1'
-      : 'UPDATE databases SET revision = ?2 + 1 WHERE id = ?1 AND revision < ?2';
-  return [[sql, BigInt(id), BigInt(found)]];
+export function noteHeader(id: GroupId, sent: number, found: Revision): Change[] {
+  const [row, revision, index] = [BigInt(id), BigInt(found.revision), BigInt(found.index)];
+  if (sent !== found.revision)
+    return [
+      ['UPDATE databases SET revision = ?2 + 1 WHERE id = ?1 AND revision < ?2', row, revision],
+    ];
+  const sql = `UPDATE databases SET applied = ?2, renamed = iif(epoch = named, renamed, ?3)
+    WHERE id = ?1 AND applied < ?2`;
+  return [[sql, row, revision, index]];
 }
 
 /** Ends a decided operation whose databases have their headers: the name moves. */

@@ -91,7 +91,8 @@ export class Changes {
     if (after === null)
       return { records: [], through: kept?.startAfter(replica.applied) ?? (await this.#newest()) };
     const deadline = clock.now() + timeoutMs;
-    for (let index = after === 0 ? await this.#oldest() : after; ;) {
+    // The first entry has no changes, and the position after it does not mean "the oldest".
+    for (let index = after === 0 ? Math.max(1, await this.#oldest()) : after; ;) {
       await this.#checkKept();
       if (this.#options.isRenamed(epoch)) throw moved();
       const { applied } = replica;
@@ -179,8 +180,8 @@ export class Changes {
     const { kept, replica, isClosed } = this.#options;
     const part = replica.damaged ? null : (kept?.read(index) ?? null);
     if (part === null || !isClosed()) return part;
-    // This database is closed and is being replaced by a copy. Both logs keep growing, and use the
-    // same indexes for different entries. Do not advance `through` past the last change, or a
+    // This database is being replaced. A copy by release 0.2 uses the same indexes for different
+    // entries. Do not advance `through` past the last change, or a
     // subscriber that resumes on the copy would skip writes.
     return { ...part, through: part.records.at(-1)?.index ?? Math.min(index, part.through) };
   }

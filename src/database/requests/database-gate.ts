@@ -38,6 +38,8 @@ export interface Target {
     readonly generation: number;
     /** The log index of the copy from which the database started. */
     readonly begins: Index;
+    /** The log index at which the database got the name by a rename. */
+    readonly renamed: Index;
   };
   /** The number with which the database's header must agree. */
   readonly epoch: number;
@@ -77,9 +79,8 @@ export class DatabaseGate implements Database {
   }
 
   query(request: ReadRequest): Promise<Reply> {
-    // A part of a streamed result may have been sent already.
-    const patienceMs = request.channel === undefined ? MOVE_MS : 0;
-    return this.#use((database, { epoch }) => database.query(request, epoch), patienceMs);
+    const isStreamed = request.channel !== undefined;
+    return this.#use((database, { epoch }) => database.query(request, epoch), isStreamed);
   }
 
   abandon(transaction: string): void {
@@ -133,7 +134,7 @@ export class DatabaseGate implements Database {
 
   changes(request: ChangesRequest): Promise<ChangesPart> {
     return this.#use(async (database, { epoch, record }) => {
-      const { id, generation, begins } = record;
+      const { id, generation, begins, renamed } = record;
       if ((request.group ?? id) !== id) throw lostName(this.#name);
       if ((request.generation || generation) !== generation) {
         // This node may not have heard yet that another database has the name.
@@ -142,7 +143,10 @@ export class DatabaseGate implements Database {
         throw gap('replaced', `the position belongs to another database than ${this.#name} is now`);
       }
       const after = request.after || Infinity;
-      if (after < begins) throw gap('replaced', `the content was replaced after entry ${after}`);
+      // A plain index from before a rename may belong to the database that had the name then.
+      const isPlain = !request.generation && request.group === undefined;
+      if (after < Math.max(begins, isPlain ? renamed : 0))
+        throw gap('replaced', `the content was replaced after entry ${after}`);
       return { ...(await database.changes(request, epoch)), generation };
     });
   }
@@ -155,17 +159,19 @@ export class DatabaseGate implements Database {
     return this.#names.target(this.#name)?.held.inside ?? null;
   }
 
-  #use<T>(run: Run<T>, patienceMs = MOVE_MS, deadline: number | null = null): Promise<T> {
+  #use<T>(run: Run<T>, isStreamed = false, deadline: number | null = null): Promise<T> {
     const attempt = (target: Target): Promise<T> =>
       target.held
         .use((database) => run(database, target))
         .catch(async (error: unknown) => {
           if (!this.#isMove(error, target)) throw error;
           const { clock } = this.#names;
-          deadline ??= clock.now() + patienceMs;
-          if (clock.now() >= deadline) throw moved();
+          deadline ??= clock.now() + MOVE_MS;
+          // Only `moved` is sure to come before the first part of a streamed result.
+          const hasBegun = isStreamed && (error as QuorliteError).code !== 'moved';
+          if (hasBegun || clock.now() >= deadline) throw moved();
           await sleep(clock, RETRY_MS);
-          return this.#use(run, patienceMs, deadline);
+          return this.#use(run, isStreamed, deadline);
         });
     const known = this.#names.target(this.#name);
     return known === undefined ? this.#names.lookUp(this.#name).then(attempt) : attempt(known);

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { encodeHeader, type Header, readHeader } from '../state/header.ts';
@@ -14,9 +15,18 @@ import { tryAgain } from './try-again.ts';
 /** The dependencies of `Headers`. */
 export interface HeadersOptions {
   readonly replica: Replica;
-  readonly machine: Pick<DatabaseEngine, 'header' | 'setHeader' | 'closedBy' | 'setClosedBy'>;
+  readonly machine: Pick<
+    DatabaseEngine,
+    'header' | 'setHeader' | 'closedBy' | 'setClosedBy' | 'changedIndex'
+  >;
   readonly rpc: Rpc;
   readonly clock: Clock;
+}
+
+/** The revision of a database's header, as of a log index. */
+export interface Revision {
+  readonly revision: number;
+  readonly index: Index;
 }
 
 /** Writes the header of a database to its log, from any node. */
@@ -42,17 +52,19 @@ export class Headers {
   /**
    * Commits `header`, unless the database has a newer one. Resolves with the revision that the
    * database then has. The request is idempotent, and is repeated until the timeout.
+   *
+   * @throws {QuorliteError} `not-kept` if the database lacks the data up to log index `least`
    */
-  async set(header: Header, timeoutMs: number): Promise<number> {
+  async set(header: Header, timeoutMs: number, least: Index = 0): Promise<Revision> {
     const { clock, replica } = this.#options;
     for (const deadline = clock.now() + timeoutMs; ;) {
       const leftMs = Math.max(1, Math.ceil(deadline - clock.now()));
-      const body = new ByteWriter(64).u32(leftMs).raw(encodeHeader(header)).view();
+      const body = new ByteWriter(64).u32(leftMs).u53(least).raw(encodeHeader(header)).view();
       const outcome = await this.#askLeader(body, leftMs);
-      if (typeof outcome === 'number') return outcome;
+      if (!(outcome instanceof QuorliteError)) return outcome;
       // A node that has stopped, or was removed from the group, will never hear from a leader.
       const isOut = replica.isClosed || replica.core.refusal === 'removed';
-      if (isOut || clock.now() >= deadline) throw outcome;
+      if (isOut || outcome.code === 'not-kept' || clock.now() >= deadline) throw outcome;
       await new Promise<void>((resolve) => void tryAgain(this.#options, resolve));
     }
   }
@@ -62,12 +74,14 @@ export class Headers {
     this.#onClose(new ByteWriter(16).u8(0).u53(by).u32(timeoutMs).view(), () => {});
   }
 
-  #askLeader(body: Uint8Array, timeoutMs: number): Promise<number | QuorliteError> {
+  #askLeader(body: Uint8Array, timeoutMs: number): Promise<Revision | QuorliteError> {
     const { replica, rpc } = this.#options;
     const { leader: to } = replica.leadership;
     return new Promise((resolve) => {
       const answer: Respond = (error, result) => {
-        resolve(error === null ? new ByteReader(result).u53() : decodeError(error, 'not-ready'));
+        const reader = new ByteReader(result);
+        if (error === null) resolve({ revision: reader.u53(), index: reader.u53() });
+        else resolve(decodeError(error, 'not-ready'));
       };
       if (replica.isLeader) this.#onHeader(body, answer);
       else if (to === null) resolve(new QuorliteError('no-leader', 'leader not found'));
@@ -82,11 +96,18 @@ export class Headers {
   }
 
   #onHeader(body: Uint8Array, answer: Respond): void {
+    const { machine, replica } = this.#options;
     const reader = new ByteReader(body);
-    const [timeoutMs, header] = [reader.u32(), readHeader(reader)];
+    const [timeoutMs, least, header] = [reader.u32(), reader.u53(), readHeader(reader)];
     const run = (): Uint8Array =>
-      new ByteWriter(8).u53(this.#options.machine.setHeader(header)).view();
-    this.#propose(reader.failed ? null : run, timeoutMs, answer);
+      machine.changedIndex < least
+        ? NO_BYTES
+        : new ByteWriter(8).u53(machine.setHeader(header)).view();
+    this.#propose(reader.failed ? null : run, timeoutMs, (error, result) => {
+      if (error !== null) answer(error, result);
+      else if (result.length === 0) answer('not-kept: The data of the database is lost', result);
+      else answer(null, new ByteWriter(16).raw(result).u53(replica.applied).view());
+    });
   }
 
   /** Release 0.2 closes a database that it replaces, and reopens it if the replacement fails. */

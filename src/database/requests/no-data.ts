@@ -15,6 +15,7 @@ export type DatabaseEngine = Pick<
   | 'header'
   | 'setHeader'
   | 'pragmas'
+  | 'changedIndex'
   | 'closedBy'
   | 'setClosedBy'
   | 'digestAt'
@@ -34,6 +35,7 @@ export const NO_DATA: DatabaseEngine = {
   isSealed: false,
   header: null,
   pragmas: 0,
+  changedIndex: 0,
   closedBy: 0,
   changes: null,
   // A witness has no schema with which to analyze statements. Treat them all as writes, so that
@@ -43,7 +45,7 @@ export const NO_DATA: DatabaseEngine = {
   contentHash: (_index, settle) => {
     settle.reject(noData(null));
   },
-  copy: (_path, done) => {
+  copy: (_path, _gap, done) => {
     done({ ok: false, reason: noData(null).message });
   },
   execute: refuse,

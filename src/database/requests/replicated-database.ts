@@ -240,12 +240,12 @@ export class ReplicatedDatabase implements Database {
   }
 
   /** Writes all acknowledged data to a file from which another group can start. */
-  async copy(path: string, epoch: number): Promise<Index> {
+  async copy(path: string, epoch: number, gap = 0): Promise<Index> {
     const { machine } = this.#parts;
     await this.caughtUp(COPY_MS);
     if (epoch !== (machine.header?.epoch ?? 0)) throw moved();
     return new Promise((resolve, reject) => {
-      machine.copy(path, (outcome) => {
+      machine.copy(path, gap, (outcome) => {
         if (outcome.ok) resolve(outcome.index);
         else reject(new QuorliteError('not-ready', `Cannot copy the database: ${outcome.reason}`));
       });

@@ -66,7 +66,11 @@ export class Copies {
     });
   }
 
-  snapshot(path: string, facts: CheckpointInfo, done: (outcome: SnapshotOutcome) => void): void {
+  snapshot(
+    path: string,
+    label: { readonly facts: CheckpointInfo; readonly gap: number },
+    done: (outcome: SnapshotOutcome) => void,
+  ): void {
     const tell = this.#callbacks.add<SnapshotOutcome>(done, () => {
       return { ok: false, reason: 'the node is stopping' };
     });
@@ -74,7 +78,7 @@ export class Copies {
       tell({ ok: false, reason: 'the database on this node is damaged or being replaced' });
       return;
     }
-    const source = { versions: this.#options.versions, facts };
+    const source = { versions: this.#options.versions, ...label };
     this.#options.main.writeCopy(path, source, ({ error, result }) => {
       if (error !== null) this.#options.isDamage(error);
       tell(error === null ? { ok: true, ...result } : { ok: false, reason: error.message });

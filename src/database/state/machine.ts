@@ -343,12 +343,13 @@ export class DatabaseMachine implements Machine {
   }
 
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
-    this.#copies.snapshot(path, this.#facts(), done);
+    this.#copies.snapshot(path, { facts: this.#facts(), gap: 0 }, done);
   }
 
-  /** Writes a snapshot from which another group can start. It is not sealed, and has no header. */
-  copy(path: string, done: (outcome: SnapshotOutcome) => void): void {
-    this.#copies.snapshot(path, this.#facts({ header: null, settings: this.pragmas }), done);
+  /** Writes a snapshot without header and seal, from which another group starts `gap` higher. */
+  copy(path: string, gap: number, done: (outcome: SnapshotOutcome) => void): void {
+    const facts = this.#facts({ header: null, settings: this.pragmas });
+    this.#copies.snapshot(path, { facts, gap }, done);
   }
 
   /** See `Copies.backup`. */

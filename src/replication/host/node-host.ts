@@ -290,12 +290,18 @@ export class NodeHost implements TransportEvents {
   }
 
   #belongTo(cluster: ClusterId): void {
-    this.#ports.rememberCluster(cluster);
+    try {
+      this.#ports.rememberCluster(cluster);
+    } catch (error) {
+      this.fail(QuorliteError.from(error, 'disk'));
+      return;
+    }
     this.#cluster = cluster;
     this.#ports.transport.setHello(this.#hello());
   }
 
   #enter(restored: RestoredGroup | null): void {
+    if (this.#stopped) return;
     this.#ports.openMachine(CLUSTER_GROUP, (error, machine) => {
       if (this.#stopped) return;
       if (machine === null) {

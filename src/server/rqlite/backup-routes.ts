@@ -21,7 +21,8 @@ function backupHandler({ answers, logger }: Omit<ClusterRoutesOptions, 'server'>
     const level = noLeader ? 'none' : 'linearizable';
     const request = { content, level, timeoutMs, caller: response } as const;
     const { index, generation = 0, servedBy, pieces } = await database.backup(request);
-    const position = positionId(generation, index);
+    // As `since`, 0 would mean the oldest change that is kept.
+    const position = positionId(generation, Math.max(1, index));
     if (method === 'HEAD') pieces.destroy();
     const contentType = content.format === 'sql' ? 'application/sql' : 'application/octet-stream';
     const body = method === 'HEAD' ? Readable.from([]) : pieces;

@@ -127,15 +127,20 @@ export class MainFile implements BaseFile {
 
   /**
    * Durably writes a snapshot of the newest committed version to the new file `path`. Checkpoints
-   * can run at the same time.
+   * can run at the same time. The snapshot's log index is `gap` above that of the version.
    */
   writeCopy(
     path: string,
-    { versions, facts }: { readonly versions: VersionedPages; readonly facts: CheckpointInfo },
+    source: {
+      readonly versions: VersionedPages;
+      readonly facts: CheckpointInfo;
+      readonly gap?: number;
+    },
     done: Done<WrittenCopy>,
   ): void {
+    const { versions, facts, gap = 0 } = source;
     const pages = new PinnedPages(versions, this.#replacement);
-    const mark = { index: pages.version, ...facts };
+    const mark = { index: pages.version + gap, ...facts };
     this.#run(writeCopy(this.#placeOf(path), pages, mark), (outcome) => {
       pages.release();
       done(outcome);

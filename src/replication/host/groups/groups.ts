@@ -118,6 +118,7 @@ export class Groups {
       plan,
       usage: new Usage(this.#port.clock),
       staysAwake: plan.staysAwake,
+      isPinned: false,
       stage: 'asleep',
       log,
       open: null,
@@ -145,6 +146,12 @@ export class Groups {
     if (hosted === undefined || hosted.staysAwake) return;
     hosted.staysAwake = true;
     this.#wake(hosted);
+  }
+
+  /** Sets whether something else chooses the group's leader. */
+  pin(group: GroupId, isPinned: boolean): void {
+    const hosted = this.#groups.get(group);
+    if (hosted !== undefined) hosted.isPinned = isPinned;
   }
 
   /** Sets a new group's initial log. @throws {QuorliteError} `moved` if the group was removed */

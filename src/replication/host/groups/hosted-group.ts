@@ -29,6 +29,8 @@ export interface HostedGroup {
   readonly plan: GroupPlan;
   readonly usage: Usage;
   staysAwake: boolean;
+  /** Whether something else chooses the group's leader, so that it must not be moved. */
+  isPinned: boolean;
   stage: 'asleep' | 'waking' | 'awake' | 'leaving';
   /** The group's log, kept here while `stage` is 'asleep'. Null if this node has no log yet. */
   log: RestoredGroup | null;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import type { Role } from '../../../base/pure/role.ts';
@@ -88,6 +88,26 @@ test('the leaders of groups in use are spread over the voters, and then stay', (
   assert.deepEqual(spread.toSorted(), ['a', 'a', 'b', 'b', 'c', 'c']);
   cluster.clock.advance(3 * SURVEY_MS);
   assert.deepEqual(leaders(), spread);
+});
+
+test('no leadership goes to a voter that lags, and that of a pinned group stays', () => {
+  const cluster = new TestCluster();
+  const [a, groups] = [cluster.node('a'), [2, 3, 4, 5]];
+  for (const group of groups) {
+    register(cluster, group)[0]?.begin();
+    a.host.groups.wake(group);
+    a.host.groups.pin(group, group < 4);
+  }
+  const transfers = groups.map((group) => {
+    const replica = cluster.leaderOf(group).replica(group);
+    if (group >= 4) cluster.node('b').host.groups.remove(group);
+    return mock.method(replica, 'transferLeadership').mock;
+  });
+  for (let count = 0; count < 20; count++) for (const group of [4, 5]) a.count(group, 'x');
+  cluster.clock.advance(3 * SURVEY_MS);
+  const targets = transfers.map(({ calls }) => calls.map(({ arguments: [to] }) => to));
+  assert.deepEqual(targets.slice(0, 2), [[], []]);
+  assert(!targets.flat().includes('b'));
 });
 
 test('the answer to a survey has fixed bytes', () => {

@@ -25,6 +25,9 @@ const AT_ONCE = 16;
 /** After this long, a repair no longer counts, so that a group without a majority blocks none. */
 const STUCK_MS = 10_000;
 
+/** A voter that lacks more committed entries than this gets no leadership. */
+const BEHIND_MAX = 16;
+
 /** What `Repairs` needs from the owner of the groups. */
 export interface RepairsPort extends SurveyPort {
   /** The unique id of this node's data directory. */
@@ -152,11 +155,15 @@ export class Repairs {
       return role === 'voter' && count !== undefined ? [{ id, count }] : [];
     });
     let count = own.length;
-    for (const { open } of own) {
+    for (const { open, isPinned } of own) {
       const [least] = loads.sort((a, b) => a.count - b.count);
       if (least === undefined || count - least.count < 2 || own.length - count === AT_ONCE) return;
       const replica = open?.group.replica;
-      if (replica?.isBusy !== false || !replica.transferLeadership(least.id).ok) continue;
+      if (isPinned || replica?.isBusy !== false) continue;
+      // Writes would wait while the successor catches up.
+      const { commit, progress } = replica.raft.status();
+      const match = progress.find(({ id }) => id === least.id)?.match ?? 0;
+      if (match < commit - BEHIND_MAX || !replica.transferLeadership(least.id).ok) continue;
       count--;
       least.count++;
     }
