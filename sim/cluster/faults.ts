@@ -1,14 +1,11 @@
-import type { NodeId } from '../../src/base/pure/ids.ts';
 import type { Role } from '../../src/base/pure/role.ts';
-import { NodeHost } from '../../src/replication/host/node-host.ts';
-import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
-import type { Packet } from '../../src/replication/peer/transport.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Fault } from './plan.ts';
-import type { World } from './world.ts';
 
 const MACHINES_MAX = 7;
+/** How often a run crashes a node in the phase that its plan aims at. */
+const AIMED_MAX = 2;
 const ADDED_ROLES: readonly Role[] = ['voter', 'voter', 'replica', 'standby'];
 
 /** Ends a fault. */
@@ -27,6 +24,13 @@ export class Faults {
     this.#cluster = cluster;
     for (const fault of world.plan.faults) this.#schedule(fault);
     const [ambushes, draw] = [[...world.plan.ambushes], world.drawFor('ambushes')];
+    let aimed = world.plan.aim === null ? 0 : AIMED_MAX;
+    world.onPhase = (phase) => {
+      if (phase !== world.plan.aim || aimed-- <= 0) return world.onOperation();
+      const kind = draw.pick(['kill', 'power', 'blackout'] as const);
+      const [node, other] = [draw.below(60), draw.below(60)];
+      this.#schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
+    };
     world.onOperation = () => {
       const fault = draw.percent(5) ? ambushes.pop() : undefined;
       if (fault !== undefined) this.#schedule(fault);
@@ -106,9 +110,12 @@ export class Faults {
         return nothing;
       case 'slow-sql':
         return set(world, { sqlMs: 8000 }, { sqlMs: 1 });
-      case 'stale-catalog':
-        world.stale.add(machine.id);
-        return () => void world.stale.delete(machine.id);
+      case 'deaf-catalog':
+        world.deaf.add(machine.id);
+        return () => void world.deaf.delete(machine.id);
+      case 'slow-catalog':
+        for (const { id } of others) world.slow.add(id);
+        return () => world.slow.clear();
       case 'transfer':
         this.#operate(other, `transfer to ${machine.id}`, (cluster) =>
           cluster.transferLeadership(machine.id),
@@ -172,16 +179,6 @@ export class Faults {
       this.#cluster.ask(machine, { client: 'operator', what, run: ({ db }) => run(db.cluster) }),
     );
   }
-}
-
-/** Makes the nodes in `world.stale` miss the catalog's log. Returns a function that ends this. */
-export function holdCatalogs(world: World): () => void {
-  const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
-  NodeHost.prototype.onPacket = function (this: NodeHost, from: NodeId, packet: Packet): void {
-    const isCatalog = packet.kind === 'raft' && packet.group === CLUSTER_GROUP;
-    if (!isCatalog || !world.stale.has(this.self.id)) onPacket.call(this, from, packet);
-  };
-  return () => (NodeHost.prototype.onPacket = onPacket);
 }
 
 /** Sets fields of `target`. The repair sets them to `normal`, or to 0. */

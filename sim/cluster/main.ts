@@ -5,8 +5,7 @@ import { parseArgs } from 'node:util';
 
 import { BUGS } from './bugs.ts';
 import { findBug } from './find-bug.ts';
-import { PHASES } from './phases.ts';
-import { drawPlan, type Plan } from './plan.ts';
+import { drawPlan, PHASES, type Plan } from './plan.ts';
 import { type Report, run } from './run.ts';
 
 const USAGE = `npm run sim:cluster -- [options]
@@ -20,7 +19,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --verbose       print the trace of --seed or --replay`;
 
 /** How many seeds may pass before a deliberate bug counts as missed. */
-const BUG_SEEDS = 300;
+const BUG_SEEDS = 150;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -2,16 +2,6 @@ import { type Catalog, isAligned } from '../../src/cluster/catalog/records.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
 import type { World } from './world.ts';
 
-/** Every phase in which a crash can meet an operation. `fenced`: all headers are written. */
-export const PHASES: readonly string[] = [
-  ...['fork', 'load', 'convert'].map((kind) => `${kind} staging`),
-  ...['fork', 'load', 'convert', 'rename', 'drop'].flatMap((kind) => [
-    `${kind} decided`,
-    `${kind} fenced`,
-  ]),
-  'configure decided',
-];
-
 /**
  * Keeps `world.phases` equal to the newest catalog that any node has read, and lets faults follow
  * each new phase. Returns a function that ends the watch.
@@ -24,7 +14,7 @@ export function watchPhases(world: World): () => void {
     const catalog = await read.call(this);
     if (index <= newest) return catalog;
     [newest, world.phases] = [index, phasesOf(catalog)];
-    if (world.phases.some((phase) => !before.includes(phase))) world.onOperation();
+    for (const phase of world.phases) if (!before.includes(phase)) world.onPhase(phase);
     return catalog;
   };
   return () => (CatalogTable.prototype.read = read);

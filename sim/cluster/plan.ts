@@ -19,7 +19,8 @@ export const FAULT_KINDS = [
   'disk-error',
   'clock',
   'slow-sql',
-  'stale-catalog',
+  'deaf-catalog',
+  'slow-catalog',
   'transfer',
   'add',
   'remove',
@@ -27,6 +28,16 @@ export const FAULT_KINDS = [
 
 /** One of `FAULT_KINDS`, or a cut link of a node that does not vote. */
 export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica';
+
+/** Every phase in which a crash can meet an operation. `fenced`: all headers are written. */
+export const PHASES: readonly string[] = [
+  ...['fork', 'load', 'convert'].map((kind) => `${kind} staging`),
+  ...['fork', 'load', 'convert', 'rename', 'drop'].flatMap((kind) => [
+    `${kind} decided`,
+    `${kind} fenced`,
+  ]),
+  'configure decided',
+];
 
 /** A fault. `node` and `other` select among the nodes that exist when it begins. */
 export interface Fault {
@@ -55,6 +66,8 @@ export interface Plan {
   readonly faults: readonly Fault[];
   /** Faults that follow the start or the end of an operation on a database, by `atMs`. */
   readonly ambushes: readonly Fault[];
+  /** One of `PHASES`, in which nodes crash, or null. */
+  readonly aim: string | null;
 }
 
 const CLUSTERS: readonly (readonly Role[])[] = [
@@ -75,7 +88,7 @@ export function drawPlan(seed: number): Plan {
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
-  const kinds = [...some, 'blackout', 'stale-catalog'] as const;
+  const kinds = [...some, 'blackout', 'deaf-catalog', 'slow-catalog'] as const;
   const workMs = draw.pick([20_000, 40_000, 80_000]);
   const faultsUntil = (count: number, untilMs: number): Fault[] =>
     Array.from({ length: count }, () => drawFault(draw, kinds, untilMs));
@@ -90,11 +103,12 @@ export function drawPlan(seed: number): Plan {
     isCalm,
     faults: faultsUntil(draw.between(1, 10), workMs).sort((a, b) => a.atMs - b.atMs),
     ambushes: faultsUntil(draw.below(8), draw.pick([1, 5, 50, 500])),
+    aim: draw.percent(60) ? draw.pick(PHASES) : null,
   };
   if (!isCalm) return plan;
   const lasting = { atMs: 0, forMs: workMs, node: draw.below(3), other: 0 };
   const faults = (['cut-replica', 'slow-sql'] as const).map((kind) => ({ ...lasting, kind }));
-  return { ...plan, faults, ambushes: [] };
+  return { ...plan, faults, ambushes: [], aim: null };
 }
 
 function drawFault(draw: Draw, kinds: readonly FaultKind[], untilMs: number): Fault {

@@ -3,13 +3,14 @@
 import { banNondeterminism } from '../globals.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Cluster } from './cluster.ts';
-import { Faults, holdCatalogs } from './faults.ts';
+import { Faults } from './faults.ts';
 import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
 import { Names } from './names.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
+import { delayCatalogs } from './stale-catalogs.ts';
 import { UserChanges } from './users.ts';
 import { type Violation, World } from './world.ts';
 
@@ -36,10 +37,11 @@ export async function run(
   const onRejection = (error: unknown): void =>
     world.violate('running', `unhandled: ${error instanceof Error ? error.stack : String(error)}`);
   process.on('unhandledRejection', onRejection);
-  const patches = [watchPhases(world), holdCatalogs(world)];
   const ban = banNondeterminism();
+  const cluster = new Cluster(world);
+  const patches = [watchPhases(world), delayCatalogs(cluster)];
   try {
-    await world.run(story(new Cluster(world)));
+    await world.run(story(cluster));
   } catch (error) {
     onRejection(error);
   } finally {

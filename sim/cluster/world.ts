@@ -55,11 +55,15 @@ export class World {
   /** The mean duration of a read on a worker thread. */
   sqlMs = 1;
   /** The nodes that receive no entries of the catalog. */
-  readonly stale: Set<string> = new Set();
+  readonly deaf: Set<string> = new Set();
+  /** The nodes that are slow to read the catalog. */
+  readonly slow: Set<string> = new Set();
   /** The kind and phase of each operation on a database that is under way. */
   phases: readonly string[] = [];
-  /** Called when an operation on a database starts, ends or enters a phase. */
+  /** Called when an operation on a database starts or ends. */
   onOperation: () => void = () => {};
+  /** Called when an operation enters a phase. */
+  onPhase: (phase: string) => void = () => {};
   readonly #print: ((line: string) => void) | null;
   #serial = 0;
 
