@@ -1,6 +1,6 @@
 import type { ClusterId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Hello } from '../../peer/transport.ts';
-import type { Config } from '../../raft/config.ts';
+import type { Config, Member } from '../../raft/config.ts';
 
 /** The local state against which the handshake of a connecting node is checked. */
 export interface AdmissionView {
@@ -57,4 +57,20 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
     );
   }
   return null;
+}
+
+/**
+ * Returns why `joining` must wait if another member has its peer address, and otherwise null. That
+ * member is not replaced, because it may only be restarting with another address. If it is dead, it
+ * would count toward the majority forever.
+ */
+export function addressConflict({ members }: Config, joining: Member): string | null {
+  const { id, peerAddress } = joining;
+  const holder = members.find((one) => one.peerAddress === peerAddress && one.id !== id);
+  if (holder === undefined) return null;
+  return (
+    `membership: Cannot join as ${id}: the peer address ${peerAddress} belongs to the member ` +
+    `${holder.id}. If that member is gone, remove it (DELETE /remove with {"id":"${holder.id}"}). ` +
+    `This node joins once ${holder.id} is removed or runs at another address`
+  );
 }

@@ -65,6 +65,8 @@ export class Joiner {
   #remindAt: number;
   #askAt = 0;
   #lastError = '';
+  /** The last logged reason why the leader does not add this node yet. */
+  #obstacle = '';
 
   constructor(options: JoinerOptions) {
     const now = options.clock.now();
@@ -129,7 +131,7 @@ export class Joiner {
   }
 
   #ask(): void {
-    const { self, joinAs, clock, port } = this.#options;
+    const { self, joinAs, clock, logger, port } = this.#options;
     if (this.#asking || clock.now() < this.#askAt) return;
     const peers = port.connected();
     const peer = peers[this.#turn++ % Math.max(1, peers.length)];
@@ -143,6 +145,10 @@ export class Joiner {
         return;
       }
       this.#lastError = answer.error;
+      if (answer.error.startsWith('membership:') && answer.error !== this.#obstacle) {
+        this.#obstacle = answer.error;
+        logger.warn?.('The cluster does not let this node join yet', { reason: answer.error });
+      }
       // If the credentials were rejected, retry less often. The join cannot succeed until an
       // operator adds the user or grants the permission.
       if (answer.error.startsWith('unauthorized:')) this.#askAt = clock.now() + REMIND_MS;

@@ -6,6 +6,7 @@ import type { Member } from '../../raft/config.ts';
 import type { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
+import { addressConflict } from './admission.ts';
 import { atLeader, type LeaderRequest, requestOf } from './at-leader.ts';
 import { encodeJoinAnswer, type Fields, joiningIn, parseFields } from './join.ts';
 import type { Membership } from './membership.ts';
@@ -90,8 +91,9 @@ export class ClusterRequests {
       return;
     }
     const { cluster, replica, membership } = inside;
-    const accept = (): void => {
-      answer(null, encodeJoinAnswer({ cluster, members: membership.config.members }));
+    const done = (error: string | null): void => {
+      const { members } = membership.config;
+      answer(error, error === null ? encodeJoinAnswer({ cluster, members }) : NO_BYTES);
     };
     if (membership.isMember(member)) {
       // The joining node is already a member. This typically happens while the nodes of a new
@@ -99,19 +101,18 @@ export class ClusterRequests {
       // running, so an election may now reach a majority. Start one soon.
       replica.raft.campaignSoon();
       this.#port.schedule();
-      accept();
+      done(null);
       return;
     }
     this.#port.mayJoin(joining, (objection) => {
       if (objection !== null) {
-        answer(objection, NO_BYTES);
+        done(objection);
         return;
       }
       atLeader(replica, request, this.#ports, () => {
-        membership.join(member, deadline, (outcome) => {
-          if (outcome === null) accept();
-          else answer(outcome, NO_BYTES);
-        });
+        const conflict = addressConflict(membership.config, member);
+        if (conflict === null) membership.join(member, deadline, done);
+        else done(conflict);
       });
     });
   }
