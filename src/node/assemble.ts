@@ -19,6 +19,7 @@ import type { UserDirectory } from '../cluster/users/directory.ts';
 import { isHashed } from '../cluster/users/password.ts';
 import { Users } from '../cluster/users/users.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
+import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
 import { authenticatesPeers } from './check.ts';
 import { guide } from './guide.ts';
@@ -126,14 +127,16 @@ function runServices(
   { server, archive, sinks, discovery, clientAddress }: Services,
   settings: NodeSettings,
 ): Pick<RunningNode, 'stop' | 'stopped'> {
-  const { logger, sidecar } = settings;
+  const { sidecar } = settings;
   let failure: Error | null = null;
   const stopped = node.stopped.then(async (reason) => {
     await server.stop(0);
-    // `not-member` means that the cluster has already removed this node, for example because the
-    // node was unreachable for too long. `leaveCluster` is still needed to record that on disk.
-    const isRemoved = reason instanceof QuorliteError && reason.code === 'not-member';
-    if (isRemoved && settings.leavesOnStop) await leaveCluster(node, logger);
+    // Record the removal on disk, so that the next start joins as a new node.
+    if (reason instanceof RemovedError && settings.leavesOnStop)
+      return await node.leaveCluster().then(
+        () => reason,
+        (error: unknown) => QuorliteError.from(error, 'disk'),
+      );
     return reason ?? failure;
   });
   const archived = archive.run(node);

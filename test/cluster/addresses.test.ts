@@ -30,7 +30,7 @@ async function untilVoters(cluster: TestCluster, places: Record<string, number>)
   });
 }
 
-test('a new node at the address of a dead member joins only once that member is removed', async () => {
+test('a new node at the address of a dead member joins once that one is removed', async () => {
   await using cluster = await TestCluster.start(3);
   await takeAddress(cluster);
   await cluster.node(0).database.remove('n3', 30_000);
@@ -42,7 +42,7 @@ test('a new node at the address of a dead member joins only once that member is 
   assert.deepEqual(await rows(cluster.node(3).database, 'SELECT * FROM t'), [[7], [8]]);
 });
 
-test('a new node at the address of a member joins once that member has another address', async () => {
+test('a new node at the address of a member joins once that one has moved', async () => {
   await using cluster = await TestCluster.start(3);
   await takeAddress(cluster);
   await cluster.open(2, { peerAddress: cluster.peerAddress(3) });

@@ -8,9 +8,9 @@ import { ask } from './sql.ts';
 const DATABASES = ['main', 'shop'];
 
 /** Starts three nodes with `--leave-on-stop`, and two databases with one row each. */
-async function start(): Promise<FaultCluster> {
+async function start(...args: readonly string[]): Promise<FaultCluster> {
   const cluster = await FaultCluster.start((directory) =>
-    loopbackSpecs(directory, [...STABLE_LEADER, '--leave-on-stop']),
+    loopbackSpecs(directory, [...STABLE_LEADER, '--leave-on-stop', ...args]),
   );
   const url = cluster.url(0);
   assert.equal((await fetch(`${url}/databases/shop`, { method: 'PUT' })).status, 200);
@@ -30,18 +30,29 @@ async function describe(url: string): Promise<string> {
   return [Object.keys(nodes).length, ...(await Promise.all(rows))].join();
 }
 
-/** Waits until all nodes are members and have all rows. Restarts any node that exits. */
-async function isWhole(cluster: FaultCluster): Promise<void> {
+/** Waits until all nodes are members and have all rows. Restarts nodes that exit, if it may. */
+async function isWhole(cluster: FaultCluster, mayRestart = true): Promise<void> {
   await until(
     'three voters with all rows',
     async () => {
-      for (const node of cluster.nodes) if (!node.running) node.start();
+      for (const [at, node] of cluster.nodes.entries()) {
+        assert(node.running || mayRestart, cluster.output(at));
+        if (!node.running) node.start();
+      }
       // Requests fail while some nodes are still starting.
       const said = await Promise.all(cluster.urls.map(describe)).catch(() => []);
       return said.length === 3 && said.every((one) => one === '3,1,1') ? true : null;
     },
     60_000,
   );
+}
+
+/** Removes the third node through the first. */
+async function removeThird(cluster: FaultCluster): Promise<void> {
+  const body = JSON.stringify({ id: cluster.node(2).spec.id });
+  await until('the removal', async () => {
+    return (await fetch(`${cluster.url(0)}/remove`, { method: 'DELETE', body })).ok || null;
+  });
 }
 
 test('nodes that all leave at once form the cluster again without data loss', async () => {
@@ -65,4 +76,40 @@ test('a leader that is killed while leaving rejoins after a restart', async () =
     await cluster.kill(at);
     await isWhole(cluster);
   }
+});
+
+test('a node that was reaped joins again at its first start', async () => {
+  await using cluster = await start('--reap-after', '3s');
+  await cluster.kill(2);
+  await until('the removal', () => {
+    return cluster.lines.some(({ text }) => text.includes('Removed an unreachable node')) || null;
+  });
+  cluster.node(2).start();
+  await isWhole(cluster, false);
+});
+
+test('a node that stopped while it was leaving joins again at its first start', async () => {
+  await using cluster = await start();
+  cluster.signal(2, 'SIGTERM');
+  await until('the databases to drop the node', async () => {
+    const answer = await fetch(`${cluster.url(0)}/nodes?db=shop&timeout=1ms`);
+    return Object.keys((await answer.json()) as object).length === 2 || null;
+  });
+  await cluster.kill(2);
+  const before = cluster.lines.length;
+  cluster.node(2).start();
+  await until('the node to join', () => {
+    assert(cluster.node(2).running, cluster.output(2));
+    return cluster.lines.slice(before).some(({ text }) => /Joined the cluster/.test(text)) || null;
+  });
+  await isWhole(cluster, false);
+});
+
+test('a running node that is removed exits, and joins again at its next start', async () => {
+  await using cluster = await start();
+  await removeThird(cluster);
+  await until('the node to exit', () => !cluster.node(2).running || null);
+  assert.match(cluster.output(2), /removed from the cluster. It joins as a new node at its next/);
+  cluster.node(2).start();
+  await isWhole(cluster, false);
 });

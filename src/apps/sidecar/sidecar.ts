@@ -52,7 +52,7 @@ export interface SidecarSettings extends Omit<WorkerData, 'port'> {
 export class Sidecar {
   readonly #settings: SidecarSettings;
   readonly #logger: Logger;
-  readonly #lock: Disposable;
+  #lock: Disposable | null;
   #status = STARTING;
   /**
    * Whether the node has joined the cluster. Until then, status warnings are not logged, because
@@ -122,9 +122,10 @@ export class Sidecar {
     return showChanges(part, this.#revisionOf);
   }
 
-  /** Replicates until `signal` is aborted. Rejects on a fatal error. */
+  /** Replicates until `signal` is aborted. Rejects on a fatal error. Can run again afterwards. */
   async run(node: RunningNode, signal: AbortSignal): Promise<void> {
     const { shards: count, sink, ...options } = this.#settings;
+    this.#lock ??= lockFile(options.path);
     const { port1, port2: port } = new MessageChannel();
     serveShards(port1, nodeShards(node.databases, { count, sink }));
     this.#revisionOf = revisionsOf(node);
@@ -143,7 +144,8 @@ export class Sidecar {
     } finally {
       await worker.terminate();
       port1.close();
-      this.#lock[Symbol.dispose]();
+      this.#lock?.[Symbol.dispose]();
+      this.#lock = null;
     }
   }
 

@@ -72,6 +72,7 @@ export function decodeConfigEntry(bytes: Uint8Array): Config {
       clientAddress: reader.text(),
       ...PLAIN_ROLE,
     })),
+    departed: [],
   };
 }
 

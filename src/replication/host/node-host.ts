@@ -12,7 +12,7 @@ import { Group } from './groups/group.ts';
 import { Groups } from './groups/groups.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { Host } from './host.ts';
-import { admit, removedText } from './membership/admission.ts';
+import { admit, RemovedError } from './membership/admission.ts';
 import { Contacts } from './membership/contacts.ts';
 import { Entrance, newClusterId } from './membership/entrance.ts';
 import { foundedGroup, foundersOfCopy } from './membership/founding.ts';
@@ -261,7 +261,11 @@ export class NodeHost implements TransportEvents {
     this.#ports.logger.error?.('A peer rejected this node', { address, reason });
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
-    if (code === 'not-member') this.#roster.onRefused();
+    if (code === 'not-member') {
+      this.#roster.onRefused();
+      this.#onRemoved();
+      return;
+    }
     // A peer rejected this node, so stop. The exception is `wrong-cluster` if this cluster has
     // other members: the peer may just be an unrelated node that took over a member's address.
     const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
@@ -303,6 +307,7 @@ export class NodeHost implements TransportEvents {
         return;
       }
       const group = this.#open(CLUSTER_GROUP, machine, restored);
+      this.#roster.noteOwnRole(this.config);
       this.#onMembers();
       this.#connect();
       this.#events.onEntered(group);
@@ -361,6 +366,7 @@ export class NodeHost implements TransportEvents {
         fatal: (error) => this.fail(error),
         onConfig: () => {
           if (!isCluster) return;
+          this.#roster.noteOwnRole(this.config);
           for (const done of this.#unconfigured.splice(0)) done();
           this.#connect();
           const { configIndex } = opened.replica.raft.status();
@@ -399,9 +405,13 @@ export class NodeHost implements TransportEvents {
     this.#removalTimer?.cancel();
     this.#removalTimer = this.#ports.clock.after(REMOVAL_GRACE_MS, () => {
       this.#roster.forget();
-      if (this.wasRemoved) this.fail(new QuorliteError('not-member', removedText(this.self.id)));
+      if (this.wasRemoved) this.#onRemoved();
       else this.#connect();
     });
+  }
+
+  #onRemoved(): void {
+    this.fail(new RemovedError(this.self.id, !this.#roster.sawDismissal));
   }
 
   #newRoster(): Roster {

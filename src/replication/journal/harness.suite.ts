@@ -17,6 +17,7 @@ export const CONFIG: Config = {
   learnersNext: [],
   autoLeave: false,
   members: [],
+  departed: [],
 };
 
 /** A clock that advances only when the test requests it. */

@@ -2,6 +2,9 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import type { Config, ConfigChange, ConfigStep, Member } from './config.ts';
 import { isJoint } from './quorum.ts';
 
+/** How many departed members a configuration lists. The list is part of each config entry. */
+const DEPARTED_MAX = 100;
+
 /** The next configuration after a change, or the reason why the change is invalid. */
 export type ChangeOutcome =
   | { readonly ok: true; readonly config: Config }
@@ -45,6 +48,7 @@ export function leaveJoint(config: Config): Config {
     learnersNext: [],
     autoLeave: false,
     members: config.members.filter(({ id }) => config.voters.includes(id) || learners.includes(id)),
+    departed: config.departed,
   };
 }
 
@@ -53,7 +57,7 @@ export function leaveJoint(config: Config): Config {
  * remain members until the joint configuration ends.
  */
 function joint(config: Config, draft: Draft): Config {
-  const { voters, learners, members } = draft.config();
+  const { voters, learners, members, departed } = draft.config();
   const outgoing = new Set(config.voters);
   const leaving = config.members.filter((member) => !members.some(({ id }) => id === member.id));
   return {
@@ -63,6 +67,7 @@ function joint(config: Config, draft: Draft): Config {
     learnersNext: learners.filter((id) => outgoing.has(id)),
     autoLeave: true,
     members: [...members, ...leaving.filter(({ id }) => outgoing.has(id))],
+    departed,
   };
 }
 
@@ -71,11 +76,13 @@ class Draft {
   readonly voters: Set<NodeId>;
   readonly #learners: Set<NodeId>;
   readonly #members: Map<NodeId, Member>;
+  #departed: Config['departed'];
 
   constructor(config: Config) {
     this.voters = new Set(config.voters);
     this.#learners = new Set(config.learners);
     this.#members = new Map(config.members.map((member) => [member.id, member]));
+    this.#departed = config.departed;
   }
 
   config(): Config {
@@ -86,6 +93,7 @@ class Draft {
       learnersNext: [],
       autoLeave: false,
       members: [...this.#members.values()],
+      departed: this.#departed.slice(-DEPARTED_MAX),
     };
   }
 
@@ -127,6 +135,7 @@ class Draft {
         ? `${member.id} is already a member`
         : idInUse(member.id);
     }
+    this.#departed = this.#departed.filter((one) => one.incarnation !== member.incarnation);
     this.#learners.add(member.id);
     this.#members.set(member.id, member);
     return null;
@@ -142,6 +151,9 @@ class Draft {
   }
 
   #remove(id: NodeId): string | null {
+    const member = this.#members.get(id);
+    if (member?.role === 'leaving')
+      this.#departed = [...this.#departed, { id, incarnation: member.incarnation }];
     const known = this.#members.delete(id);
     const named = this.voters.delete(id) || this.#learners.delete(id);
     return known || named ? null : `${id} is not a member`;

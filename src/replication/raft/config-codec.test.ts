@@ -19,6 +19,7 @@ const config: fc.Arbitrary<Config> = fc
     learnersNext,
     autoLeave,
     members,
+    departed: learners.map((id) => ({ id, incarnation: 'cd' })),
   }));
 
 test('decodeConfig() reverses encodeConfig()', () => {
@@ -46,7 +47,7 @@ test('decodeConfig() skips unknown fields at the end of a member or of the confi
   const known = toHex(encodeConfig(config));
   const member = '0c0161013103613a3103613a32';
   assert.ok(known.endsWith(member));
-  const newer = `${known.slice(0, -member.length)}0f${member.slice(2)}0000ffffff`;
+  const newer = `${known.slice(0, -member.length)}0f${member.slice(2)}0000ff00ffff`;
   assert.deepEqual(decodeConfig(fromHex(newer)), config);
 });
 
@@ -77,4 +78,6 @@ test('encodeConfig() output matches the recorded bytes of the storage format', (
     toHex(encodeConfig(configOf(['a'], ['b']))),
     '01010161000101620000020c0161013103613a3103613a320c0162013103623a3103623a32',
   );
+  const departed = [{ id: 'c', incarnation: '1' }];
+  assert.equal(toHex(encodeConfig({ ...EMPTY_CONFIG, departed })), '010000000000000101630131');
 });

@@ -23,6 +23,7 @@ export const EMPTY_CONFIG: Config = {
   learnersNext: [],
   autoLeave: false,
   members: [],
+  departed: [],
 };
 
 /** Encodes a configuration for storage in the log, the journal or a snapshot (docs/formats.md). */
@@ -40,6 +41,8 @@ export function encodeConfig(config: Config): Uint8Array {
     writeRole(fields, member);
     writer.blob(fields.view());
   }
+  if (config.departed.length > 0) writer.varint(config.departed.length);
+  for (const { id, incarnation } of config.departed) writer.text(id).text(incarnation);
   return writer.copy();
 }
 
@@ -54,6 +57,7 @@ export function decodeConfig(bytes: Uint8Array): Config | null {
     learnersNext: readNames(reader),
     autoLeave: reader.u8() === 1,
     members: readMembers(reader),
+    departed: readDeparted(reader),
   };
   return reader.failed ? null : config;
 }
@@ -80,6 +84,11 @@ function readMembers(reader: ByteReader): Member[] {
     if (fields.failed) reader.fail();
     return member;
   });
+}
+
+function readDeparted(reader: ByteReader): Config['departed'] {
+  if (reader.left === 0) return [];
+  return readMany(reader, () => ({ id: reader.text(), incarnation: reader.text() }));
 }
 
 /**

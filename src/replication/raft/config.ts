@@ -37,6 +37,8 @@ export interface Config {
   readonly autoLeave: boolean;
   /** The addresses and other details of every voter and learner. */
   readonly members: readonly Member[];
+  /** The last members that were removed with the role `leaving`, oldest first. */
+  readonly departed: readonly Pick<Member, 'id' | 'incarnation'>[];
 }
 
 /** A requested membership change. Changing more than one voter uses a joint configuration. */

@@ -9,6 +9,7 @@ import { checkSettings, type OptionNames } from '../../../node/check.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
+import { RemovedError } from '../../../replication/host/membership/admission.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../../server/server.ts';
 import { describeFailure } from '../failure.ts';
 import { createLogger } from '../logger.ts';
@@ -56,14 +57,42 @@ export async function serve(options: ServeOptions): Promise<number> {
   return await runNode(settings, () => {});
 }
 
-/** Starts a node, calls `onStarted`, and resolves with the exit code when the node has stopped. */
+/**
+ * Starts a node, calls `onStarted`, and resolves with the exit code when the node has stopped. With
+ * `leavesOnStop`, a node that was removed in its absence starts again as a new node.
+ */
 export async function runNode(
   settings: NodeSettings,
   onStarted: (node: AssembledNode) => void,
 ): Promise<number> {
   exitWithParent();
   limitNewSpace();
-  const stop = stopOnSignals();
+  const asked = stopOnSignals().then(() => 'asked' as const);
+  for (;;) {
+    const node = await startNode(settings, onStarted);
+    const reason = await Promise.race([asked, node.stopped]);
+    if (reason === 'asked') {
+      await node.stop();
+      return 0;
+    }
+    if (!(reason instanceof RemovedError && settings.leavesOnStop))
+      return giveUp(reason === null ? 'the node stopped' : describeFailure(reason));
+    const removed = `Node ${node.id} was removed from the cluster`;
+    if (!reason.wasAbsent) return giveUp(`${removed}. It joins as a new node at its next start`);
+    settings.logger.warn?.(`${removed}. Deleting its data and joining as a new node`);
+    await node.stop();
+  }
+}
+
+function giveUp(why: string): number {
+  console.error(`quorlite: Cannot continue: ${why}`);
+  return STOPPED_ITSELF;
+}
+
+async function startNode(
+  settings: NodeSettings,
+  onStarted: (node: AssembledNode) => void,
+): Promise<AssembledNode> {
   const node = await assembleNode(settings);
   console.log(
     `quorlite ${node.id} ${node.httpUrl === null ? 'runs' : `serves ${node.httpUrl}`} ` +
@@ -73,14 +102,7 @@ export async function runNode(
   onStarted(node);
   // Save Node.js's compile cache now. It is normally saved on exit, which SIGKILL would prevent.
   flushCompileCache();
-  const reason = await Promise.race([stop.then(() => 'asked' as const), node.stopped]);
-  if (reason === 'asked') {
-    await node.stop();
-    return 0;
-  }
-  const why = reason === null ? 'the node stopped' : describeFailure(reason);
-  console.error(`quorlite: Cannot continue: ${why}`);
-  return STOPPED_ITSELF;
+  return node;
 }
 
 /** Converts the command-line options to node settings. */

@@ -14,6 +14,7 @@ const view: AdmissionView = {
     learners: [],
     learnersNext: [],
     autoLeave: false,
+    departed: [],
     members: [
       {
         id: 'n1',

@@ -1,3 +1,4 @@
+import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { ClusterId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Config, Member } from '../../raft/config.ts';
@@ -14,8 +15,18 @@ export interface AdmissionView {
   readonly leastFormat?: number;
 }
 
-/** Returns the error message for a node that was removed from the cluster. */
-export function removedText(id: NodeId): string {
+/** The error with which a node stops when it learns that it was removed from the cluster. */
+export class RemovedError extends QuorliteError {
+  /** Whether the removal began while the node was stopped or unreachable. */
+  readonly wasAbsent: boolean;
+
+  constructor(id: NodeId, wasAbsent: boolean) {
+    super('not-member', removedText(id));
+    this.wasAbsent = wasAbsent;
+  }
+}
+
+function removedText(id: NodeId): string {
   return (
     `Node ${id} was removed from the cluster. ` +
     'To add it again, let it join with an empty data directory'
@@ -70,7 +81,7 @@ export function addressConflict({ members }: Config, joining: Member): string | 
   if (holder === undefined) return null;
   return (
     `membership: Cannot join as ${id}: the peer address ${peerAddress} belongs to the member ` +
-    `${holder.id}. If that member is gone, remove it (DELETE /remove with {"id":"${holder.id}"}). ` +
+    `${holder.id}. If that node is gone, remove it (DELETE /remove with {"id":"${holder.id}"}). ` +
     `This node joins once ${holder.id} is removed or runs at another address`
   );
 }

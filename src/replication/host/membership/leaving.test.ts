@@ -75,3 +75,27 @@ test('a leader that is removed transfers leadership first', () => {
   assert(leader.host.wasRemoved);
   for (const group of [CLUSTER_GROUP, SECOND]) assert.notEqual(cluster.leaderOf(group), leader);
 });
+
+/** Removes the stopped node `c`, and restarts the others. */
+function clusterWithoutC(): TestCluster {
+  const cluster = new TestCluster();
+  cluster.openSecond('a');
+  cluster.node('c').stop();
+  cluster.clock.advance(5000);
+  const outcomes = remove(cluster.node('a'), 'c');
+  cluster.until(() => outcomes.length === 1);
+  assert.deepEqual(outcomes, [null]);
+  // The next entry stores the commit index of the removal.
+  cluster.leaderOf(CLUSTER_GROUP).count(CLUSTER_GROUP, 'x');
+  cluster.clock.advance(2000);
+  for (const id of ['a', 'b']) restart(cluster, id);
+  cluster.clock.advance(5000);
+  return cluster;
+}
+
+test('a node learns of its removal although all members have restarted since', () => {
+  const cluster = clusterWithoutC();
+  const again = cluster.start('c', { join: [], bootstrapExpect: 0 }, cluster.node('c').disk);
+  cluster.until(() => again.stopped.length === 1);
+  assert.match(String(again.stopped), /was removed from the cluster/);
+});

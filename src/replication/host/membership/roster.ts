@@ -11,6 +11,9 @@ export class Roster {
   readonly removed: Set<Incarnation> = new Set();
   /** Whether a peer has reported that this node was removed. */
   #isRefused = false;
+  /** Whether this node had the role `leaving` in the first configuration that it saw. */
+  #beganLeaving: boolean | null = null;
+  #sawDismissal = false;
   #members: readonly Member[] = [];
   #gone: readonly Member[] = [];
 
@@ -40,11 +43,25 @@ export class Roster {
     return this.#isRefused || this.removed.has(this.#self);
   }
 
+  /** Whether the removal of this node began while this process was in contact with the leader. */
+  get sawDismissal(): boolean {
+    return this.#sawDismissal;
+  }
+
+  /** Records this node's role in the newest configuration, which need not be committed. */
+  noteOwnRole({ members }: Config): void {
+    const isLeaving = members.some(
+      (one) => one.incarnation === this.#self && one.role === 'leaving',
+    );
+    this.#beganLeaving ??= isLeaving;
+    this.#sawDismissal ||= isLeaving && !this.#beganLeaving;
+  }
+
   /** Records the latest committed configuration; null if there is none yet. */
   note(settled: Config | null): void {
     if (settled === null) return;
     const before = this.#members;
-    for (const { incarnation } of before) this.removed.add(incarnation);
+    for (const { incarnation } of [...before, ...settled.departed]) this.removed.add(incarnation);
     for (const { incarnation } of settled.members) this.removed.delete(incarnation);
     const gone = before.filter(({ incarnation }) => this.removed.has(incarnation));
     this.#gone = [...this.#gone, ...gone];
