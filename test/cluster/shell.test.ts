@@ -168,6 +168,19 @@ test('load reports an error in a file and applies none of the file', async () =>
   assert.match(missing.stderr, /^quorlite: Cannot read .*missing\.db: ENOENT/);
 });
 
+test('load fails if the file or the standard input is empty', async () => {
+  const path = await file('empty.db', '');
+  const failed = { code: 1, stdout: '' };
+  assert.deepEqual(await command(['load', path]), {
+    ...failed,
+    stderr: `quorlite: Cannot load ${path}: the file is empty\n`,
+  });
+  assert.deepEqual(await command(['load']), {
+    ...failed,
+    stderr: 'quorlite: Cannot load the standard input: the file is empty\n',
+  });
+});
+
 test('the shell switches databases and loads files into the current one', async () => {
   await command(['database', 'create', 'shop']);
   const path = await file('goods.sql', "CREATE TABLE goods AS SELECT 'tea' AS name;");

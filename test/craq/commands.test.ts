@@ -77,6 +77,7 @@ test("the client's commands print the expected output and errors", async () => {
   assert.match(await client('read a 9'), /^1 Cannot read version 9/);
   assert.match(await client('read a', B), /^1 Cannot reach .*ECONNREFUSED/);
   assert.match(await client(`remove ${A}`), /^1 .*Add a node first/);
+  assert.match(await client(`remove ${B}`), /^1 There is no member .*; the members are /);
 });
 
 test('after kill -9 under load, every store has applied each write once', async () => {

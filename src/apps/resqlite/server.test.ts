@@ -40,7 +40,7 @@ test('a command whose reply is lost is sent again and applied once', async (t) =
   const client = new ResqliteClient([address]);
   stack.defer(() => client.close());
   await assert.rejects(client.send({ command: '' }), /contains no SQL/);
-  assert.match(await client.send({ command: '.remove other:1' }), /^Not a member/);
+  await assert.rejects(client.send({ command: '.remove other:1' }), /There is no member other:1;/);
   await client.send({ command: 'CREATE TABLE t (a)' });
   const propose = node.propose.bind(node);
   t.mock.method(node, 'propose').mock.mockImplementationOnce(async (...all) => {

@@ -97,10 +97,6 @@ async function answer(
   }
   const [, removed] = REMOVE_COMMAND.exec(sql.trim()) ?? [];
   if (removed !== undefined) {
-    await node.read();
-    const ids = node.members.map(({ id }) => id);
-    // An unknown member is not an error, because this may be a retry of a successful removal.
-    if (!ids.includes(removed)) return [[`Not a member. The members are ${ids.join(', ')}`]];
     await node.remove(removed);
     return [];
   }

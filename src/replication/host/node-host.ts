@@ -99,6 +99,7 @@ export class NodeHost implements TransportEvents {
           const entryFormat = this.formatOf(member.incarnation) ?? options.entryFormat;
           return this.admit({ ...this.#hello(), ...member, entryFormat, cluster: null });
         },
+        hasSeen: (id) => this.#newRoster().seen.has(id),
         mayJoin: options.mayJoin,
         schedule: () => this.#host.schedule(CLUSTER_GROUP),
       },

@@ -26,7 +26,8 @@ export interface Cluster {
    */
   leader(): Promise<ClusterMember | null>;
   /**
-   * Removes a node from the cluster permanently.
+   * Removes a node from the cluster permanently. Does nothing if it has already been removed, and
+   * rejects with `invalid-request` if there is no such node.
    *
    * @example
    * await db.cluster.remove('n3');

@@ -1,7 +1,7 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { connectTo } from '../connect.ts';
 import type { LoadOptions } from '../options.ts';
-import { loadFile } from './file.ts';
+import { loadFile, loadPieces } from './file.ts';
 
 /** `quorlite load`: resolves with exit code 0 when the load is complete. */
 export async function load(options: LoadOptions, file: string | null): Promise<number> {
@@ -14,7 +14,7 @@ export async function load(options: LoadOptions, file: string | null): Promise<n
   if (create && !(await port.databases.list()).some(({ name }) => name === db)) {
     await port.databases.create(db);
   }
-  if (file === null || file === '-') await port.load(process.stdin);
+  if (file === null || file === '-') await loadPieces(port, process.stdin, 'the standard input');
   else await loadFile(port, file);
   return 0;
 }

@@ -99,3 +99,13 @@ test('a node learns of its removal although all members have restarted since', (
   cluster.until(() => again.stopped.length === 1);
   assert.match(String(again.stopped), /was removed from the cluster/);
 });
+
+test('a repeated removal succeeds after a restart, and that of an unknown node fails', () => {
+  const cluster = clusterWithoutC();
+  for (const id of ['a', 'b']) {
+    const [repeated, unknown] = ['c', 'd'].map((one) => remove(cluster.node(id), one));
+    cluster.clock.advance(100);
+    assert.deepEqual(repeated, [null]);
+    assert.deepEqual(unknown, ['invalid-request: There is no member d; the members are a, b']);
+  }
+});

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import type { CallHandler, Calls } from '../../peer/calls.ts';
+import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Membership, MembershipOutcome } from './membership.ts';
@@ -28,6 +29,7 @@ function pair(leaderOfB: NodeId) {
       },
     };
     const membership = {
+      config: EMPTY_CONFIG,
       remove: (_id: NodeId, deadline: number, done: (outcome: MembershipOutcome) => void) => {
         seen.deadlines.push(deadline);
         done(null);
@@ -42,6 +44,7 @@ function pair(leaderOfB: NodeId) {
     const port = {
       inside: () => inside,
       refusal: () => null,
+      hasSeen: () => true,
       mayJoin: PLAIN_PARTICIPATION.mayJoin,
       leaving: () => [],
       isNeeded: () => false,

@@ -26,6 +26,8 @@ export interface RequestsPort {
   inside(): MemberContext | null;
   /** Returns the reason to reject a joining node, or null to accept it. */
   refusal(member: Member): string | null;
+  /** Whether this process has seen a committed configuration with the member `id`. */
+  hasSeen(id: NodeId): boolean;
   /** Checks the credentials of a join request. */
   readonly mayJoin: JoinGuard;
   schedule(): void;
@@ -59,7 +61,8 @@ export class ClusterRequests {
 
   /**
    * Removes node `id` from the cluster. The removal waits until no database depends on that node.
-   * Calls `done` with null on success, or with an error of the form `code: message`.
+   * Calls `done` with null on success, also if the node has already left. Otherwise `done` gets an
+   * error of the form `code: message`.
    */
   remove(id: NodeId, timeoutMs: number, done: (error: string | null) => void): void {
     this.#take(TOPIC.remove, { id, timeoutMs }, done);
@@ -125,7 +128,14 @@ export class ClusterRequests {
       return;
     }
     atLeader(replica, request, this.#ports, () => {
-      membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
+      // A request for a former member may be the retry of one whose response was lost.
+      const { members, departed } = membership.config;
+      if ([...members, ...departed].some((one) => one.id === id) || this.#port.hasSeen(id)) {
+        membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
+        return;
+      }
+      const ids = members.map((member) => member.id).join(', ');
+      answer(`invalid-request: There is no member ${id}; the members are ${ids}`, NO_BYTES);
     });
   }
 }
