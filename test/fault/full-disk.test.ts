@@ -257,6 +257,29 @@ isolatedTest({
 
 isolatedTest({
   file,
+  name: 'nodes restart again and again on disks without a free byte',
+  own: 'mounts',
+  needs: NEEDS,
+  scenario: async () => {
+    await using started = await startOnSmallDisks(ALL);
+    const { cluster, disks } = started;
+    assert.ok(isAcknowledged(await writeRow(cluster.url(0), 0)));
+    for (const signal of ['SIGTERM', 'SIGKILL', 'SIGKILL', 'SIGTERM', 'SIGKILL'] as const) {
+      for (const at of cluster.nodes.keys()) cluster.signal(at, signal);
+      await until('the exits', () => cluster.nodes.every(({ running }) => !running) || null);
+      for (const disk of disks) disk.fill(0);
+      await cluster.restart(0, 1, 2);
+      for (const url of cluster.urls) assert.equal(await countRows(url), 1);
+    }
+    for (const disk of disks) disk.free();
+    await until('writes to resume', async () =>
+      isAcknowledged(await writeRow(cluster.url(0), 1)) ? true : null,
+    );
+  },
+});
+
+isolatedTest({
+  file,
   name: 'L6: a follower that cannot write its journal stops, says what to do, and catches up',
   own: 'mounts',
   needs: NEEDS,

@@ -75,6 +75,10 @@ class CrashLoop {
   /** Opens the journal. Returns null if an injected fault interrupted the startup. */
   #start(): Opened | null {
     this.#clock = new TestClock();
+    // On a disk that seems to be full, the journal continues its newest segment.
+    const freeBytes = this.#pick([0, Number.POSITIVE_INFINITY]);
+    this.#disk.freeBytes = () => freeBytes;
+    this.#record(`start with ${freeBytes} free bytes`);
     try {
       return openTestJournal(this.#disk, this.#clock, {
         segmentBytes: this.#segmentBytes,

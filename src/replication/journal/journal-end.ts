@@ -2,7 +2,6 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { writeCheckpoint, writeDurableMark } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
 import type { Ledger } from './ledger.ts';
-import type { OpenedJournal } from './open-journal.ts';
 import type { CommitHint } from './record.ts';
 import { type OpenSegment, SEGMENT_HEADER_BYTES } from './segment.ts';
 import type { Spares } from './spares.ts';
@@ -25,14 +24,22 @@ export class JournalEnd {
   #chain: number;
   #markedSeq: number;
 
-  constructor(opened: OpenedJournal) {
+  constructor(opened: {
+    readonly ledger: Ledger;
+    readonly spares: Spares;
+    readonly active: OpenSegment;
+    readonly tail: number;
+    readonly lastSeq: number;
+    readonly durableSeq: number;
+    readonly chain: number;
+  }) {
     this.#ledger = opened.ledger;
     this.#spares = opened.spares;
     this.#active = opened.active;
     this.#tail = opened.tail;
     this.#lastSeq = opened.lastSeq;
-    this.#durableSeq = opened.lastSeq;
-    this.#markedSeq = opened.lastSeq;
+    this.#durableSeq = opened.durableSeq;
+    this.#markedSeq = opened.durableSeq;
     this.#chain = opened.chain;
   }
 
@@ -52,6 +59,13 @@ export class JournalEnd {
     if (rolls) this.#roll(writer.sealedBytes);
     this.#place(writer, true);
     return rolls;
+  }
+
+  /** Writes and syncs the frames of recovery. They need no marker: the meta file names them. */
+  writeAtStart(writer: FrameWriter): void {
+    this.write(writer);
+    this.syncMark();
+    this.#markedSeq = this.#durableSeq;
   }
 
   /** Records that a sync has finished, so that all frames written so far are durable. */

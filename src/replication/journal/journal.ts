@@ -2,7 +2,7 @@
  * The journal stores the logs of all Raft groups of a node as one sequence of checksummed records,
  * called frames. Frames are written and synced to disk in batches. Invariants:
  * - When a write's `done` callback runs, that write and all earlier ones are durable.
- * - A sector with acknowledged bytes is never rewritten: each batch ends on a sector boundary.
+ * - A sector with acknowledged bytes is never changed: each batch ends on a sector boundary.
  * - At most one sync runs at a time, and nothing is written during it. So a valid frame proves that
  *   every earlier batch of frames was durable. Recovery relies on this.
  * - After a failed write or sync, nothing is acknowledged or synced again, because the next sync
@@ -19,7 +19,7 @@ import type { RecoveredGroup } from './conclude.ts';
 import { copyForward, pinsTooMuch } from './copy-forward.ts';
 import { writeChange, writeFrames } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { JournalEnd } from './journal-end.ts';
+import type { JournalEnd } from './journal-end.ts';
 import type { JournalOptions, JournalStatus } from './journal-options.ts';
 import type { Change, Ledger } from './ledger.ts';
 import type { MetaFile } from './meta.ts';
@@ -81,7 +81,7 @@ export class Journal {
     this.#ledger = opened.ledger;
     this.#meta = opened.meta;
     this.#spares = opened.spares;
-    this.#end = new JournalEnd(opened);
+    this.#end = opened.end;
     this.#policy = new SyncPolicy(options.sync, options);
     const { disk, clock, directory } = options;
     const onFatal = (error: QuorliteError): void => this.#fail(error);
@@ -89,8 +89,7 @@ export class Journal {
   }
 
   /**
-   * Opens or creates the journal and recovers its contents. All returned state is durable, and new
-   * writes go to a new segment.
+   * Opens or creates the journal and recovers its contents. All returned state is durable.
    *
    * @throws {QuorliteError} `corrupt` if the files are too damaged to recover; `wrong-incarnation`
    * if they belong to another node or data directory; `wrong-version`; `disk`; `disk-full`

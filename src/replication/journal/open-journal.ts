@@ -5,14 +5,15 @@ import { decodeConfig } from '../raft/config-codec.ts';
 import { conclude, type Conclusion, type RecoveredGroup } from './conclude.ts';
 import { writeChange, writeCheckpoint, writeMoved } from './encode.ts';
 import { FrameWriter } from './frame-writer.ts';
+import { JournalEnd } from './journal-end.ts';
 import type { JournalOptions } from './journal-options.ts';
 import type { Change, Ledger } from './ledger.ts';
 import { MetaFile } from './meta.ts';
 import { type Recovered, recover } from './recover.ts';
 import { type Finding, type RecoveryReport, RESTORE_OR_REJOIN } from './report.ts';
-import { findSegments, hasSegments, openSpare, type SegmentFiles } from './segment-files.ts';
+import { resume, type Resumed } from './resume.ts';
+import { findSegments, hasSegments, openSegment, type SegmentFiles } from './segment-files.ts';
 import {
-  type OpenSegment,
   SEGMENT_BYTES_MIN,
   SEGMENT_BYTES_UNIT,
   SEGMENT_HEADER_BYTES,
@@ -25,17 +26,14 @@ export interface OpenedJournal {
   readonly ledger: Ledger;
   readonly meta: MetaFile;
   readonly spares: Spares;
-  readonly active: OpenSegment;
-  readonly tail: number;
-  readonly lastSeq: number;
-  readonly chain: number;
+  readonly end: JournalEnd;
   readonly groups: Map<GroupId, RecoveredGroup>;
   readonly report: RecoveryReport;
 }
 
 /**
- * Opens the journal and recovers its contents. Then starts a new segment file, writes the recovered
- * state and any repairs to that file, and syncs it.
+ * Opens the journal and recovers its contents. Then starts a new segment file with the recovered
+ * state, or continues the newest one if the disk is full. Any repairs are durable on return.
  */
 export function openJournal(options: JournalOptions): OpenedJournal {
   const { disk, directory, segmentBytes } = options;
@@ -51,13 +49,15 @@ export function openJournal(options: JournalOptions): OpenedJournal {
     disk.syncDirectory(directory);
     const files = findSegments(disk, directory, options.identity);
     checkNewest(options, meta, files);
-    const newSegment = nextSegment(files);
-    const durableHint = meta.meta.durableSeq;
+    const resumed = resume(options, files, meta.meta.durableSeq);
+    const newSegment = resumed?.segment.header.seq ?? nextSegment(files);
+    const durableHint = resumed?.lastSeq ?? meta.meta.durableSeq;
     const { used } = files;
     const recovered = recover({ disk, directory, used, newSegment, durableHint, decodeConfig });
     const conclusion = conclude(recovered, meta.meta);
-    const started = startSegment(options, { files, newSegment, recovered, conclusion, meta });
-    const report = reportOf(options, { files, recovered, meta });
+    const parts = { files, resumed, recovered, conclusion, meta };
+    const started = startWriting(options, parts);
+    const report = reportOf(options, parts);
     const { ledger } = recovered.replay;
     return { ...started, ledger, meta, groups: conclusion.groups, report };
   } catch (error) {
@@ -98,48 +98,48 @@ function nextSegment({ used, spares }: SegmentFiles): number {
 
 interface Parts {
   readonly files: SegmentFiles;
-  readonly newSegment: number;
+  readonly resumed: Resumed | null;
   readonly recovered: Recovered;
   readonly conclusion: Conclusion;
   readonly meta: MetaFile;
 }
 
-function startSegment(
+function startWriting(
   options: JournalOptions,
   parts: Parts,
-): Pick<OpenedJournal, 'spares' | 'active' | 'tail' | 'lastSeq' | 'chain'> {
+): Pick<OpenedJournal, 'spares' | 'end'> {
   const { disk, directory, identity } = options;
-  const { recovered, conclusion, meta } = parts;
+  const { files, resumed, recovered, conclusion, meta } = parts;
   const { ledger } = recovered.replay;
   const writer = new FrameWriter();
-  writeCheckpoint(writer, recovered.checkpoint);
+  if (resumed === null) writeCheckpoint(writer, recovered.checkpoint);
   for (const moved of recovered.moved) writeMoved(writer, moved);
   const changes: Change[] = [];
   for (const repair of conclusion.repairs) writeChange(writer, repair, changes);
 
-  const spares = new Spares({ ...options, count: options.spares }, identity, parts.newSegment);
-  for (const spare of parts.files.spares) spares.adopt(openSpare(disk, directory, spare));
+  const spares = new Spares({ ...options, count: options.spares }, identity, nextSegment(files));
+  for (const spare of files.spares) spares.adopt(openSegment(disk, directory, spare));
   try {
-    const active = spares.take(SEGMENT_HEADER_BYTES + writer.sealedBytes);
-    const sealed = writer.seal({
-      salt: active.salt,
-      offset: SEGMENT_HEADER_BYTES,
-      flushOffset: SEGMENT_HEADER_BYTES,
-      seq: recovered.nextSeq,
+    const active =
+      resumed === null
+        ? spares.take(SEGMENT_HEADER_BYTES + writer.sealedBytes)
+        : openSegment(disk, directory, resumed.segment);
+    ledger.addSegment(active.seq, active.bytes);
+    const end = new JournalEnd({
+      ledger,
+      spares,
+      active,
+      tail: resumed?.tail ?? SEGMENT_HEADER_BYTES,
+      lastSeq: recovered.nextSeq - 1,
       durableSeq: recovered.checkpoint.previousEnd,
       chain: recovered.chain,
-      last: true,
     });
-    active.file.write(sealed.bytes, SEGMENT_HEADER_BYTES);
-    active.file.sync();
-    ledger.addSegment(active.seq, active.bytes);
-    for (const change of changes) ledger.apply(change, active.seq);
-    const { lastSeq, chain } = sealed;
-    const groups = ledger.summaries();
-    meta.save({ identity, segment: active.seq, durableSeq: lastSeq, groups });
+    if (writer.frames > 0) end.writeAtStart(writer);
+    const segment = end.active.seq;
+    for (const change of changes) ledger.apply(change, segment);
+    meta.save({ identity, segment, durableSeq: end.durableSeq, groups: ledger.summaries() });
     meta.sync();
-    const tail = SEGMENT_HEADER_BYTES + sealed.bytes.length;
-    return { spares, active, tail, lastSeq, chain };
+    return { spares, end };
   } catch (error) {
     spares.stop();
     throw error;
@@ -148,7 +148,7 @@ function startSegment(
 
 function reportOf(
   { metaPath }: JournalOptions,
-  { files, recovered, meta }: Pick<Parts, 'files' | 'recovered' | 'meta'>,
+  { files, recovered, meta }: Parts,
 ): RecoveryReport {
   const findings: Finding[] = [...recovered.findings];
   if (meta.damagedSlots > 0) {

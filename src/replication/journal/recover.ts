@@ -10,8 +10,8 @@
  *   `ambiguous`.
  *
  * Intact frames after `durableSeq` may exist only in the page cache, because a sync may have
- * failed. They are copied to a new segment and synced before they are used. A segment that was open
- * during a crash is never written again.
+ * failed. They are copied to a new segment and synced before they are used, unless resume.ts has
+ * made them durable in place.
  */
 import type { Disk } from '../../base/disk/disk.ts';
 import { type Frame, FRAME_HEADER_BYTES, readPayload } from './frame.ts';

@@ -64,10 +64,10 @@ export function findSegments(disk: Disk, directory: string, identity: Identity):
   return { used, spares: consecutiveSpares(disk, { directory, used, spares }) };
 }
 
-/** Opens a preallocated, empty segment for writing. */
-export function openSpare(disk: Disk, directory: string, spare: SegmentFile): OpenSegment {
-  const { seq, bytes, salt } = spare.header;
-  return { seq, bytes, salt, file: disk.open(`${directory}/${spare.name}`, 'existing') };
+/** Opens a segment for writing. */
+export function openSegment(disk: Disk, directory: string, segment: SegmentFile): OpenSegment {
+  const { seq, bytes, salt } = segment.header;
+  return { seq, bytes, salt, file: disk.open(`${directory}/${segment.name}`, 'existing') };
 }
 
 function readUsed(
