@@ -142,26 +142,20 @@ test('an encoded segment header and meta slot match their golden files', () => {
     ],
     complete: true,
   };
-  const slot = encodeSlot(meta);
-  assertGolden('meta-slot', slot.bytes);
-  assert.deepEqual(decodeSlot(slot.bytes), { kind: 'valid', meta });
+  const blocks = encodeSlot(meta);
+  assertGolden('meta-slot', Buffer.concat(blocks));
+  assert.deepEqual(decodeSlot(blocks), { kind: 'valid', meta, blocks });
 });
 
 test('decodeSegmentHeader() and decodeSlot() report a newer format version', () => {
   const identity = { cluster: null, node: 'n', incarnation: '0123456789abcdef' };
-  const { bytes } = encodeSlot({
-    version: 1,
-    identity,
-    segment: 0,
-    durableSeq: 0,
-    groups: [],
-    complete: true,
-  });
-  assert.deepEqual(decodeSlot(withVersion(bytes, 2)), { kind: 'newer', format: 2 });
+  const [bytes] = encodeSlot({ version: 1, identity, segment: 0, durableSeq: 0, groups: [] });
+  assert(bytes !== undefined);
+  assert.deepEqual(decodeSlot([withVersion(bytes, 2)]), { kind: 'newer', format: 2 });
   const { block } = encodeSegmentHeader({ seq: 1, bytes: 8192, createdAt: 0, identity });
   assert.throws(() => decodeSegmentHeader(withVersion(block, 2)), { code: 'wrong-version' });
-  assert.equal(decodeSlot(bytes.slice(1)).kind, 'damaged');
-  assert.equal(decodeSlot(new Uint8Array(4096)).kind, 'empty');
+  assert.equal(decodeSlot([bytes.slice(1)]).kind, 'damaged');
+  assert.equal(decodeSlot([new Uint8Array(4096)]).kind, 'empty');
 });
 
 /** Returns a copy of `block` with the given format version and a recomputed checksum. */
@@ -173,17 +167,34 @@ function withVersion(block: Uint8Array, version: number): Uint8Array {
   return changed;
 }
 
-test('encodeSlot() fits at least a hundred groups and drops the last ones on overflow', () => {
-  const identity = { cluster: CLUSTER, node: 'node-1', incarnation: '0123456789abcdef' };
-  const groups = Array.from({ length: 2000 }, (_unused, group) => ({
+/** A slot with more groups than one block holds. */
+const MANY = {
+  version: 1,
+  identity: { cluster: CLUSTER, node: 'node-1', incarnation: '0123456789abcdef' },
+  segment: 1,
+  durableSeq: 1,
+  groups: Array.from({ length: 800 }, (_unused, group) => ({
     group,
     hardState: { term: 100_000 + group, vote: `node-${group % 5}` },
-  }));
-  const meta = { version: 1, identity, segment: 1, durableSeq: 1, groups, complete: true };
-  const slot = decodeSlot(encodeSlot(meta).bytes);
+  })),
+};
+
+test('a meta slot of two blocks matches its golden file', () => {
+  const blocks = encodeSlot(MANY);
+  assertGolden('meta-slot-two-blocks', Buffer.concat(blocks));
+  const meta = { ...MANY, complete: true };
+  assert.deepEqual(decodeSlot(blocks), { kind: 'valid', meta, blocks });
+  assert.equal(decodeSlot(blocks.slice(0, 1)).kind, 'damaged');
+  assert.equal(decodeSlot(blocks.slice(1)).kind, 'damaged');
+});
+
+test('decodeSlot() reads a slot in which release 0.2 has omitted groups', () => {
+  const path = new URL('./testdata/meta-slot-omitted.hex', import.meta.url);
+  const text = fs.readFileSync(path, 'utf8');
+  const slot = decodeSlot([Buffer.from(text.replaceAll('\n', ''), 'hex')]);
   assert(slot.kind === 'valid' && !slot.meta.complete);
-  assert(slot.meta.groups.length >= 100);
-  assert.deepEqual(slot.meta.groups, groups.slice(0, slot.meta.groups.length));
+  assert(slot.meta.groups.length > 600);
+  assert.deepEqual(slot.meta.groups, MANY.groups.slice(0, slot.meta.groups.length));
 });
 
 test('a sealed flush group has no blank sector, ends with filler, and can be decoded', () => {

@@ -15,7 +15,7 @@ import {
   testDisk,
   writeOf,
 } from './harness.suite.ts';
-import { decodeSlot, META_SLOT_BYTES } from './meta.ts';
+import { decodeSlot, META_BLOCK_BYTES } from './meta.ts';
 import { decodeSegmentHeader, SEGMENT_BYTES_MIN, SEGMENT_HEADER_BYTES } from './segment.ts';
 
 type Models = Map<GroupId, ModelGroup>;
@@ -247,7 +247,7 @@ for (const close of [true, false]) {
  */
 function canSkip(path: string, bytes: Uint8Array, at: number): boolean {
   if (at % 97 === 0) return false;
-  return bytes.length === 2 * META_SLOT_BYTES && path === '/data/meta'
+  return bytes.length === 2 * META_BLOCK_BYTES && path === '/data/meta'
     ? true
     : at < SEGMENT_HEADER_BYTES;
 }
@@ -270,13 +270,13 @@ test('L2: every flipped byte in a segment header is detected', () => {
 test('L2: every flipped byte in a meta slot is detected', () => {
   const { disk } = tinyJournal(true);
   const bytes = disk.readAll('/data/meta');
-  for (const from of [0, META_SLOT_BYTES]) {
-    const slot = bytes.subarray(from, from + META_SLOT_BYTES);
-    assert.equal(decodeSlot(slot).kind, 'valid');
+  for (const from of [0, META_BLOCK_BYTES]) {
+    const slot = bytes.subarray(from, from + META_BLOCK_BYTES);
+    assert.equal(decodeSlot([slot]).kind, 'valid');
     for (let at = 0; at < slot.length; at++) {
       for (const mask of [1 << (at % 8), 255]) {
         slot[at] = (slot[at] ?? 0) ^ mask;
-        assert.equal(decodeSlot(slot).kind, 'damaged', `copy at ${from}, byte ${at}`);
+        assert.equal(decodeSlot([slot]).kind, 'damaged', `copy at ${from}, byte ${at}`);
         slot[at] = (slot[at] ?? 0) ^ mask;
       }
     }

@@ -17,7 +17,7 @@ import {
   testDisk,
   writeOf,
 } from './harness.suite.ts';
-import { decodeSlot, META_SLOT_BYTES } from './meta.ts';
+import { blocksOf, decodeSlot, META_BLOCK_BYTES } from './meta.ts';
 
 const HARD_STATE: HardState = { term: 1, vote: 'a' };
 const SEGMENT_1 = '/data/journal/0000000000000001.seg';
@@ -87,8 +87,8 @@ test('Journal.open() syncs the directory entry of the meta file before any write
 /** The meta file holds two copies of the metadata. Returns the version of the newest valid one. */
 function newestMeta(disk: MemoryDisk): number {
   const bytes = disk.readAll('/data/meta');
-  const versions = [0, META_SLOT_BYTES].map((at) => {
-    const slot = decodeSlot(bytes.subarray(at, at + META_SLOT_BYTES));
+  const versions = [0, 1].map((at) => {
+    const slot = decodeSlot(blocksOf(bytes, at));
     return slot.kind === 'valid' ? slot.meta.version : 0;
   });
   return Math.max(...versions);
@@ -119,7 +119,7 @@ for (const fault of ['killed', 'disk'] as const) {
       // The meta file holds two copies of the metadata. Simulate a power failure in which any
       // unsynced copy loses only its first sector.
       disk.fault = null;
-      disk.crash((what) => what.kind === 'sector' && what.offset % META_SLOT_BYTES === 0);
+      disk.crash((what) => what.kind === 'sector' && what.offset % META_BLOCK_BYTES === 0);
       assert(newestMeta(disk) >= durable, `call ${nth}: the meta file lost a durable version`);
       const found = openTestJournal(disk, new TestClock(), { spares: 0 }).groups.get(1);
       assert.equal(found?.recovering, null, `call ${nth}`);

@@ -12,7 +12,7 @@ import {
   testDisk,
 } from './harness.suite.ts';
 import { describeGroup, ModelGroup, writeOf } from './harness.suite.ts';
-import { encodeSlot, META_SLOT_BYTES } from './meta.ts';
+import { encodeSlot, META_BLOCK_BYTES } from './meta.ts';
 
 const HARD_STATE = { term: 1, vote: 'a' };
 
@@ -422,7 +422,7 @@ test('L10: open() tolerates one damaged meta slot, but not two or a missing meta
   journal.close();
   for (const slot of [0, 1]) {
     const copy = disk.fork();
-    copy.flip('/data/meta', slot * META_SLOT_BYTES + 20, 1);
+    copy.flip('/data/meta', slot * META_BLOCK_BYTES + 20, 1);
     const opened = openTestJournal(copy, clock);
     assert.deepEqual(opened.groups.get(1)?.hardState, { term: 4, vote: 'b' });
     assert.deepEqual(
@@ -430,7 +430,7 @@ test('L10: open() tolerates one damaged meta slot, but not two or a missing meta
       ['harmless'],
     );
     copy.flip('/data/meta', 21, 1);
-    copy.flip('/data/meta', META_SLOT_BYTES + 21, 1);
+    copy.flip('/data/meta', META_BLOCK_BYTES + 21, 1);
     assert.throws(() => openTestJournal(copy, clock), {
       code: 'corrupt',
       message: /both metadata copies/,
@@ -471,9 +471,8 @@ test('L11: open() detects a journal older than its meta file, and files of anoth
     segment: 1,
     durableSeq: 0,
     groups: [],
-    complete: true,
   });
-  assert.equal(slot.bytes.length, META_SLOT_BYTES);
+  assert.equal(slot[0]?.length, META_BLOCK_BYTES);
 });
 
 test('S5: a crash at any disk call during compaction loses no acknowledged entry', () => {

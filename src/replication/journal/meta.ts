@@ -3,13 +3,13 @@ import type { Disk, DiskFile, SyncDone } from '../../base/disk/disk.ts';
 import { parentOf } from '../../base/disk/replace-file.ts';
 /**
  * The `meta` file holds state that must survive damage to the end of the journal, such as each Raft
- * group's term and vote. The file has two 4 KiB slots that are written alternately, so one is
- * always intact. The newest valid slot is used.
+ * group's term and vote. The file has two slots that are written alternately, so one is always
+ * intact. The newest valid slot is used. A slot has as many blocks as its groups need. The blocks
+ * of the two slots alternate in the file, so each can grow without touching the other.
  *
  * A new term or vote is first written to the journal, and then written and synced here. Only then
  * does the node respond in that term. A damaged journal therefore cannot make the node forget the
- * term. A slot has room for a limited number of groups, and any further groups lack this protection
- * (see docs/limits.md).
+ * term.
  */
 import { ByteReader, ByteWriter, equalBytes } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -18,13 +18,21 @@ import type { HardState } from '../raft/entry.ts';
 import { RESTORE_OR_REJOIN } from './report.ts';
 import { checkIdentity, type Identity } from './segment.ts';
 
-/** Size of each of the two slots in the meta file. */
-export const META_SLOT_BYTES = 4096;
+/** Size of a block of the meta file. */
+export const META_BLOCK_BYTES = 4096;
 /** Format version of a meta slot. */
 export const META_VERSION = 1;
 
 const MAGIC = Uint8Array.from([0x71, 0x75, 0x6f, 0x72, 0x6c, 0x6d, 0x65, 0x74]); // quorlmet
-const CRC_AT = META_SLOT_BYTES - 4;
+const CRC_AT = META_BLOCK_BYTES - 4;
+
+/** What follows the groups of a block. Only releases up to 0.2 omit groups that do not fit. */
+const REST = { omitted: 0, none: 1, nextBlock: 2 } as const;
+
+/** The longest encoding of a group, its term and its vote. */
+const GROUP_BYTES_MAX = 12;
+/** How many groups of the longest encoding a block holds, beside 1 KiB of node ids. */
+const BLOCK_GROUPS_MIN = (META_BLOCK_BYTES - 1024) / GROUP_BYTES_MAX;
 
 /** The term and vote of a group. */
 export interface MetaGroup {
@@ -42,13 +50,13 @@ export interface Meta {
   /** Sequence number of the last journal frame known to be durable. */
   readonly durableSeq: number;
   readonly groups: readonly MetaGroup[];
-  /** False if not all groups fit in the slot; `groups` then holds only the first ones. */
+  /** False if an older release has omitted groups; `groups` then holds only the first ones. */
   readonly complete: boolean;
 }
 
 /** A decoded slot, or the reason why it cannot be used. */
 export type Slot =
-  | { readonly kind: 'valid'; readonly meta: Meta }
+  | { readonly kind: 'valid'; readonly meta: Meta; readonly blocks: readonly Uint8Array[] }
   | { readonly kind: 'empty' }
   | { readonly kind: 'damaged' }
   | { readonly kind: 'newer'; readonly format: number };
@@ -85,9 +93,6 @@ export class MetaFile {
       groups: [],
       complete: true,
     };
-    // Allocate both slots by filling them with zeros.
-    file.write(new Uint8Array(META_SLOT_BYTES), META_SLOT_BYTES);
-    file.write(new Uint8Array(META_SLOT_BYTES), 0);
     const created = new MetaFile(file, meta, 0);
     created.#write(meta);
     file.sync();
@@ -113,9 +118,7 @@ export class MetaFile {
    */
   static open(disk: Disk, path: string, identity: Identity): MetaFile {
     const bytes = disk.readAll(path);
-    const slots = [0, 1].map((at) =>
-      decodeSlot(bytes.subarray(at * META_SLOT_BYTES, (at + 1) * META_SLOT_BYTES)),
-    );
+    const slots = [0, 1].map((slot) => decodeSlot(blocksOf(bytes, slot)));
     const newer = slots.find((slot) => slot.kind === 'newer');
     if (newer?.kind === 'newer') {
       throw new QuorliteError(
@@ -124,11 +127,10 @@ export class MetaFile {
           `but this release supports only format ${META_VERSION}`,
       );
     }
-    let meta: Meta | null = null;
-    for (const slot of slots) {
-      if (slot.kind === 'valid' && slot.meta.version > (meta?.version ?? 0)) meta = slot.meta;
-    }
-    if (meta === null) {
+    const [newest] = slots
+      .filter((slot) => slot.kind === 'valid')
+      .sort((left, right) => right.meta.version - left.meta.version);
+    if (newest === undefined) {
       throw new QuorliteError(
         'corrupt',
         `Cannot read ${path}: both metadata copies are damaged, so the Raft terms and votes are ` +
@@ -136,13 +138,13 @@ export class MetaFile {
           RESTORE_OR_REJOIN,
       );
     }
+    const { meta, blocks } = newest;
     checkIdentity(path, meta.identity, identity);
     const damaged = slots.filter((slot) => slot.kind === 'damaged').length;
     disk.syncDirectory(parentOf(path));
     const file = disk.open(path, 'existing');
     try {
-      const at = slotOffset(meta.version);
-      file.write(bytes.subarray(at, at + META_SLOT_BYTES), at);
+      writeBlocks(file, meta.version, blocks);
       file.sync();
     } catch (error) {
       file.close();
@@ -172,102 +174,112 @@ export class MetaFile {
   }
 
   #write(meta: Meta): void {
-    const { bytes, groups } = encodeSlot(meta);
-    const complete = groups === meta.groups.length;
-    this.#meta = { ...meta, groups: meta.groups.slice(0, groups), complete };
-    this.#file.write(bytes, slotOffset(meta.version));
+    // Allocate the space for any terms now, so that an election needs none on a full disk.
+    const blocks = Math.max(1, Math.ceil(meta.groups.length / BLOCK_GROUPS_MIN));
+    const size = this.#file.size();
+    const missing = 2 * blocks * META_BLOCK_BYTES - size;
+    if (missing > 0) this.#file.write(new Uint8Array(missing), size);
+    this.#meta = meta;
+    writeBlocks(this.#file, meta.version, encodeSlot(meta));
   }
 }
 
-function slotOffset(version: number): number {
-  return (version % 2) * META_SLOT_BYTES;
+/** Returns the blocks that slot 0 or 1 can use in the bytes of a meta file. */
+export function blocksOf(file: Uint8Array, slot: number): Uint8Array[] {
+  const blocks: Uint8Array[] = [];
+  for (let at = slot * META_BLOCK_BYTES; at < file.length; at += 2 * META_BLOCK_BYTES)
+    blocks.push(file.subarray(at, at + META_BLOCK_BYTES));
+  return blocks;
 }
 
-/** Encodes `meta` as a fixed-size slot of the meta file. Groups that do not fit are left out. */
-export function encodeSlot(meta: Meta): { readonly bytes: Uint8Array; readonly groups: number } {
+function writeBlocks(file: DiskFile, version: number, blocks: readonly Uint8Array[]): void {
+  for (const [at, block] of blocks.entries())
+    file.write(block, (2 * at + (version % 2)) * META_BLOCK_BYTES);
+}
+
+/**
+ * Encodes `meta` as the blocks of a slot. The checksum of each block seeds that of the next, so
+ * blocks of different writes never form a valid slot.
+ */
+export function encodeSlot(meta: Omit<Meta, 'complete'>): Uint8Array[] {
+  const { node, incarnation, cluster } = meta.identity;
+  const blocks: Uint8Array[] = [];
+  let crc = 0;
+  let next = 0;
+  do {
+    const out = new ByteWriter(META_BLOCK_BYTES);
+    out.raw(MAGIC).u32(META_VERSION).u53(meta.version).u53(meta.segment).u53(meta.durableSeq);
+    out
+      .text(node)
+      .text(incarnation)
+      .text(cluster ?? '');
+    next = writeGroups(out, meta.groups, next);
+    const block = new Uint8Array(META_BLOCK_BYTES);
+    block.set(out.view());
+    crc = checksum(block.subarray(0, CRC_AT), crc);
+    new DataView(block.buffer).setUint32(CRC_AT, crc, true);
+    blocks.push(block);
+  } while (next < meta.groups.length);
+  return blocks;
+}
+
+/** Fills a block with the groups from position `first` on. Returns the position after the last. */
+function writeGroups(out: ByteWriter, groups: readonly MetaGroup[], first: number): number {
   // To save space, each node id is stored once, in `names`. A group's vote is an index into it.
   const names: string[] = [];
-  const list = new ByteWriter(META_SLOT_BYTES);
-  const nameBytes = new ByteWriter(META_SLOT_BYTES);
-  const head = new ByteWriter(META_SLOT_BYTES);
-  head.raw(MAGIC).u32(META_VERSION).u53(meta.version).u53(meta.segment).u53(meta.durableSeq);
-  head
-    .text(meta.identity.node)
-    .text(meta.identity.incarnation)
-    .text(meta.identity.cluster ?? '');
-  // Leave room for the `complete` flag, the number of names, the number of groups and the checksum.
-  const available = CRC_AT - head.length - 17;
-  let groups = 0;
-  for (const { group, hardState } of meta.groups) {
-    const { term, vote } = hardState;
-    const mark = [list.length, nameBytes.length, names.length] as const;
-    if (vote !== null && !names.includes(vote)) {
+  const nameBytes = new ByteWriter(META_BLOCK_BYTES);
+  const list = new ByteWriter(META_BLOCK_BYTES);
+  // Leave room for the flag and the two counts.
+  const available = CRC_AT - out.length - 5;
+  let next = first;
+  for (let one = groups[next]; one !== undefined; one = groups[++next]) {
+    const { term, vote } = one.hardState;
+    const isNew = vote !== null && !names.includes(vote);
+    // A UTF-16 code unit takes at most three bytes, and the length two.
+    const needed = GROUP_BYTES_MAX + (isNew ? 2 + 3 * vote.length : 0);
+    if (next > first && list.length + nameBytes.length + needed > available) break;
+    if (isNew) {
       names.push(vote);
       nameBytes.text(vote);
     }
     list
-      .varint(group)
+      .varint(one.group)
       .varint(term)
       .varint(vote === null ? 0 : names.indexOf(vote) + 1);
-    if (list.length + nameBytes.length > available) {
-      return assemble(head, {
-        list: list.view().subarray(0, mark[0]),
-        names: names.slice(0, mark[2]),
-        groups,
-        complete: false,
-      });
-    }
-    groups++;
   }
-  return assemble(head, { list: list.view(), names, groups, complete: true });
+  out.u8(next < groups.length ? REST.nextBlock : REST.none);
+  out
+    .varint(names.length)
+    .raw(nameBytes.view())
+    .varint(next - first)
+    .raw(list.view());
+  return next;
 }
 
-function assemble(
-  head: ByteWriter,
-  parts: {
-    readonly list: Uint8Array;
-    readonly names: readonly string[];
-    readonly groups: number;
-    readonly complete: boolean;
-  },
-): { readonly bytes: Uint8Array; readonly groups: number } {
-  head.u8(parts.complete ? 1 : 0).varint(parts.names.length);
-  for (const name of parts.names) head.text(name);
-  head.varint(parts.groups).raw(parts.list);
-  const bytes = new Uint8Array(META_SLOT_BYTES);
-  bytes.set(head.view());
-  new DataView(bytes.buffer).setUint32(CRC_AT, checksum(bytes.subarray(0, CRC_AT)), true);
-  return { bytes, groups: parts.groups };
-}
-
-/** Decodes one slot of the meta file, or reports that it is empty, damaged or too new. */
-export function decodeSlot(bytes: Uint8Array): Slot {
-  if (bytes.length === META_SLOT_BYTES && bytes.every((byte) => byte === 0)) {
-    return { kind: 'empty' };
+/** Decodes the slot that begins `blocks`, or reports that it is empty, damaged or too new. */
+export function decodeSlot(blocks: readonly Uint8Array[]): Slot {
+  const groups: MetaGroup[] = [];
+  let crc = 0;
+  for (const [at, block] of blocks.entries()) {
+    if (block.length !== META_BLOCK_BYTES) break;
+    if (at === 0 && block.every((byte) => byte === 0)) return { kind: 'empty' };
+    crc = checksum(block.subarray(0, CRC_AT), crc);
+    if (crc !== new ByteReader(block, CRC_AT).u32()) break;
+    const reader = new ByteReader(block);
+    if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) break;
+    const format = reader.u32();
+    if (format !== META_VERSION) return { kind: 'newer', format };
+    const [version, segment, durableSeq] = [reader.u53(), reader.u53(), reader.u53()];
+    const [node, incarnation, cluster] = [reader.text(), reader.text(), reader.text()];
+    const rest = reader.u8();
+    groups.push(...readGroups(reader));
+    if (reader.failed) break;
+    if (rest === REST.nextBlock) continue;
+    const identity: Identity = { node, incarnation, cluster: cluster === '' ? null : cluster };
+    const meta = { version, identity, segment, durableSeq, groups, complete: rest === REST.none };
+    return { kind: 'valid', meta, blocks: blocks.slice(0, at + 1) };
   }
-  if (bytes.length !== META_SLOT_BYTES) return { kind: 'damaged' };
-  const view = new DataView(bytes.buffer, bytes.byteOffset, META_SLOT_BYTES);
-  if (checksum(bytes.subarray(0, CRC_AT)) !== view.getUint32(CRC_AT, true)) {
-    return { kind: 'damaged' };
-  }
-  const reader = new ByteReader(bytes);
-  if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) return { kind: 'damaged' };
-  const format = reader.u32();
-  if (format !== META_VERSION) return { kind: 'newer', format };
-  const version = reader.u53();
-  const segment = reader.u53();
-  const durableSeq = reader.u53();
-  const node = reader.text();
-  const incarnation = reader.text();
-  const cluster = reader.text();
-  const identity: Identity = { node, incarnation, cluster: cluster === '' ? null : cluster };
-  const complete = reader.u8() === 1;
-  const groups = readGroups(reader);
-  if (reader.failed) return { kind: 'damaged' };
-  return {
-    kind: 'valid',
-    meta: { version, identity, segment, durableSeq, groups, complete },
-  };
+  return { kind: 'damaged' };
 }
 
 function readGroups(reader: ByteReader): MetaGroup[] {

@@ -146,10 +146,7 @@ function startWriting(
   }
 }
 
-function reportOf(
-  { metaPath }: JournalOptions,
-  { files, recovered, meta }: Parts,
-): RecoveryReport {
+function reportOf({ metaPath }: JournalOptions, { files, recovered, meta }: Parts): RecoveryReport {
   const findings: Finding[] = [...recovered.findings];
   if (meta.damagedSlots > 0) {
     findings.push({
