@@ -51,6 +51,8 @@ function refusal(reason: RefusalReason): QuorliteError {
       );
     case 'ended':
       return transactionEnded('the leader has changed, so the transaction was rolled back');
+    case 'damaged':
+      return transactionEnded('the database on the leader is damaged, so it was rolled back');
     case 'busy':
       return new QuorliteError(
         'timeout',

@@ -49,6 +49,8 @@ export class Execution {
   #lastBeforeBatch = 0;
   /** The open transaction that is waiting for its client's next command, if any. */
   #open: Transaction | null = null;
+  /** The last transaction that `abort` has ended. */
+  #aborted: Transaction | null = null;
   /** The worker thread's output, kept until all its entries are in the log. */
   #finished: Appending | null = null;
   /**
@@ -110,6 +112,17 @@ export class Execution {
     this.#stop('the leader changed while the write was being executed');
   }
 
+  /**
+   * Ends an open transaction, because the database is damaged. Execution stays stopped: only
+   * another leader can repair this node.
+   */
+  abort(): void {
+    const transaction = this.#open ?? this.#long?.transaction;
+    if (transaction?.state !== 'open') return;
+    this.#aborted = transaction;
+    this.end();
+  }
+
   /** Stops executing without calling the state machine, which may have failed. */
   close(): void {
     this.#stop('the node stopped while the write was being executed');
@@ -124,7 +137,7 @@ export class Execution {
     const { transaction, done } = pending;
     if (transaction === undefined || transaction !== this.#open || this.#core.role !== 'leader') {
       this.#clock.defer(() => {
-        this.#refuse([{ done }], 'ended');
+        this.#refuseEnded(pending);
       });
       return;
     }
@@ -170,9 +183,13 @@ export class Execution {
     this.#open = null;
     this.#finished = null;
     if (long === null) return;
-    if (isKnown) this.#refuse([long], 'ended');
+    if (isKnown) this.#refuseEnded(long);
     // The outcome is unknown, because some of the command's changes may already be in the log.
     else long.done({ kind: 'unknown', reason });
+  }
+
+  #refuseEnded(pending: Pending): void {
+    this.#refuse([pending], pending.transaction === this.#aborted ? 'damaged' : 'ended');
   }
 
   #refuse(pending: readonly Pick<Pending, 'done'>[], reason: RefusalReason): void {

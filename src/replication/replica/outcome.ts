@@ -21,6 +21,8 @@ export type RefusalReason =
   | 'not-leader'
   /** The command's transaction is no longer open. */
   | 'ended'
+  /** The command's transaction was ended because the database is damaged. */
+  | 'damaged'
   | 'transferring'
   | 'overloaded'
   /** The command timed out in the queue behind another write. */

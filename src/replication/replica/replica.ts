@@ -298,6 +298,7 @@ export class Replica {
   drain(): void {
     if (this.isClosed) return;
     this.#updateFitness();
+    if (this.repair.damaged) this.#execution.abort();
     this.#execution.turn();
     if (this.isOutside) this.#reads.close('outside');
     const now = this.#options.clock.now();
