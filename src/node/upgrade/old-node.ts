@@ -72,7 +72,6 @@ export function decodeConfigEntry(bytes: Uint8Array): Config {
       clientAddress: reader.text(),
       ...PLAIN_ROLE,
     })),
-    departed: [],
   };
 }
 

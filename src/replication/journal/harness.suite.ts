@@ -17,7 +17,6 @@ export const CONFIG: Config = {
   learnersNext: [],
   autoLeave: false,
   members: [],
-  departed: [],
 };
 
 /** A clock that advances only when the test requests it. */

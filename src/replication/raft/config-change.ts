@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/pure/ids.ts';
-import type { Config, ConfigChange, ConfigStep, Member } from './config.ts';
+import type { Config, ConfigChange, ConfigStep, Departed, Member } from './config.ts';
 import { isJoint } from './quorum.ts';
 
 /** How many departed members a configuration lists. The list is part of each config entry. */
@@ -42,13 +42,12 @@ export function changeConfig(config: Config, change: ConfigChange): ChangeOutcom
 export function leaveJoint(config: Config): Config {
   const learners = [...config.learners, ...config.learnersNext];
   return {
-    voters: config.voters,
+    ...config,
     votersOutgoing: [],
     learners,
     learnersNext: [],
     autoLeave: false,
     members: config.members.filter(({ id }) => config.voters.includes(id) || learners.includes(id)),
-    departed: config.departed,
   };
 }
 
@@ -57,17 +56,17 @@ export function leaveJoint(config: Config): Config {
  * remain members until the joint configuration ends.
  */
 function joint(config: Config, draft: Draft): Config {
-  const { voters, learners, members, departed } = draft.config();
+  const next = draft.config();
+  const { learners, members } = next;
   const outgoing = new Set(config.voters);
   const leaving = config.members.filter((member) => !members.some(({ id }) => id === member.id));
   return {
-    voters,
+    ...next,
     votersOutgoing: config.voters,
     learners: learners.filter((id) => !outgoing.has(id)),
     learnersNext: learners.filter((id) => outgoing.has(id)),
     autoLeave: true,
     members: [...members, ...leaving.filter(({ id }) => outgoing.has(id))],
-    departed,
   };
 }
 
@@ -76,13 +75,13 @@ class Draft {
   readonly voters: Set<NodeId>;
   readonly #learners: Set<NodeId>;
   readonly #members: Map<NodeId, Member>;
-  #departed: Config['departed'];
+  #departed: readonly Departed[];
 
   constructor(config: Config) {
     this.voters = new Set(config.voters);
     this.#learners = new Set(config.learners);
     this.#members = new Map(config.members.map((member) => [member.id, member]));
-    this.#departed = config.departed;
+    this.#departed = config.departed ?? [];
   }
 
   config(): Config {
@@ -93,7 +92,7 @@ class Draft {
       learnersNext: [],
       autoLeave: false,
       members: [...this.#members.values()],
-      departed: this.#departed.slice(-DEPARTED_MAX),
+      ...(this.#departed.length > 0 && { departed: this.#departed.slice(-DEPARTED_MAX) }),
     };
   }
 

@@ -19,7 +19,7 @@ const config: fc.Arbitrary<Config> = fc
     learnersNext,
     autoLeave,
     members,
-    departed: learners.map((id) => ({ id, incarnation: 'cd' })),
+    ...(learners.length > 0 && { departed: learners.map((id) => ({ id, incarnation: 'cd' })) }),
   }));
 
 test('decodeConfig() reverses encodeConfig()', () => {
@@ -48,7 +48,7 @@ test('decodeConfig() skips unknown fields at the end of a member or of the confi
   const member = '0c0161013103613a3103613a32';
   assert.ok(known.endsWith(member));
   const newer = `${known.slice(0, -member.length)}0f${member.slice(2)}0000ff00ffff`;
-  assert.deepEqual(decodeConfig(fromHex(newer)), config);
+  assert.deepEqual(decodeConfig(fromHex(newer)), { ...config, departed: [] });
 });
 
 test('role and zone are encoded only if they differ from the defaults', () => {

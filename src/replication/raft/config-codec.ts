@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { MemberRole } from '../../base/pure/role.ts';
-import { type Config, type Member, PLAIN_ROLE } from './config.ts';
+import { type Config, type Departed, type Member, PLAIN_ROLE } from './config.ts';
 
 /**
  * Version of the configuration encoding. The decoder rejects other versions. A new field needs no
@@ -23,7 +23,6 @@ export const EMPTY_CONFIG: Config = {
   learnersNext: [],
   autoLeave: false,
   members: [],
-  departed: [],
 };
 
 /** Encodes a configuration for storage in the log, the journal or a snapshot (docs/formats.md). */
@@ -41,8 +40,9 @@ export function encodeConfig(config: Config): Uint8Array {
     writeRole(fields, member);
     writer.blob(fields.view());
   }
-  if (config.departed.length > 0) writer.varint(config.departed.length);
-  for (const { id, incarnation } of config.departed) writer.text(id).text(incarnation);
+  const { departed = [] } = config;
+  if (departed.length > 0) writer.varint(departed.length);
+  for (const { id, incarnation } of departed) writer.text(id).text(incarnation);
   return writer.copy();
 }
 
@@ -57,7 +57,7 @@ export function decodeConfig(bytes: Uint8Array): Config | null {
     learnersNext: readNames(reader),
     autoLeave: reader.u8() === 1,
     members: readMembers(reader),
-    departed: readDeparted(reader),
+    ...(reader.left > 0 && { departed: readDeparted(reader) }),
   };
   return reader.failed ? null : config;
 }
@@ -86,8 +86,7 @@ function readMembers(reader: ByteReader): Member[] {
   });
 }
 
-function readDeparted(reader: ByteReader): Config['departed'] {
-  if (reader.left === 0) return [];
+function readDeparted(reader: ByteReader): Departed[] {
   return readMany(reader, () => ({ id: reader.text(), incarnation: reader.text() }));
 }
 

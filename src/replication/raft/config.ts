@@ -37,9 +37,12 @@ export interface Config {
   readonly autoLeave: boolean;
   /** The addresses and other details of every voter and learner. */
   readonly members: readonly Member[];
-  /** The last members that were removed with the role `leaving`, oldest first. */
-  readonly departed: readonly Pick<Member, 'id' | 'incarnation'>[];
+  /** The last members that were removed with the role `leaving`, oldest first, if any. */
+  readonly departed?: readonly Departed[];
 }
+
+/** A former member. */
+export type Departed = Pick<Member, 'id' | 'incarnation'>;
 
 /** A requested membership change. Changing more than one voter uses a joint configuration. */
 export interface ConfigChange {

@@ -14,7 +14,6 @@ const view: AdmissionView = {
     learners: [],
     learnersNext: [],
     autoLeave: false,
-    departed: [],
     members: [
       {
         id: 'n1',

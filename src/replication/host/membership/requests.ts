@@ -129,7 +129,7 @@ export class ClusterRequests {
     }
     atLeader(replica, request, this.#ports, () => {
       // A request for a former member may be the retry of one whose response was lost.
-      const { members, departed } = membership.config;
+      const { members, departed = [] } = membership.config;
       if ([...members, ...departed].some((one) => one.id === id) || this.#port.hasSeen(id)) {
         membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
         return;

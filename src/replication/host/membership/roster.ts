@@ -63,9 +63,10 @@ export class Roster {
   note(settled: Config | null): void {
     if (settled === null) return;
     const before = this.#members;
-    for (const { incarnation } of [...before, ...settled.departed]) this.removed.add(incarnation);
+    const { departed = [] } = settled;
+    for (const { incarnation } of [...before, ...departed]) this.removed.add(incarnation);
     for (const { incarnation } of settled.members) this.removed.delete(incarnation);
-    for (const { id } of [...settled.members, ...settled.departed]) this.seen.add(id);
+    for (const { id } of [...settled.members, ...departed]) this.seen.add(id);
     const gone = before.filter(({ incarnation }) => this.removed.has(incarnation));
     this.#gone = [...this.#gone, ...gone];
     this.#members = settled.members;
