@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { MemberRole } from '../../base/pure/role.ts';
-import { type Config, type Member, PLAIN_ROLE } from './config.ts';
+import { type Config, type Departed, type Member, PLAIN_ROLE } from './config.ts';
 
 /**
  * Version of the configuration encoding. The decoder rejects other versions. A new field needs no
@@ -40,6 +40,9 @@ export function encodeConfig(config: Config): Uint8Array {
     writeRole(fields, member);
     writer.blob(fields.view());
   }
+  const { departed = [] } = config;
+  if (departed.length > 0) writer.varint(departed.length);
+  for (const { id, incarnation } of departed) writer.text(id).text(incarnation);
   return writer.copy();
 }
 
@@ -54,6 +57,7 @@ export function decodeConfig(bytes: Uint8Array): Config | null {
     learnersNext: readNames(reader),
     autoLeave: reader.u8() === 1,
     members: readMembers(reader),
+    ...(reader.left > 0 && { departed: readDeparted(reader) }),
   };
   return reader.failed ? null : config;
 }
@@ -80,6 +84,10 @@ function readMembers(reader: ByteReader): Member[] {
     if (fields.failed) reader.fail();
     return member;
   });
+}
+
+function readDeparted(reader: ByteReader): Departed[] {
+  return readMany(reader, () => ({ id: reader.text(), incarnation: reader.text() }));
 }
 
 /**

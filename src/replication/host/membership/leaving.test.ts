@@ -75,3 +75,37 @@ test('a leader that is removed transfers leadership first', () => {
   assert(leader.host.wasRemoved);
   for (const group of [CLUSTER_GROUP, SECOND]) assert.notEqual(cluster.leaderOf(group), leader);
 });
+
+/** Removes the stopped node `c`, and restarts the others. */
+function clusterWithoutC(): TestCluster {
+  const cluster = new TestCluster();
+  cluster.openSecond('a');
+  cluster.node('c').stop();
+  cluster.clock.advance(5000);
+  const outcomes = remove(cluster.node('a'), 'c');
+  cluster.until(() => outcomes.length === 1);
+  assert.deepEqual(outcomes, [null]);
+  // The next entry stores the commit index of the removal.
+  cluster.leaderOf(CLUSTER_GROUP).count(CLUSTER_GROUP, 'x');
+  cluster.clock.advance(2000);
+  for (const id of ['a', 'b']) restart(cluster, id);
+  cluster.clock.advance(5000);
+  return cluster;
+}
+
+test('a node learns of its removal although all members have restarted since', () => {
+  const cluster = clusterWithoutC();
+  const again = cluster.start('c', { join: [], bootstrapExpect: 0 }, cluster.node('c').disk);
+  cluster.until(() => again.stopped.length === 1);
+  assert.match(String(again.stopped), /was removed from the cluster/);
+});
+
+test('a repeated removal succeeds after a restart, and that of an unknown node fails', () => {
+  const cluster = clusterWithoutC();
+  for (const id of ['a', 'b']) {
+    const [repeated, unknown] = ['c', 'd'].map((one) => remove(cluster.node(id), one));
+    cluster.clock.advance(100);
+    assert.deepEqual(repeated, [null]);
+    assert.deepEqual(unknown, ['invalid-request: There is no member d; the members are a, b']);
+  }
+});

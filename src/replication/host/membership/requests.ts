@@ -6,6 +6,7 @@ import type { Member } from '../../raft/config.ts';
 import type { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
+import { addressConflict } from './admission.ts';
 import { atLeader, type LeaderRequest, requestOf } from './at-leader.ts';
 import { encodeJoinAnswer, type Fields, joiningIn, parseFields } from './join.ts';
 import type { Membership } from './membership.ts';
@@ -25,6 +26,8 @@ export interface RequestsPort {
   inside(): MemberContext | null;
   /** Returns the reason to reject a joining node, or null to accept it. */
   refusal(member: Member): string | null;
+  /** Whether this process has seen a committed configuration with the member `id`. */
+  hasSeen(id: NodeId): boolean;
   /** Checks the credentials of a join request. */
   readonly mayJoin: JoinGuard;
   schedule(): void;
@@ -58,7 +61,8 @@ export class ClusterRequests {
 
   /**
    * Removes node `id` from the cluster. The removal waits until no database depends on that node.
-   * Calls `done` with null on success, or with an error of the form `code: message`.
+   * Calls `done` with null on success, also if the node has already left. Otherwise `done` gets an
+   * error of the form `code: message`.
    */
   remove(id: NodeId, timeoutMs: number, done: (error: string | null) => void): void {
     this.#take(TOPIC.remove, { id, timeoutMs }, done);
@@ -90,8 +94,9 @@ export class ClusterRequests {
       return;
     }
     const { cluster, replica, membership } = inside;
-    const accept = (): void => {
-      answer(null, encodeJoinAnswer({ cluster, members: membership.config.members }));
+    const done = (error: string | null): void => {
+      const { members } = membership.config;
+      answer(error, error === null ? encodeJoinAnswer({ cluster, members }) : NO_BYTES);
     };
     if (membership.isMember(member)) {
       // The joining node is already a member. This typically happens while the nodes of a new
@@ -99,19 +104,18 @@ export class ClusterRequests {
       // running, so an election may now reach a majority. Start one soon.
       replica.raft.campaignSoon();
       this.#port.schedule();
-      accept();
+      done(null);
       return;
     }
     this.#port.mayJoin(joining, (objection) => {
       if (objection !== null) {
-        answer(objection, NO_BYTES);
+        done(objection);
         return;
       }
       atLeader(replica, request, this.#ports, () => {
-        membership.join(member, deadline, (outcome) => {
-          if (outcome === null) accept();
-          else answer(outcome, NO_BYTES);
-        });
+        const conflict = addressConflict(membership.config, member);
+        if (conflict === null) membership.join(member, deadline, done);
+        else done(conflict);
       });
     });
   }
@@ -124,7 +128,14 @@ export class ClusterRequests {
       return;
     }
     atLeader(replica, request, this.#ports, () => {
-      membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
+      // A request for a former member may be the retry of one whose response was lost.
+      const { members, departed = [] } = membership.config;
+      if ([...members, ...departed].some((one) => one.id === id) || this.#port.hasSeen(id)) {
+        membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
+        return;
+      }
+      const ids = members.map((member) => member.id).join(', ');
+      answer(`invalid-request: There is no member ${id}; the members are ${ids}`, NO_BYTES);
     });
   }
 }

@@ -1,4 +1,4 @@
-import type { Incarnation } from '../../../base/pure/ids.ts';
+import type { Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Config, Member } from '../../raft/config.ts';
 
 /**
@@ -9,8 +9,13 @@ export class Roster {
   readonly #self: Incarnation;
   /** The members whose removal is committed, each identified by its data directory's random id. */
   readonly removed: Set<Incarnation> = new Set();
+  /** The ids of all members seen. A leader of release 0.2 does not keep `Config.departed`. */
+  readonly seen: Set<NodeId> = new Set();
   /** Whether a peer has reported that this node was removed. */
   #isRefused = false;
+  /** Whether this node had the role `leaving` in the first configuration that it saw. */
+  #beganLeaving: boolean | null = null;
+  #sawDismissal = false;
   #members: readonly Member[] = [];
   #gone: readonly Member[] = [];
 
@@ -40,12 +45,28 @@ export class Roster {
     return this.#isRefused || this.removed.has(this.#self);
   }
 
+  /** Whether the removal of this node began while this process was in contact with the leader. */
+  get sawDismissal(): boolean {
+    return this.#sawDismissal;
+  }
+
+  /** Records this node's role in the newest configuration, which need not be committed. */
+  noteOwnRole({ members }: Config): void {
+    const isLeaving = members.some(
+      (one) => one.incarnation === this.#self && one.role === 'leaving',
+    );
+    this.#beganLeaving ??= isLeaving;
+    this.#sawDismissal ||= isLeaving && !this.#beganLeaving;
+  }
+
   /** Records the latest committed configuration; null if there is none yet. */
   note(settled: Config | null): void {
     if (settled === null) return;
     const before = this.#members;
-    for (const { incarnation } of before) this.removed.add(incarnation);
+    const { departed = [] } = settled;
+    for (const { incarnation } of [...before, ...departed]) this.removed.add(incarnation);
     for (const { incarnation } of settled.members) this.removed.delete(incarnation);
+    for (const { id } of [...settled.members, ...departed]) this.seen.add(id);
     const gone = before.filter(({ incarnation }) => this.removed.has(incarnation));
     this.#gone = [...this.#gone, ...gone];
     this.#members = settled.members;
