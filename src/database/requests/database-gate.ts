@@ -8,6 +8,7 @@ import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { ChangesRequest } from '../changes/changes.ts';
 import { type ChangesPart, gap } from '../changes/cursor.ts';
 import { moved } from '../state/moved.ts';
+import { isUnused } from '../state/piece-channel.ts';
 import type { Database } from './database.ts';
 import type { HeldDatabase } from './held-database.ts';
 import type { ReplicatedDatabase } from './replicated-database.ts';
@@ -79,8 +80,7 @@ export class DatabaseGate implements Database {
   }
 
   query(request: ReadRequest): Promise<Reply> {
-    const isStreamed = request.channel !== undefined;
-    return this.#use((database, { epoch }) => database.query(request, epoch), isStreamed);
+    return this.#use((database, { epoch }) => database.query(request, epoch), request.channel);
   }
 
   abandon(transaction: string): void {
@@ -159,7 +159,7 @@ export class DatabaseGate implements Database {
     return this.#names.target(this.#name)?.held.inside ?? null;
   }
 
-  #use<T>(run: Run<T>, isStreamed = false, deadline: number | null = null): Promise<T> {
+  #use<T>(run: Run<T>, channel?: SharedArrayBuffer, deadline: number | null = null): Promise<T> {
     const attempt = (target: Target): Promise<T> =>
       target.held
         .use((database) => run(database, target))
@@ -167,11 +167,11 @@ export class DatabaseGate implements Database {
           if (!this.#isMove(error, target)) throw error;
           const { clock } = this.#names;
           deadline ??= clock.now() + MOVE_MS;
-          // Only `moved` is sure to come before the first part of a streamed result.
-          const hasBegun = isStreamed && (error as QuorliteError).code !== 'moved';
+          // A part of a streamed result may have been sent already.
+          const hasBegun = channel !== undefined && !isUnused(channel);
           if (hasBegun || clock.now() >= deadline) throw moved();
           await sleep(clock, RETRY_MS);
-          return this.#use(run, isStreamed, deadline);
+          return this.#use(run, channel, deadline);
         });
     const known = this.#names.target(this.#name);
     return known === undefined ? this.#names.lookUp(this.#name).then(attempt) : attempt(known);

@@ -164,11 +164,10 @@ export class LongRunner {
   }
 
   /**
-   * Streams a backup of the snapshot `at`. All data goes through `channel`, so the returned array
-   * is always empty.
+   * Streams a backup of the snapshot `at`. All data goes to `send`, so the returned array is always
+   * empty.
    */
-  backup({ at, content, channel }: LongBackup): Uint8Array {
-    const send = sendTo(channel);
+  backup({ at, content, channel }: LongBackup, send: SendPiece = sendTo(channel)): Uint8Array {
     const sqlite = this.#sqlite;
     sqlite.forgetFailure();
     this.#reader.begin(at);

@@ -14,6 +14,8 @@ const STATE = 0;
 const LENGTH = 1;
 /** Index of the header field that says how many more bytes will follow for the current piece. */
 const REST = 2;
+/** Index of the header field that is 1 once a worker may send. */
+const GIVEN = 3;
 const HEAD_BYTES = 16;
 
 const EMPTY = 0;
@@ -22,6 +24,16 @@ const FULL = 1;
 /** Allocates the shared memory for streaming one result. */
 export function makeChannel(): SharedArrayBuffer {
   return new SharedArrayBuffer(HEAD_BYTES + PART_BYTES_MAX);
+}
+
+/** Records that a worker gets the channel. */
+export function giveChannel(channel: SharedArrayBuffer): void {
+  new Int32Array(channel)[GIVEN] = 1;
+}
+
+/** Whether no worker has had the channel, so that its request can begin again. */
+export function isUnused(channel: SharedArrayBuffer): boolean {
+  return new Int32Array(channel)[GIVEN] === 0;
 }
 
 /**

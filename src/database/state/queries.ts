@@ -7,6 +7,7 @@ import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { failureOf } from './failure.ts';
 import type { LocalSqlite } from './local-sqlite.ts';
 import type { LongWork } from './long-work.ts';
+import { giveChannel } from './piece-channel.ts';
 
 export type { KeptState } from '../../sqlite/pages/readers.ts';
 
@@ -64,6 +65,7 @@ export class Queries {
     }
     const limits = [timeoutMs, statementTimeoutMs, this.#limits().statementTimeoutMs];
     const statementMs = Math.min(...limits.filter((limit) => limit > 0));
+    if (channel !== null) giveChannel(channel);
     return this.#longWork.read(
       {
         kind: 'read',
