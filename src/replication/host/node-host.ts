@@ -316,6 +316,8 @@ export class NodeHost implements TransportEvents {
       const group = this.#open(CLUSTER_GROUP, machine, restored);
       this.#roster.noteOwnRole(this.config);
       this.#onMembers();
+      // The newest configuration in the log may not be known as committed yet.
+      this.#followConfig(group);
       this.#connect();
       this.#events.onEntered(group);
     });
@@ -376,14 +378,15 @@ export class NodeHost implements TransportEvents {
           this.#roster.noteOwnRole(this.config);
           for (const done of this.#unconfigured.splice(0)) done();
           this.#connect();
-          const { configIndex } = opened.replica.raft.status();
-          opened.replica.whenApplied(configIndex, () => this.#onMembers());
+          this.#followConfig(opened);
         },
         onLeadership: ({ role, leader }) => {
           if (isCluster) this.#onLeader(opened, leader);
           else if (role === 'leader') this.groups.onLeader(group);
         },
-        onRecovering: () => {
+        onRecovering: (recovering) => {
+          // A log that lost entries was behind its database, so applying them announced nothing.
+          if (isCluster && !recovering) this.#onMembers();
           this.#ports.transport.setHello(this.#hello());
         },
       },
@@ -403,6 +406,10 @@ export class NodeHost implements TransportEvents {
       membership.onHello(hello);
     this.chains.onLeader();
     if (leader !== null && this.#contacts.onLeader()) this.#connect();
+  }
+
+  #followConfig({ replica }: Group): void {
+    replica.whenApplied(replica.raft.status().configIndex, () => this.#onMembers());
   }
 
   /** Updates every group to have the same members as the cluster, minus nodes that are leaving. */

@@ -111,3 +111,9 @@ test('a leader polls only configurations that may need an automatic change', () 
     assert.equal(hasPendingChanges(configOf(voters, learners)), care, who);
   }
 });
+
+test('a standby that is not needed is not timed, and so never reported as slow', () => {
+  const isCurrent = () => assert.fail('the standby was timed');
+  const view = { isCurrent, isLost: () => false, isFree: () => false };
+  assert.deepEqual(nextSteps(configOf('abc', 's'), view), []);
+});

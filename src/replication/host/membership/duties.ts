@@ -39,6 +39,7 @@ export function nextSteps(config: Config, view: MemberView): readonly ConfigStep
   }
   const [leaving] = withRole(voters, 'leaving');
   const lost = voters.find((id) => view.isLost(id)) ?? leaving?.id ?? null;
+  if (lost === null && voters.length % 2 === 1) return [];
   const standby = replacement(config, lost, view);
   if (lost !== null && standby.length > 0) return [demote(lost), ...standby];
   return voters.length % 2 === 0 ? standby : [];
