@@ -52,6 +52,8 @@ export class Agent {
   isCurrent = false;
   /** Whether the users are loaded. Until then, requests cannot be authorized and are rejected. */
   knowsUsers = false;
+  /** The tokens of the operations for which this process is making a copy. */
+  readonly staging: Set<string> = new Set();
   readonly #parts: AgentParts;
   readonly #events: AgentEvents;
   /** Whether this node started with a usable catalog. False if it is new or lost the catalog. */
@@ -191,7 +193,7 @@ export class Agent {
     for (const record of records) {
       // An outdated catalog may list a database that was dropped, so it adds no new one.
       if (!isCurrent && !node.held.has(record.id) && !node.had(record.id)) continue;
-      const [held, isMoving] = [this.#hold(record), moving.has(record.id)];
+      const [held, isMoving] = [this.#hold(record, catalog), moving.has(record.id)];
       if (record.name !== null)
         named.set(record.name, { held, record, epoch: record.named, isMoving });
     }
@@ -203,11 +205,16 @@ export class Agent {
         node.remove(id);
   }
 
-  #hold({ id, name, founders, maker, settings }: DatabaseRecord): HeldDatabase {
+  #hold(
+    { id, name, founders, maker, settings }: DatabaseRecord,
+    { operations }: Catalog,
+  ): HeldDatabase {
     const { node } = this.#parts;
     // The limits could interrupt the check of a new database. It gets them before its name.
     const { maxBytes, statementTimeoutMs } = name === null ? DEFAULT_SETTINGS : settings;
-    const held = node.held.get(id) ?? node.add({ group: id, founders, staysAwake: name === MAIN });
+    const awaitsCopy = operations.some(({ made, token }) => made === id && this.staging.has(token));
+    const held =
+      node.held.get(id) ?? node.add({ group: id, founders, staysAwake: name === MAIN, awaitsCopy });
     node.configure(id, { ...settings, maxBytes, statementTimeoutMs });
     // The node that makes a database must write its first data before it loads the group.
     const isChain = settings.protocol === 'chain' && maker !== node.incarnation;

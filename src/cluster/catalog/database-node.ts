@@ -253,7 +253,8 @@ export class DatabaseNode {
   }
 
   /** Registers a replication group on this node. The result loads the database on demand. */
-  add({ group, staysAwake, founders }: GroupPlan): HeldDatabase {
+  add(plan: GroupPlan): HeldDatabase {
+    const { group, staysAwake } = plan;
     const { host } = this.#node;
     const held = new HeldDatabase(() => ({
       ...this.status(null),
@@ -262,9 +263,8 @@ export class DatabaseNode {
     }));
     this.#held.set(group, held);
     host.whenConfigured(() => {
-      const isFirst = group === FIRST_GROUP;
-      const plan = { group, staysAwake, founders: isFirst ? host.founders : founders };
-      const usage = host.groups.add(plan);
+      const founders = group === FIRST_GROUP ? host.founders : plan.founders;
+      const usage = host.groups.add({ ...plan, founders });
       if (!staysAwake) held.maySleep({ usage, wake: () => host.groups.wake(group) });
     });
     return held;

@@ -103,7 +103,7 @@ export class Operations {
       if (staged !== null) await table.change(abort(staged, true), STEP_MS);
       const token = hexadecimal(random, 32);
       const copy = request.copy && { ...request.copy, maker: node.incarnation };
-      this.#reconciler.staging.add(token);
+      agent.staging.add(token);
       let made: DatabaseRecord | null = null;
       try {
         const begun = table.change(begin({ ...request, token, copy }), STEP_MS);
@@ -117,7 +117,7 @@ export class Operations {
         await this.#giveUp(token, made);
         throw error;
       } finally {
-        this.#reconciler.staging.delete(token);
+        agent.staging.delete(token);
       }
       await this.#whenEnded(token);
       return made;
@@ -169,7 +169,7 @@ export class Operations {
 
   /** Aborts an operation, unless it is decided. If that fails, the reconciler tries again. */
   async #giveUp(token: string, made: DatabaseRecord | null): Promise<void> {
-    this.#reconciler.staging.delete(token);
+    this.#parts.agent.staging.delete(token);
     // This node's own catalog may lag, so do not wait for it to show the operation.
     if (made !== null)
       await this.#parts.table.change(abort(made.id, true), STEP_MS).catch(() => {});

@@ -16,8 +16,6 @@ const AGAIN_MS = 500;
  * them until the catalog no longer asks. On every node, it also aborts what that node has given up.
  */
 export class Reconciler {
-  /** The tokens of the operations for which this process is making a copy. */
-  readonly staging: Set<string> = new Set();
   readonly #parts: Parts;
   readonly #absence: Absence;
   /** The steps that are under way, as JSON. */
@@ -76,7 +74,7 @@ export class Reconciler {
   #givenUp(): Action[] {
     const { node, agent } = this.#parts;
     const { databases, operations } = agent.catalog;
-    const own = operations.filter(({ token }) => this.staging.has(token)).map(({ made }) => made);
+    const own = operations.filter(({ token }) => agent.staging.has(token)).map(({ made }) => made);
     return [...databases.values()]
       .filter(({ id, maker }) => maker === node.incarnation && !own.includes(id))
       .map(({ id }) => ({ kind: 'abort', id }));

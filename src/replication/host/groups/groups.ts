@@ -112,13 +112,14 @@ export class Groups {
 
   /** Registers a group. Returns the tracker in which callers record client activity. */
   add(plan: GroupPlan): Usage {
-    const { group } = plan;
-    const log = this.#port.restored(group);
+    const { group, awaitsCopy = false } = plan;
+    const log = awaitsCopy ? null : this.#port.restored(group);
     const hosted: HostedGroup = {
       plan,
       usage: new Usage(this.#port.clock),
       staysAwake: plan.staysAwake,
       isPinned: false,
+      awaitsCopy,
       stage: 'asleep',
       log,
       open: null,
@@ -164,6 +165,7 @@ export class Groups {
     }
     assert(hosted.stage === 'asleep' && hosted.log === null, () => `Group ${group} is in use`);
     hosted.log = log;
+    hosted.awaitsCopy = false;
   }
 
   /** Returns the last log index of a group that is not open, or 0 if this node has no log. */
@@ -259,7 +261,7 @@ export class Groups {
   }
 
   #wake(hosted: HostedGroup): void {
-    if (hosted.stage !== 'asleep' || this.#closed) return;
+    if (hosted.stage !== 'asleep' || hosted.awaitsCopy || this.#closed) return;
     const { durable, log, plan } = hosted;
     const { group } = plan;
     if (durable !== null) {

@@ -22,6 +22,8 @@ export interface GroupPlan {
   readonly founders: readonly Member[];
   /** Whether the group stays in memory when idle. */
   readonly staysAwake: boolean;
+  /** Whether this process starts the group from a copy. Nothing can wake it before that. */
+  readonly awaitsCopy?: boolean;
 }
 
 /** A replication group that is registered on this node, whether it is open or not. */
@@ -31,6 +33,8 @@ export interface HostedGroup {
   staysAwake: boolean;
   /** Whether something else chooses the group's leader, so that it must not be moved. */
   isPinned: boolean;
+  /** See `GroupPlan.awaitsCopy`. False once the copy is in place. */
+  awaitsCopy: boolean;
   stage: 'asleep' | 'waking' | 'awake' | 'leaving';
   /** The group's log, kept here while `stage` is 'asleep'. Null if this node has no log yet. */
   log: RestoredGroup | null;
