@@ -3,7 +3,13 @@ import { QuorliteError } from '../src/base/pure/errors.ts';
 import type { Settle } from '../src/base/pure/settle.ts';
 import { failureOf } from '../src/database/state/failure.ts';
 import type { LongRunner } from '../src/database/state/long-runner.ts';
-import type { LongRead, LongWork, LongWrite, Written } from '../src/database/state/long-work.ts';
+import type {
+  LongBackup,
+  LongRead,
+  LongWork,
+  LongWrite,
+  Written,
+} from '../src/database/state/long-work.ts';
 import type { PageVersions } from '../src/sqlite/pages/versions.ts';
 
 /** Runs a job after the time that it would take on a thread. */
@@ -38,8 +44,14 @@ export class SimulatedWorkers implements LongWork {
     return () => {};
   }
 
-  backup(): never {
-    throw new Error('The simulator does not support backups');
+  /** Returns the whole backup as its last piece, because this thread cannot wait for a reader. */
+  backup(job: LongBackup, settle: Settle<Uint8Array>): () => void {
+    this.#run(settle, (runner) => {
+      const pieces: Uint8Array[] = [];
+      runner.backup(job, (piece) => void pieces.push(Uint8Array.from(piece)));
+      return Buffer.concat(pieces);
+    });
+    return () => {};
   }
 
   close(): Promise<void> {

@@ -33,14 +33,20 @@ async function checkUsable(cluster: Cluster, name: string): Promise<void> {
   };
   const readsFirst = draw.percent(70);
   if (readsFirst) world.violate('available', await cluster.insist(machine, read));
-  const answer = await cluster.ask(members[0] as Machine, {
+  // A node that finds damage during the comparison has no hash until it has fetched a copy.
+  const patienceMs = members.some(({ isCorrupt }) => isCorrupt) ? REPAIR_MS : 0;
+  world.violate('equal', await world.eventually(patienceMs, () => unequal(cluster, name)));
+}
+
+async function unequal(cluster: Cluster, name: string): Promise<string | null> {
+  const answer = await cluster.ask(cluster.members[0] as Machine, {
     client: 'check',
     what: `verify ${name}`,
     run: async ({ node }) =>
       (await node.databases.find(name)).verify({ timeoutMs: 30_000, full: true }),
   });
   const hashes = answer.kind === 'done' ? answer.value.nodes.map(({ hash }) => hash) : [];
-  if (new Set(hashes).size !== 1) world.violate('equal', `${name}: ${JSON.stringify(answer)}`);
+  return new Set(hashes).size === 1 ? null : `${name}: ${JSON.stringify(answer)}`;
 }
 
 function databasesOf({ members }: Cluster): readonly DatabaseInfo[] {

@@ -45,6 +45,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'agent: keeps a removed database': [
     [AGENT, 'id <= catalog.newestId &&', 'id % 5 > 0 && id <= catalog.newestId &&'],
   ],
+  'agent: lets others wake a copy that it still writes': [[AGENT, ', awaitsCopy }', ' }']],
   'header: ignores the seal': [[MACHINE, ' && !this.isSealed;', ';']],
   'header: ignores the epoch': [[MACHINE, 'epoch === own && ', '']],
   'header: a forwarded write has no epoch': [
@@ -72,6 +73,10 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'cursor: ignores the generation': [
     [GATE, '(request.generation || generation) !== generation', 'false'],
   ],
+  'cursor: a conversion continues the old indexes': [
+    [DATABASES, '(named, INDEX_GAP)', '(named, 0)'],
+  ],
+  'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
   'cursor: skips an entry': [
     [
       'database/changes/cursor.ts',

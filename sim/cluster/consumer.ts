@@ -13,9 +13,12 @@ export class Consumer {
   readonly #cluster: Cluster;
   readonly #name: string;
   readonly #draw: Draw;
+  readonly #isPlain: boolean;
   #since = '0';
 
-  constructor(cluster: Cluster, name: string) {
+  /** With `isPlain`, it resumes at a log index instead of an id. */
+  constructor(cluster: Cluster, name: string, isPlain = false) {
+    this.#isPlain = isPlain;
     this.#cluster = cluster;
     this.#name = name;
     this.#draw = cluster.world.drawFor(`consumer ${name}`);
@@ -46,7 +49,8 @@ export class Consumer {
       });
       if (answer.kind === 'refused') this.#onRefused(answer);
       if (answer.kind !== 'done' || answer.value.done === true) return;
-      this.#since = answer.value.value.id ?? this.#since;
+      const id = answer.value.value.id ?? this.#since;
+      this.#since = this.#isPlain ? id.replace(/@.*/, '') : id;
       for (const row of rowsOf(answer.value.value)) this.#take(row);
     }
   }

@@ -1,4 +1,5 @@
 import type { Role } from '../../src/base/pure/role.ts';
+import type { Damage } from '../disk.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Fault } from './plan.ts';
@@ -6,6 +7,7 @@ import type { Fault } from './plan.ts';
 const MACHINES_MAX = 7;
 /** How often a run crashes a node in the phase that its plan aims at. */
 const AIMED_MAX = 2;
+const DAMAGES: readonly Damage[] = ['bit-flip', 'lost', 'misdirected'];
 const ADDED_ROLES: readonly Role[] = ['voter', 'voter', 'replica', 'standby'];
 
 /** Ends a fault. */
@@ -105,6 +107,10 @@ export class Faults {
           { failNext: fault.other % 2 === 0 ? 'sync' : 'write' },
           { failNext: 'none' },
         );
+      case 'bad-journal':
+      case 'bad-page':
+        this.#corrupt(fault);
+        return nothing;
       case 'clock':
         machine.clock.calendarAheadMs = (fault.other - 30) * 60_000;
         return nothing;
@@ -131,6 +137,22 @@ export class Faults {
     }
   }
 
+  /** Damages a file of the second of three voters, so that a majority keeps its data. */
+  #corrupt({ kind, other }: Fault): void {
+    const { world, machines } = this.#cluster;
+    const [, victim] = machines;
+    const voters = machines.slice(0, 3).filter((one) => one.role === 'voter' && !one.isDismissed);
+    if (victim === undefined || voters.length < 3) return;
+    const hit =
+      kind === 'bad-page'
+        ? victim.disk.damage('bit-flip', (path) => path.endsWith('/main.db'))
+        : victim.disk.damage(DAMAGES[other % 3] ?? 'lost', (path) => path.includes('/journal/'));
+    if (hit === null) return;
+    victim.isCorrupt = true;
+    world.note('fault', hit);
+    world.count(`damage ${kind}`);
+  }
+
   #cut(some: readonly Machine[], others: readonly Machine[], isBoth: boolean): Repair {
     const { network } = this.#cluster.world;
     const pairs = some.flatMap((a) => others.map((b) => [a.number, b.number] as const));
@@ -151,6 +173,7 @@ export class Faults {
     const [first = machine] = cluster.machines;
     const voters = cluster.members.filter(({ role }) => role === 'voter');
     if (machine === first || (machine.role === 'voter' && voters.length < 3)) return;
+    if (cluster.machines.some(({ isCorrupt }) => isCorrupt)) return;
     if (machine.number > cluster.world.plan.roles.length) return;
     machine.isDismissed = true;
     const what = `remove ${machine.id}`;

@@ -61,6 +61,8 @@ export class Machine {
   isDismissed = false;
   /** Whether a fault of the disk was injected. The node may then exit with a disk error. */
   hadDiskFault = false;
+  /** Whether a file was damaged. */
+  isCorrupt = false;
   running: Running | null = null;
   lifetime: Lifetime | null = null;
   readonly #world: World;

@@ -6,8 +6,8 @@
 /** A request, with what its client learnt. */
 export type Step =
   | { readonly kind: 'create' | 'drop'; readonly name: string }
-  | { readonly kind: 'write' | 'load'; readonly name: string; readonly id: number }
-  | { readonly kind: 'read'; readonly name: string; readonly ids: readonly number[] }
+  | { readonly kind: 'write'; readonly name: string; readonly id: number }
+  | { readonly kind: 'read' | 'load'; readonly name: string; readonly ids: readonly number[] }
   | { readonly kind: 'rename' | 'fork'; readonly name: string; readonly to: string }
   | { readonly kind: 'present' | 'absent'; readonly name: string };
 
@@ -66,6 +66,10 @@ export function checkNames(calls: readonly Call[]): string | null {
   return `no order explains ${JSON.stringify(step)}, ${when}; the names may be ${names}`;
 }
 
+function textOf(ids: readonly number[]): string {
+  return ids.map((id) => `${id},`).join('');
+}
+
 function byName([a]: readonly [string, string], [b]: readonly [string, string]): number {
   return a < b ? -1 : 1;
 }
@@ -83,7 +87,7 @@ function movesOf(call: Call, number: number): Move[] {
 
 function apply(step: Step, state: State): State | null {
   const { [step.name]: rows, ...others } = state;
-  if (step.kind === 'load') return { ...state, [step.name]: `${step.id},` };
+  if (step.kind === 'load') return { ...state, [step.name]: textOf(step.ids) };
   if (rows === undefined) {
     if (step.kind === 'create') return { ...state, [step.name]: '' };
     return step.kind === 'absent' ? state : null;
@@ -99,7 +103,7 @@ function apply(step: Step, state: State): State | null {
     case 'write':
       return { ...state, [step.name]: `${rows}${step.id},` };
     case 'read':
-      return step.ids.map((id) => `${id},`).join('') === rows ? state : null;
+      return textOf(step.ids) === rows ? state : null;
     case 'rename':
     case 'fork':
       if (step.to in state) return null;

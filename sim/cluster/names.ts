@@ -6,8 +6,10 @@ import type { Answer, Cluster } from './cluster.ts';
 import { Consumer } from './consumer.ts';
 import type { Machine, Running } from './machine.ts';
 import { type Call, checkNames, type Step } from './names-model.ts';
-import { append, fileWith, idsIn } from './rows.ts';
+import { append, backUp, fileWith, idsIn, type RowsFile, upload } from './rows.ts';
 import type { Workload } from './workload.ts';
+
+const READS = ['read', 'read', 'stream', 'backup'] as const;
 
 const OPERATIONS = [
   'create',
@@ -20,19 +22,36 @@ const OPERATIONS = [
   'convert',
 ] as const;
 
-/** The workload on three names, whose history must be linearizable. */
+/** The operations after which a plain log index never names an entry of another database. */
+const IN_PLACE = ['create', 'load', 'convert', 'convert'] as const;
+
+/** How long a request waits for a database that is changing, before it may fail with `moved`. */
+const MOVE_MS = 5000;
+
+/** Options of `Names`. */
+export interface NamesOptions {
+  readonly names: readonly string[];
+  /** The administrators pause this many times as long as other clients. */
+  readonly pace: number;
+  /** Whether the databases keep their names, and consumers resume at plain log indexes. */
+  readonly isInPlace?: boolean;
+}
+
+/** The workload on a few names, whose history must be linearizable. */
 export class Names implements Workload {
   readonly #cluster: Cluster;
   readonly #names: readonly string[];
   readonly #pace: number;
   readonly #calls: Call[] = [];
+  readonly #isInPlace: boolean;
   #newestId = 0;
+  #backup: RowsFile | null = null;
 
-  /** The administrators pause `pace` times as long as other clients. */
-  constructor(cluster: Cluster, prefix: string, pace: number) {
+  constructor(cluster: Cluster, { names, pace, isInPlace = false }: NamesOptions) {
+    this.#isInPlace = isInPlace;
     this.#pace = pace;
     this.#cluster = cluster;
-    this.#names = [1, 2, 3].map((number) => `${prefix}${number}`);
+    this.#names = names;
   }
 
   async run(): Promise<void> {
@@ -42,14 +61,14 @@ export class Names implements Workload {
         this.#repeat(`admin${at}`, this.#pace, this.#operate),
       ),
       ...[0, 1].map((at) => this.#repeat(`user${at}`, 0.5, this.#use)),
-      ...this.#names.map((name) => new Consumer(this.#cluster, name).run()),
+      ...this.#names.map((name) => new Consumer(this.#cluster, name, this.#isInPlace).run()),
     ]);
   }
 
   async check(): Promise<void> {
     const { world, members } = this.#cluster;
     for (const name of this.#names)
-      for (const machine of members) await this.#read('check', machine, name);
+      for (const machine of members) await this.#read('check', machine, name, 'read');
     const verdict = checkNames(this.#calls);
     if (verdict === 'undecided') world.count('histories too long to check');
     else world.violate('names', verdict);
@@ -71,7 +90,7 @@ export class Names implements Workload {
 
   readonly #use = async (client: string, draw: Draw): Promise<void> => {
     const [machine, name] = [this.#cluster.any(draw), draw.pick(this.#names)];
-    if (draw.percent(35)) return this.#read(client, machine, name);
+    if (draw.percent(35)) return this.#read(client, machine, name, draw.pick(READS));
     const [id, isInteractive] = [++this.#newestId, draw.percent(20)];
     const run = ({ db }: Running): Promise<void> => append(db.database(name), id, isInteractive);
     await this.#send(client, machine, { kind: 'write', name, id }, run);
@@ -81,7 +100,7 @@ export class Names implements Workload {
     const { world, members } = this.#cluster;
     const voters = members.filter(({ role }) => role === 'voter');
     const machine = draw.pick(world.plan.isCalm || draw.percent(70) ? voters : members);
-    const kind = draw.pick(OPERATIONS);
+    const kind = draw.pick(this.#isInPlace ? IN_PLACE : OPERATIONS);
     const [step, run] = this.#operationOf(kind, draw);
     world.onOperation();
     const answer = await this.#send(client, machine, step, ({ db }) => run(db.databases));
@@ -99,12 +118,12 @@ export class Names implements Workload {
   ): [Step, (databases: Databases) => Promise<void>] {
     const [name = '', to = ''] = draw.shuffle(this.#names);
     const protocol = this.#cluster.world.plan.hasChains && draw.percent(50) ? 'chain' : 'raft';
-    const id = -1 - draw.below(8);
+    const file = (draw.percent(30) ? this.#backup : null) ?? fileWith(-1 - draw.below(8));
     switch (kind) {
       case 'create':
         return [{ kind, name }, (all) => all.create(name, { changes: true, protocol })];
       case 'load':
-        return [{ kind, name, id }, (all) => all.load(name, fileWith(id))];
+        return [{ kind, name, ids: file.ids }, (all) => all.load(name, upload(file))];
       case 'fork':
       case 'rename':
         return [{ kind, name, to }, (all) => all[kind](name, to)];
@@ -118,11 +137,24 @@ export class Names implements Workload {
     }
   }
 
-  async #read(client: string, machine: Machine, name: string): Promise<void> {
+  async #read(
+    client: string,
+    machine: Machine,
+    name: string,
+    how: (typeof READS)[number],
+  ): Promise<void> {
     const { world } = this.#cluster;
     const beganMs = world.now;
-    const run = ({ db }: Running): Promise<number[]> => idsIn(db.database(name));
-    const answer = await this.#cluster.ask(machine, { client, what: `read ${name}`, run });
+    const run = async ({ db, node }: Running): Promise<readonly number[]> => {
+      if (how !== 'backup') return idsIn(db.database(name), how === 'stream');
+      const file = await backUp(node, name);
+      if (file.bytes.length > 0) this.#backup = file;
+      return file.ids;
+    };
+    const answer = await this.#cluster.ask(machine, { client, what: `${how} ${name}`, run });
+    world.count(`${how} ${answer.kind}`);
+    if (answer.kind === 'refused' && answer.code === 'moved' && world.now < beganMs + MOVE_MS)
+      world.violate('answers', `${how} ${name} did not wait for an operation: ${answer.message}`);
     const ids = answer.kind === 'done' ? answer.value : [];
     if (answer.kind !== 'unknown') this.#record({ kind: 'read', name, ids }, answer, beganMs);
   }

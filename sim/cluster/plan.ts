@@ -17,6 +17,8 @@ export const FAULT_KINDS = [
   'slow-disk',
   'full-disk',
   'disk-error',
+  'bad-journal',
+  'bad-page',
   'clock',
   'slow-sql',
   'deaf-catalog',

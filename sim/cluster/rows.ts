@@ -3,15 +3,19 @@
  * changes sees a gap, a repetition or another database at once.
  */
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
+import type { AssembledNode } from '../../src/node/assemble.ts';
+import { portOf } from '../../src/node/node-port.ts';
+import { backupOf } from '../../src/sdk/api/backup.ts';
 import type { TransactionChanges } from '../../src/sdk/api/changes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { StatementError } from '../../src/sdk/api/statement-error.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
 
 const CREATE = 'CREATE TABLE IF NOT EXISTS row (id, previous)';
+const SELECT = 'SELECT id FROM row';
 const INSERT = 'INSERT INTO row VALUES (?, (SELECT id FROM row ORDER BY rowid DESC LIMIT 1))';
 
 /** A row as a consumer gets it. */
@@ -31,14 +35,21 @@ export async function append(db: Quorlite, id: number, isInteractive: boolean): 
 }
 
 /** Returns the ids of all rows, in order, with a linearizable read. */
-export async function idsIn(db: Quorlite): Promise<number[]> {
+export async function idsIn(db: Quorlite, isStreamed = false): Promise<number[]> {
+  const asked = [SELECT, [], { level: 'linearizable' }] as const;
   try {
-    const rows = await db.query<Row>('SELECT id FROM row', [], { level: 'linearizable' });
+    const rows = await (isStreamed ? all(db.stream<Row>(...asked)) : db.query<Row>(...asked));
     return rows.map(({ id }) => id);
   } catch (error) {
     if (error instanceof StatementError && error.message.includes('no such table')) return [];
     throw error;
   }
+}
+
+async function all<T>(source: AsyncIterable<T>): Promise<T[]> {
+  const items: T[] = [];
+  for await (const item of source) items.push(item);
+  return items;
 }
 
 /** Returns the rows that a transaction appended. */
@@ -48,10 +59,35 @@ export function rowsOf({ changes }: Pick<TransactionChanges, 'changes'>): Row[] 
   );
 }
 
+/** A SQLite file, and the ids of its rows. */
+export interface RowsFile {
+  readonly bytes: Uint8Array;
+  readonly ids: readonly number[];
+}
+
+/** Takes a backup, and reads it with `node:sqlite`. @throws if it is not an intact database */
+export async function backUp(node: AssembledNode, name: string): Promise<RowsFile> {
+  const { pieces } = await portOf(node, true).database(name).backup(backupOf({}, 30_000));
+  const bytes = Buffer.concat(await all<Uint8Array>(pieces));
+  const path = `${temporaryDirectory()}/backup.db`;
+  writeFileSync(path, bytes);
+  using file = new DatabaseSync(path);
+  const verdict = file.prepare('PRAGMA integrity_check').get()?.['integrity_check'];
+  if (verdict !== 'ok') throw new Error(`The backup of ${name} is damaged: ${String(verdict)}`);
+  file.exec(`PRAGMA synchronous = OFF; ${CREATE}`);
+  return {
+    bytes,
+    ids: file
+      .prepare(SELECT)
+      .all()
+      .map(({ id }) => Number(id)),
+  };
+}
+
 const files = new Map<number, Uint8Array>();
 
-/** Yields a SQLite file with the one row `id`. It is large enough to be checked on a worker. */
-export async function* fileWith(id: number): AsyncGenerator<Uint8Array> {
+/** Returns a SQLite file with the one row `id`. It is large enough to be checked on a worker. */
+export function fileWith(id: number): RowsFile {
   if (!files.has(id)) {
     const path = `${temporaryDirectory()}/file${id}.db`;
     using file = new DatabaseSync(path);
@@ -60,5 +96,10 @@ export async function* fileWith(id: number): AsyncGenerator<Uint8Array> {
       WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n LIMIT 2000`);
     files.set(id, readFileSync(path));
   }
-  yield await Promise.resolve(files.get(id) as Uint8Array);
+  return { bytes: files.get(id) as Uint8Array, ids: [id] };
+}
+
+/** Yields a file as `load` takes it. */
+export async function* upload({ bytes }: RowsFile): AsyncGenerator<Uint8Array> {
+  yield await Promise.resolve(bytes);
 }

@@ -58,8 +58,9 @@ async function story(cluster: Cluster): Promise<void> {
   await setUp(cluster);
   const faults = new Faults(cluster);
   const workloads = [
-    new Names(cluster, 'a', 0.5),
-    new Names(cluster, 'b', 3),
+    new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
+    new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
+    new Names(cluster, { names: ['c1'], pace: 6, isInPlace: true }),
     ...RECORDED.map((name) => new Recorded(cluster, name)),
     new Limits(cluster),
     new UserChanges(cluster),

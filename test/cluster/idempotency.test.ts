@@ -79,6 +79,6 @@ test('a COMMIT retried with its Idempotency-Key gets the same response on any no
   await cluster.kill(leader);
   for (const at of others) {
     const { status, text } = await send(at, lost, ['COMMIT'], 'two');
-    assert.deepEqual([status, /was rolled back/.test(text)], [409, true], text);
+    assert.deepEqual([status, text.includes('TRANSACTION_ENDED')], [409, true], text);
   }
 });
