@@ -163,6 +163,8 @@ class Comparison {
         await this.#database(step.node).compact();
         return;
       case 'record':
+        // A change of settings waits for the open transaction.
+        this.#abandon();
         await this.#cluster
           .node(0)
           .databases.configure('main', { changes: step.changes }, TIMEOUT_MS);
