@@ -1,6 +1,7 @@
 /** Clients that create, load, fork, rename, convert and drop databases, while others use them. */
 
 import type { Databases } from '../../src/sdk/api/databases.ts';
+import { DEFAULTS } from '../../src/sdk/api/options.ts';
 import type { Draw } from '../random.ts';
 import type { Answer, Cluster } from './cluster.ts';
 import { Consumer } from './consumer.ts';
@@ -103,12 +104,15 @@ export class Names implements Workload {
     const kind = draw.pick(this.#isInPlace ? IN_PLACE : OPERATIONS);
     const [step, run] = this.#operationOf(kind, draw);
     world.onOperation();
+    const beganMs = world.now;
     const answer = await this.#send(client, machine, step, ({ db }) => run(db.databases));
     world.onOperation();
     world.count(`${kind} ${answer.kind}`);
     const isDecided =
       answer.kind === 'refused' && /^(name-taken|unknown-database)$/.test(answer.code);
-    if (world.plan.isCalm && answer.kind !== 'done' && !isDecided)
+    // A change of settings waits for slow transactions only until its timeout.
+    const isLate = kind === 'convert' && world.now - beganMs >= DEFAULTS.timeoutMs;
+    if (world.plan.isCalm && answer.kind !== 'done' && !isDecided && !isLate)
       world.violate('calm', `all voters are well, but ${JSON.stringify([step, answer])}`);
   };
 

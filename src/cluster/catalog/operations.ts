@@ -4,14 +4,11 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { Named } from './agent.ts';
 import { unknownDatabase } from './names.ts';
-import { type Parts, STEP_MS } from './parts.ts';
+import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
 import { olderMembers, type Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, isAligned, recordOf } from './records.ts';
 import { aborted, type Content, stage } from './staging.ts';
 import { abort, begin, type Beginning, decide, force, UPGRADE } from './transitions.ts';
-
-/** How long a request waits for a header. It includes the wait for an open transaction. */
-const HEADER_MS = 90_000;
 
 /** A request for an operation. */
 export interface Request extends Omit<Beginning, 'token' | 'copy'> {

@@ -5,7 +5,7 @@ import { ENTRY_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { type Action, isWaiting, nextActions, type Situation } from './next-actions.ts';
-import { type Parts, STEP_MS } from './parts.ts';
+import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
 import { abandon, abort, finish, noteDeparture, noteHeader, UPGRADE } from './transitions.ts';
 
 /** The pause after a failed step, and between two looks at steps that wait for a node. */
@@ -139,7 +139,7 @@ export async function align({ node, table, agent }: Parts, id: GroupId): Promise
   // take the place of the old one then.
   const least = record.name === null ? record.begins : 0;
   try {
-    const found = await held.use(({ headers }) => headers.set(record.header, STEP_MS, least));
+    const found = await held.use(({ headers }) => headers.set(record.header, HEADER_MS, least));
     await table.change(noteHeader(id, record.header.revision, found), STEP_MS);
   } catch (error) {
     if (!(error instanceof QuorliteError) || error.code !== 'not-kept') throw error;
