@@ -7,7 +7,8 @@ import type { TransactionLimits } from '../../database/requests/open-transaction
 import type { SqlPort } from '../../database/state/open.ts';
 import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
 import type { Participation } from '../../replication/host/membership/participation.ts';
-import type { OpenNodeOptions, SystemPorts } from '../../replication/host/open-node.ts';
+import type { OpenNodeOptions } from '../../replication/host/open-node.ts';
+import type { SystemPorts } from '../../replication/host/system-ports.ts';
 import type { TransportFactory, TransportName } from '../../replication/peer/transports.ts';
 import type { PersistOptions } from '../../replication/replica/compaction.ts';
 import type { OpenTarget } from '../sinks/target.ts';

@@ -30,18 +30,7 @@ import { NodeHost } from './node-host.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import { type NodeStorage, openStorage, type StorageOptions } from './open-storage.ts';
 import { SpaceWatch } from './space-watch.ts';
-
-/** Replacements for the system's clock, random numbers, file system and network. */
-export interface SystemPorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  /**
-   * A custom file system. The data directory is not locked when this is set, so the caller must
-   * ensure that only one node uses it.
-   */
-  readonly disk: Disk;
-  readonly transport: TransportFactory;
-}
+import type { SystemPorts } from './system-ports.ts';
 
 /** How long a leader that is shutting down waits for another node to take over. */
 const HAND_OVER_MS = 2000;
