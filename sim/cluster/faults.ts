@@ -33,6 +33,9 @@ export class Faults {
       const [node, other] = [draw.below(60), draw.below(60)];
       this.#schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
     };
+    world.onRuined = () => {
+      for (const machine of cluster.machines) if (machine.isCorrupt) this.#dismiss(machine);
+    };
     world.onOperation = () => {
       const fault = draw.percent(5) ? ambushes.pop() : undefined;
       if (fault !== undefined) this.#schedule(fault);
@@ -164,10 +167,7 @@ export class Faults {
     return () => links.forEach(([from, to]) => network.conditions.heal(from, to));
   }
 
-  /**
-   * Removes a node through the first one, which stays, so that some node has all history. The
-   * operator repeats the request until it succeeds, and only then switches the machine off.
-   */
+  /** Removes a node, unless the cluster needs it. */
   #remove(machine: Machine): void {
     const cluster = this.#cluster;
     const [first = machine] = cluster.machines;
@@ -175,6 +175,16 @@ export class Faults {
     if (machine === first || (machine.role === 'voter' && voters.length < 3)) return;
     if (cluster.machines.some(({ isCorrupt }) => isCorrupt)) return;
     if (machine.number > cluster.world.plan.roles.length) return;
+    this.#dismiss(machine);
+  }
+
+  /**
+   * Removes a node through the first one, which stays, so that some node has all history. The
+   * operator repeats the request until it succeeds, and only then switches the machine off.
+   */
+  #dismiss(machine: Machine): void {
+    const cluster = this.#cluster;
+    const [first = machine] = cluster.machines;
     machine.isDismissed = true;
     const what = `remove ${machine.id}`;
     const remove = async (): Promise<void> => {

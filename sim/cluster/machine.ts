@@ -173,6 +173,11 @@ export class Machine {
       this.retire();
       return;
     }
+    if (code === 'corrupt' && this.isCorrupt) {
+      this.retire();
+      world.onRuined();
+      return;
+    }
     const isDisk = code === 'disk' || code === 'disk-full';
     if (!isDisk || !this.hadDiskFault) {
       const text = error instanceof Error ? error.stack : String(error);

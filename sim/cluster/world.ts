@@ -64,6 +64,8 @@ export class World {
   onOperation: () => void = () => {};
   /** Called when an operation enters a phase. */
   onPhase: (phase: string) => void = () => {};
+  /** Called when a node with a damaged file cannot start, and asks to be removed. */
+  onRuined: () => void = () => {};
   readonly #print: ((line: string) => void) | null;
   #serial = 0;
 
