@@ -50,6 +50,7 @@ export class SharedSqlite {
   #names = 0;
   /** Owners of open connections, least recently used first. */
   readonly #owners = new Set<ConnectionOwner>();
+  #build: Omit<SqliteFacts, 'functionNames'> | null = null;
 
   constructor({ functions = null, random }: SharedSqliteOptions = {}) {
     // A user-defined function cannot be interrupted, so it could block the main thread. Replace
@@ -87,9 +88,12 @@ export class SharedSqlite {
   }
 
   get facts(): SqliteFacts {
-    return {
+    this.#build ??= {
       version: this.#ask('SELECT sqlite_version()').join(),
       compileOptions: this.#ask('PRAGMA compile_options'),
+    };
+    return {
+      ...this.#build,
       functionNames: this.functions?.declarations.map(({ name }) => name) ?? [],
     };
   }
