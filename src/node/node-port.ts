@@ -181,14 +181,14 @@ export class NodePort implements Port {
     };
   }
 
-  #answer({ body, index, transaction }: Reply, { bigints }: SqlRequest): SqlResponse {
+  #answer({ body, index, transaction, session }: Reply, { bigints }: SqlRequest): SqlResponse {
     if (index > this.index) this.index = index;
-    return { outcomes: readTyped(body, bigints), index, transaction };
+    return { outcomes: readTyped(body, bigints), index, transaction, session };
   }
 }
 
-function workOf({ statements, isAtomic }: SqlRequest): Work {
-  return { statements, transaction: isAtomic, rows: true, format: FORMAT };
+function workOf({ statements, isAtomic, session }: SqlRequest): Work {
+  return { statements, transaction: isAtomic, rows: true, format: FORMAT, session };
 }
 
 function transactionOf({ transaction, mayStayOpen }: SqlRequest): {

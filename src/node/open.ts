@@ -13,6 +13,7 @@ import type { Address } from '../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../base/pure/logger.ts';
 import type { Role } from '../base/pure/role.ts';
 import { abortable } from '../base/system/abortable.ts';
+import { storeForeignKeys } from '../cluster/catalog/ask.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
 import type { DiscoveryMode } from '../cluster/discovery/discovery.ts';
 import type { TransportFactory, TransportName } from '../replication/peer/transports.ts';
@@ -115,6 +116,11 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly autoRestore?: string;
 
   /**
+   * Stores `PRAGMA foreign_keys` in the database `main`, for all clients. By default it stays as it
+   * is, which is off in a new database.
+   */
+  readonly foreignKeys?: boolean;
+  /**
    * Whether a follower forwards requests that need the leader. If false, such requests fail on a
    * follower. Default true.
    */
@@ -182,6 +188,10 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   const { forward = true, signal = null } = options;
   try {
     await abortable(() => ready(node), signal);
+    await abortable(
+      () => storeForeignKeys(node.database, options.foreignKeys, CATCH_UP_MS),
+      signal,
+    );
   } catch (error) {
     await node.stop();
     throw error;

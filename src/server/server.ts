@@ -337,6 +337,11 @@ export class HttpServer {
 
   #start(request: IncomingMessage, response: ServerResponse): void {
     const { method = '', url = '/', headers } = request;
+    if (isWebSocket(request)) {
+      const text = `WebSocket needs Node 24.9 or newer, but this node runs on ${process.version}. Use an http:// URL`;
+      this.#answers.error(response, { status: 501, text, code: 'configuration' });
+      return;
+    }
     const key = headers['idempotency-key'];
     this.#router.handle({
       method,

@@ -101,6 +101,7 @@ export interface SetOptions extends ClusterOptions, ProtocolOptions {
   readonly optimize: number | null;
   readonly vacuum: number | null;
   readonly changes: 'on' | 'off' | null;
+  readonly foreignKeys: 'on' | 'off' | null;
   readonly changesSize: number | null;
   readonly changesAge: number | null;
 }
@@ -236,6 +237,9 @@ export const setOptions: OptionTable<SetOptions> = {
   }),
   changes: optional(oneOf(['on', 'off']), {
     about: 'record row changes, so that clients such as `quorlite tail` can read them',
+  }),
+  foreignKeys: optional(oneOf(['on', 'off']), {
+    about: 'store PRAGMA foreign_keys, for all clients that set none of their own',
   }),
   changesSize: optional(size({ min: '64KiB', max: '64TiB' }), {
     about: 'approximate size limit of the recorded changes',

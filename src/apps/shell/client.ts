@@ -1,8 +1,10 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { BEGIN, COMMIT, untilError } from '../../sdk/api/open-transaction.ts';
 import { DEFAULTS, sqlRequestOf } from '../../sdk/api/options.ts';
-import type { Outcome, Port, SqlRequest } from '../../sdk/api/port.ts';
+import type { Outcome, SqlPort, SqlRequest } from '../../sdk/api/port.ts';
+import { SessionPort } from '../../sdk/api/session-port.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
+import { SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
 import type { Connection, RunSettings, StatementOutcome } from './connection.ts';
 import { roleOf } from './plan.ts';
 
@@ -16,11 +18,13 @@ export class Client implements Connection, AsyncDisposable {
   /** The connection to the current database. */
   port: HttpPort;
   readonly #cluster: HttpPort;
+  #session: SessionPort;
 
   constructor(port: HttpPort, database: string) {
     this.database = database;
     this.port = port;
     this.#cluster = port;
+    this.#session = new SessionPort(port, SQLITE_SESSION);
   }
 
   /** Switches to another database. @throws {QuorliteError} `unknown-database` */
@@ -29,6 +33,7 @@ export class Client implements Connection, AsyncDisposable {
     await port.query(sqlRequestOf([{ sql: 'SELECT 1', positional: [], named: [] }], {}, DEFAULTS));
     this.database = database;
     this.port = port;
+    this.#session = new SessionPort(port, SQLITE_SESSION);
   }
 
   async run(
@@ -39,9 +44,10 @@ export class Client implements Connection, AsyncDisposable {
     const question = { ...sqlRequestOf(bound, settings, DEFAULTS), isAtomic, signal };
     const roles = statements.map(roleOf);
     const isWrite = roles.includes('write') && (isAtomic || !roles.includes('alone'));
-    if (stopsWrites && isWrite) return (await runCancellable(this.port, question)).map(toOutcome);
+    if (stopsWrites && isWrite)
+      return (await runCancellable(this.#session, question)).map(toOutcome);
     try {
-      return (await this.port.query(question)).outcomes.map(toOutcome);
+      return (await this.#session.query(question)).outcomes.map(toOutcome);
     } catch (cause) {
       if (signal?.aborted !== true || roles.every((role) => role === 'read')) throw cause;
       // The node may still complete the write after the client has stopped waiting.
@@ -59,7 +65,7 @@ export class Client implements Connection, AsyncDisposable {
  * commit. An ordinary write request cannot be cancelled, because the node completes it even if the
  * client disconnects.
  */
-async function runCancellable(port: Port, question: SqlRequest): Promise<readonly Outcome[]> {
+async function runCancellable(port: SqlPort, question: SqlRequest): Promise<readonly Outcome[]> {
   for (let tries = 1; ; tries++) {
     try {
       return await runOpen(port, question);
@@ -70,7 +76,7 @@ async function runCancellable(port: Port, question: SqlRequest): Promise<readonl
   }
 }
 
-async function runOpen(port: Port, question: SqlRequest): Promise<readonly Outcome[]> {
+async function runOpen(port: SqlPort, question: SqlRequest): Promise<readonly Outcome[]> {
   const { isAtomic, signal } = question;
   const steps = untilError([BEGIN, ...question.statements]);
   const open = { ...question, isAtomic: false };

@@ -34,6 +34,17 @@ export async function run(
   return result?.kind === 'error' ? result.message : null;
 }
 
+/** Stores the database's `PRAGMA foreign_keys`. Does nothing if `isOn` is undefined. */
+export async function storeForeignKeys(
+  database: Database,
+  isOn: boolean | undefined,
+  timeoutMs: number,
+): Promise<void> {
+  if (isOn === undefined) return;
+  const work = workOf([[`PRAGMA foreign_keys = ${isOn ? 'ON' : 'OFF'}`]], false);
+  await database.execute({ work, timeoutMs, forward: true });
+}
+
 /** Builds a request whose results can be parsed with `readTyped`. */
 export function workOf(statements: readonly Change[], transaction: boolean): Work {
   return {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { Caller } from '../../base/pure/caller.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { DatabaseGate, lostName, type Names } from '../../database/requests/database-gate.ts';
@@ -22,6 +22,7 @@ import {
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
+import { storeForeignKeys } from './ask.ts';
 import { checkMinimum, checkNames, viewOf } from './chains.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { checkName, MAIN } from './names.ts';
@@ -161,16 +162,37 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   async create(name: string, timeoutMs: number, given: unknown = {}): Promise<DatabaseInfo> {
-    const settings = checkSettings(given);
+    const { foreignKeys, ...settings } = checkSettings(given);
     const { members } = this.#entered.node;
     checkNames(settings.chain ?? {}, members, null);
     checkMinimum(settings.chain ?? {}, members);
     checkName(name);
-    return this.#create(name, null, settings, timeoutMs);
+    const created = await this.#create(name, null, settings, timeoutMs);
+    await this.#storeKeys(name, foreignKeys, timeoutMs);
+    return created;
   }
 
   async configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo> {
-    const { protocol, ...patch } = checkSettings(change);
+    const { foreignKeys, ...settings } = checkSettings(change);
+    const configured = await this.#configure(name, settings, timeoutMs);
+    await this.#storeKeys(name, foreignKeys, timeoutMs);
+    return configured;
+  }
+
+  async #storeKeys(name: string, isOn: boolean | undefined, timeoutMs: number): Promise<void> {
+    try {
+      await storeForeignKeys(this.#gateOf(name), isOn, timeoutMs);
+    } catch (cause) {
+      const text = `The rest of the request is done, but foreignKeys may not be set (${messageOf(cause)})`;
+      throw new QuorliteError('unknown-outcome', `${text}. Set it again`, { cause });
+    }
+  }
+
+  async #configure(
+    name: string,
+    { protocol, ...patch }: Partial<DatabaseSettings>,
+    timeoutMs: number,
+  ): Promise<DatabaseInfo> {
     const { agent, node, table, operations } = this.#entered;
     for (;;) {
       await agent.catchUp(timeoutMs);

@@ -91,6 +91,8 @@ export class Users {
     if (authorization === null || !this.isAuthenticationEnabled) return this.#anonymous;
     const known = this.#known.get(authorization);
     if (known !== undefined) return known.access;
+    // libSQL's Rust client sends this when it has no token.
+    if (/^bearer *$/i.test(authorization)) return this.#anonymous;
     const [, scheme = '', credentials = ''] = /^(\w+) +(\S+) *$/.exec(authorization) ?? [];
     switch (scheme.toLowerCase()) {
       case 'bearer':

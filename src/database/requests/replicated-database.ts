@@ -14,6 +14,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { checkBackup } from '../../sqlite/request/backup.ts';
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import { checkWork, WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
+import { takeSession } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { Changes, ChangesRequest } from '../changes/changes.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
@@ -292,7 +293,8 @@ export class ReplicatedDatabase implements Database {
       run({
         resolve: ({ body, index, servedBy, transaction }) => {
           this.#bytes -= bytes;
-          resolve({ body, index, transaction, servedBy: this.#clientAddressOf(servedBy) });
+          const reply = { body, index, transaction, servedBy: this.#clientAddressOf(servedBy) };
+          resolve(work.session === undefined ? reply : { ...reply, ...takeSession(body) });
         },
         reject: (error) => {
           this.#bytes -= bytes;

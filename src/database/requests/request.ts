@@ -6,6 +6,7 @@ import type { ReadLevel } from '../../base/pure/read-level.ts';
 import type { BackupContent } from '../../sqlite/request/backup.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { SqliteFacts } from '../state/shared-sqlite.ts';
 
 /** A request to run statements that may modify the database. */
@@ -96,6 +97,8 @@ export interface Reply {
   readonly servedBy: Address;
   /** The single-use token with which to continue the open transaction; null if none is open. */
   readonly transaction: string | null;
+  /** The new state of the request's session. Absent if it has not changed. */
+  readonly session?: SessionState;
 }
 
 /** A request for a copy of the whole database as a standalone file. */

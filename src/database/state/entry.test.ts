@@ -9,9 +9,11 @@ import {
   encodeEntry,
   type EntryHeader,
   FIRST_DIGEST,
+  NO_BODY,
   packBody,
 } from './entry.ts';
 import type { KeptReply } from './kept-replies.ts';
+import { packSettings } from './settings.ts';
 
 const HEADER: EntryHeader = {
   begins: true,
@@ -115,4 +117,11 @@ test('digestOf() depends on the previous digest', () => {
   const other = digestOf(encodeEntry(HEADER, packBody(Uint8Array.of(1))));
   assert.notDeepEqual(one, other);
   assert.match(one, /^[0-9a-f]{32}$/);
+});
+
+test('foreign keys that are stored as off come with the replacement 0, for release 0.2', () => {
+  const settings = packSettings({ foreignKeys: false, recursiveTriggers: true });
+  const entry = encodeEntry({ ...HEADER, settings }, NO_BODY);
+  assert.deepEqual([entry[0], entry[12], ...entry.subarray(29)], [2, 0x0a, 2, 0, 0]);
+  assert.equal((decodeEntry(entry) as EntryHeader).settings, settings);
 });

@@ -8,12 +8,13 @@
  *     u8     cipher                0 none; others are not defined yet
  *     u53    clock                 milliseconds since 1970 on the leader, in eight bytes
  *     u8     settings              bit mask, in effect after the entry: 1 foreign_keys,
- *                                  2 recursive_triggers, 4 the database is being replaced
+ *                                  2 recursive_triggers, 4 the database is being replaced,
+ *                                  8 foreign_keys was set to off
  *     16 B   state                 digest of the previous entry
  *     varint header bytes          total length of the optional fields, which are indented below;
  *                                  readers skip any further fields that they do not know
  *       replies                    stored replies for retries (kept-replies.ts); from format 2 on
- *       varint group               group id of the replacement database; only if `settings & 4`
+ *       varint group               group id of the replacement database; only if `settings >= 4`
  *       header                     a varint length, then the header (header.ts); format 3 only
  *       u8     compression         compression of the changed rows; absent if not recorded
  *       rows                       a varint length, then the changed rows (sqlite/rows/layout.ts)
@@ -32,7 +33,7 @@ import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { encodeHeader, type Header, readHeader } from './header.ts';
 import { type KeptReply, readReplies, writeReplies } from './kept-replies.ts';
-import { closedBy, settingsByte, withCloser } from './settings.ts';
+import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
 
 /** The newest log entry format that this version of quorlite can read and write. */
 export const ENTRY_FORMAT = 3;
@@ -137,8 +138,8 @@ export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'ne
 /** Encodes an entry. Small entries are allocated from Node's shared buffer pool. */
 export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedBody): Uint8Array {
   const { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader } = header;
-  const closer = closedBy(settings);
-  const isPlain = replies.length === 0 && closer === 0 && rows === null && newHeader === null;
+  const closer = hasCloser(settingsByte(settings)) ? closedBy(settings) : null;
+  const isPlain = replies.length === 0 && closer === null && rows === null && newHeader === null;
   const fields = isPlain ? NO_FIELDS : fieldsOf(header, closer);
   const entry = Buffer.allocUnsafe(HEADER_AT + fields.length + bytes.length);
   const format = newHeader === null ? ENTRY_FORMAT_FIELDS : ENTRY_FORMAT;
@@ -155,10 +156,10 @@ export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedB
   return entry;
 }
 
-function fieldsOf({ replies, rows, newHeader }: EntryHeader, closer: GroupId): Uint8Array {
+function fieldsOf({ replies, rows, newHeader }: EntryHeader, closer: GroupId | null): Uint8Array {
   const writer = new ByteWriter(1024);
   writeReplies(writer, replies);
-  if (closer > 0) writer.varint(closer);
+  if (closer !== null) writer.varint(closer);
   if (newHeader !== null) writer.blob(encodeHeader(newHeader));
   if (rows !== null) writer.u8(rows.compression).blob(rows.bytes);
   return new ByteWriter(writer.length + 8).blob(writer.view()).view();
@@ -180,7 +181,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   const base = Buffer.from(reader.raw(DIGEST_BYTES)).toString('hex');
   const fields = new ByteReader(reader.blob());
   const replies = format > ENTRY_FORMAT_LEAST ? readReplies(fields) : NO_REPLIES;
-  const closer = closedBy(settings) === 0 ? 0 : fields.varint();
+  const closer = hasCloser(settings) ? fields.varint() : 0;
   const stored = format > ENTRY_FORMAT_FIELDS ? new ByteReader(fields.blob()) : null;
   const newHeader = stored === null ? null : readHeader(stored);
   const rows = fields.left > 0 ? { compression: fields.u8(), bytes: fields.blob() } : null;
@@ -195,7 +196,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
     ends: (flags & FLAG.ends) !== 0,
     holds: (flags & FLAG.holds) !== 0,
     clockMs,
-    settings: withCloser(settings, closer),
+    settings: settingsFrom(settings, closer),
     base,
     replies,
     rows,

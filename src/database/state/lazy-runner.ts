@@ -34,7 +34,7 @@ export class LazyRunner {
   readonly #options: LazyRunnerOptions;
   #connection: Connection | null = null;
   #runner: Runner | null = null;
-  /** The connection's current PRAGMA values, encoded by `packSettings`; 0 on a new connection. */
+  /** The stored PRAGMA values that the runner has, encoded by `packSettings`; 0 for a new one. */
   #settings = 0;
 
   constructor(options: LazyRunnerOptions) {

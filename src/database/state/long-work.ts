@@ -3,8 +3,10 @@ import type { TransactionState } from '../../replication/replica/machine.ts';
 import type { Unfinished, ConnectionWork } from '../../sqlite/execute/work.ts';
 import type { State } from '../../sqlite/pages/readers.ts';
 import type { BackupContent } from '../../sqlite/request/backup.ts';
+import { withSession } from '../../sqlite/request/session-state.ts';
 import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
 import { formatFromNumber } from '../../sqlite/result/format.ts';
+import { controlsIn, mayEnd } from '../../sqlite/text/control.ts';
 import type { PackedBody } from './entry.ts';
 
 /** A read that runs on a worker thread because it is too slow or unsuitable for the main thread. */
@@ -91,22 +93,22 @@ export function failedWrite(job: LongWrite, { message }: Error): Written {
   if (from !== null) writer.resume(from.results);
   const count = work.transaction ? 1 : work.statements.length - (from?.place.text ?? 0);
   for (let at = 0; at < count; at++) writer.error({ message, code: null }, false);
-  const results = writer.finish();
+  const [before, after] = [work.session, from?.session ?? null];
+  const plain = writer.finish();
+  const results =
+    before === undefined || after === null ? plain : withSession(plain, { before, after });
   const transaction = continues || leavesOpen(job) ? 'lost' : 'none';
   return { results, settings: null, bodies: [], rows: null, rest: null, transaction };
 }
 
-const BEGINS = /^\s*BEGIN\b/i;
-const ENDS = /\b(?:COMMIT|END|ROLLBACK)\b/i;
-
 /**
  * Returns true if the whole request runs inside one transaction and leaves that transaction open.
- * Only keywords in the SQL text are checked, so false negatives are possible.
+ * Returns false if a statement may end it.
  */
 export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'continues'>): boolean {
   const { statements } = work;
-  const isInside = continues || BEGINS.test(statements[0]?.sql ?? '');
-  return isInside && !statements.some(({ sql }) => ENDS.test(sql));
+  const isInside = continues || controlsIn(statements[0]?.sql ?? '')[0] === 'begin';
+  return isInside && !statements.some(mayEnd);
 }
 
 /** Whether the request may consist of several statements that commit separately. */

@@ -201,7 +201,7 @@ export class DatabaseMachine implements Machine {
     // statements could commit separately, run it on a worker thread, which commits them together.
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
-    if (continues || isWhole || leavesOpen({ work: request, continues })) {
+    if (continues || isWhole || (mayStayOpen && leavesOpen({ work: request, continues }))) {
       this.#long.give({ work: request, from: null, deadline, key, caller });
       return null;
     }

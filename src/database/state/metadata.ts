@@ -3,14 +3,14 @@ import type { CheckpointInfo, StateMark } from '../../sqlite/pages/state-record.
 import { encodeHeader, readHeader } from './header.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { FIRST_STATE, type State } from './sequence.ts';
-import { closedBy, settingsByte, withCloser } from './settings.ts';
+import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
 
 /*
  * The metadata of a checkpoint consists of these fields, in order:
  *
  * - The database's clock, in milliseconds (53-bit integer).
- * - One byte of settings flags. The flag with value 4 means that the database is being replaced.
- * - Only if that flag is set: the replication group id of the new database (53-bit integer).
+ * - One byte of settings flags, as in a log entry (entry.ts).
+ * - Only if that byte is 4 or more: the replication group id of the new database (53-bit integer).
  * - The stored replies, which are used to answer retried requests (see kept-replies.ts).
  * - Only if the database has a header: a varint length, then the header (see header.ts).
  */
@@ -22,7 +22,7 @@ export function factsOf(
 ): CheckpointInfo {
   const kept = replies.encode();
   const writer = new ByteWriter(kept.length + 24).u53(clockMs).u8(settingsByte(settings));
-  if (closedBy(settings) > 0) writer.u53(closedBy(settings));
+  if (hasCloser(settingsByte(settings))) writer.u53(closedBy(settings));
   writer.raw(kept);
   if (header !== null) writer.blob(encodeHeader(header));
   return { digest: Buffer.from(digest, 'hex'), metadata: writer.view() };
@@ -38,7 +38,7 @@ export function stateOf(mark: StateMark | null): {
   const clockMs = reader.u53();
   const digest = Buffer.from(mark.digest).toString('hex');
   const byte = reader.u8();
-  const settings = withCloser(byte, closedBy(byte) === 0 ? 0 : reader.u53());
+  const settings = settingsFrom(byte, hasCloser(byte) ? reader.u53() : 0);
   const replies = KeptReplies.decode(reader);
   const header = reader.left > 0 ? readHeader(new ByteReader(reader.blob())) : null;
   return { start: { index: mark.index, digest, clockMs, settings, header, ends: true }, replies };

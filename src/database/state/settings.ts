@@ -11,15 +11,22 @@ const RECURSIVE_TRIGGERS = 2;
  */
 const CLOSED_BY = 4;
 
-/** Encodes the PRAGMA values as the lowest bits of a number. All other bits are zero. */
+/** Added to the number if foreign keys are stored as off, and not merely off by default. */
+const KEYS_OFF = 2 ** 40;
+
+/** The flags of `settingsByte` beside the PRAGMA flags. */
+const BYTE = { closed: 4, keysOff: 8 } as const;
+
+/** Encodes the PRAGMA values as a number. */
 export function packSettings({ foreignKeys, recursiveTriggers }: Settings): number {
-  return (foreignKeys ? FOREIGN_KEYS : 0) | (recursiveTriggers ? RECURSIVE_TRIGGERS : 0);
+  const keys = foreignKeys === null ? 0 : foreignKeys ? FOREIGN_KEYS : KEYS_OFF;
+  return keys + (recursiveTriggers ? RECURSIVE_TRIGGERS : 0);
 }
 
 /** Unpacks a number created by `packSettings`. */
 export function unpackSettings(packed: number): Settings {
   return {
-    foreignKeys: (packed & FOREIGN_KEYS) !== 0,
+    foreignKeys: packed >= KEYS_OFF ? false : (packed & FOREIGN_KEYS) !== 0 || null,
     recursiveTriggers: (packed & RECURSIVE_TRIGGERS) !== 0,
   };
 }
@@ -29,7 +36,7 @@ export function unpackSettings(packed: number): Settings {
  * database is not being replaced. `packed` is the database's settings, encoded as one number.
  */
 export function closedBy(packed: number): GroupId {
-  return Math.floor(packed / CLOSED_BY);
+  return Math.floor((packed % KEYS_OFF) / CLOSED_BY);
 }
 
 /**
@@ -38,7 +45,7 @@ export function closedBy(packed: number): GroupId {
  * database is not being replaced.
  */
 export function withCloser(packed: number, group: GroupId): number {
-  return (packed % CLOSED_BY) + CLOSED_BY * group;
+  return packed + CLOSED_BY * (group - closedBy(packed));
 }
 
 /**
@@ -47,5 +54,19 @@ export function withCloser(packed: number, group: GroupId): number {
  * not fit in a byte, so it is stored separately. The byte records only whether there is such an id.
  */
 export function settingsByte(packed: number): number {
-  return withCloser(packed, closedBy(packed) === 0 ? 0 : 1);
+  const closed = closedBy(packed) === 0 ? 0 : BYTE.closed;
+  return (packed % CLOSED_BY) | closed | (packed >= KEYS_OFF ? BYTE.keysOff : 0);
+}
+
+/**
+ * Whether the id of a replacement is stored with this byte. Release 0.2 expects one with any flag
+ * above the PRAGMA flags, so the id 0 accompanies a flag that it does not know.
+ */
+export function hasCloser(byte: number): boolean {
+  return byte >= BYTE.closed;
+}
+
+/** Reverses `settingsByte`. `closer` is the id that is stored with the byte, or 0. */
+export function settingsFrom(byte: number, closer: GroupId): number {
+  return withCloser(byte % CLOSED_BY, closer) + (byte & BYTE.keysOff ? KEYS_OFF : 0);
 }

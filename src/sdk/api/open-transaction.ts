@@ -1,8 +1,8 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
-import { splitScript } from '../../sqlite/text/splitter.ts';
+import { controlsIn } from '../../sqlite/text/control.ts';
 import { type Defaults, sqlRequestOf, type QueryOptions } from './options.ts';
-import type { SqlResponse, Port, SqlRequest } from './port.ts';
+import type { SqlPort, SqlRequest, SqlResponse } from './port.ts';
 import { doneOf } from './result.ts';
 import { Sql } from './sql.ts';
 
@@ -26,7 +26,7 @@ export class OpenTransaction {
   /** The error that aborted the transaction, or null. An aborted transaction is safe to retry. */
   lost: QuorliteError | null = null;
   readonly isReadOnly: boolean;
-  readonly #port: Port;
+  readonly #port: SqlPort;
   readonly #defaults: Defaults;
   #state: 'new' | 'open' | 'ended' = 'new';
   #token: string | null = null;
@@ -35,7 +35,7 @@ export class OpenTransaction {
   /** Resolves when the latest request has settled. Never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(port: Port, defaults: Defaults, isReadOnly: boolean) {
+  constructor(port: SqlPort, defaults: Defaults, isReadOnly: boolean) {
     this.#port = port;
     this.#defaults = defaults;
     this.isReadOnly = isReadOnly;
@@ -138,7 +138,7 @@ export function untilError(statements: readonly Statement[]): readonly Statement
 }
 
 function hasCommit({ sql }: Statement): boolean {
-  return splitScript(sql).some(({ text }) => /^(?:commit|end)\b/i.test(text));
+  return controlsIn(sql).includes('commit');
 }
 
 function ended(why: string, cause: QuorliteError): QuorliteError {

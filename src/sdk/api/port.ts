@@ -3,6 +3,7 @@ import type { ReadLevel } from '../../base/pure/read-level.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { ChangesPart, CursorRequest } from '../../database/changes/cursor.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
 import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
@@ -30,6 +31,8 @@ export interface SqlRequest {
   readonly transaction: string | null;
   /** Whether a transaction may remain open after this request. */
   readonly mayStayOpen: boolean;
+  /** The state of the caller's session. Absent if the request belongs to none. */
+  readonly session?: SessionState | undefined;
 }
 
 /** The result of one statement. */
@@ -68,6 +71,8 @@ export interface SqlResponse {
   readonly index: number;
   /** The token with which the next request continues the transaction. Null if none is open. */
   readonly transaction: string | null;
+  /** The new state of the request's session. It may be absent if it has not changed. */
+  readonly session?: SessionState | undefined;
 }
 
 /**
@@ -109,6 +114,9 @@ export interface Port {
 
   close(): Promise<void>;
 }
+
+/** The part of a `Port` that runs statements. */
+export type SqlPort = Pick<Port, 'execute' | 'query' | 'abandon'>;
 
 /** A request for the next changes. */
 export interface ChangesQuestion extends CursorRequest {

@@ -1,7 +1,9 @@
+import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
 import { BEGIN, COMMIT, OpenTransaction, untilError } from '../api/open-transaction.ts';
 import { sqlRequestOf } from '../api/options.ts';
 import { type Parts, partsOf, type Quorlite } from '../api/quorlite.ts';
 import { doneOf } from '../api/result.ts';
+import { SessionPort } from '../api/session-port.ts';
 import { withLibsqlErrors } from './error.ts';
 import { LibsqlQueries } from './queries.ts';
 import { ResultSet } from './result-set.ts';
@@ -38,15 +40,18 @@ export class LibsqlClient extends LibsqlQueries {
   readonly protocol = 'file';
   closed = false;
   readonly #parts: Parts;
+  readonly #session: SessionPort;
   readonly #intMode: IntMode;
 
   /** For internal use. Applications create a client with `toLibsql`. */
   constructor(parts: Parts, intMode: IntMode) {
+    const session = new SessionPort(parts.port, LIBSQL_SESSION);
     super(async (statements, isAtomic) => {
       const question = sqlRequestOf(statements, {}, parts.defaults);
-      return doneOf((await parts.port.query({ ...question, isAtomic })).outcomes);
+      return doneOf((await session.query({ ...question, isAtomic })).outcomes);
     }, intMode);
     this.#parts = parts;
+    this.#session = session;
     this.#intMode = intMode;
   }
 
@@ -70,22 +75,21 @@ export class LibsqlClient extends LibsqlQueries {
    * @throws {LibsqlError} for the first failed statement; the whole batch is rolled back
    */
   migrate(statements: InStatement[]): Promise<ResultSet[]> {
-    const { port, defaults } = this.#parts;
+    const { defaults } = this.#parts;
     return withLibsqlErrors(async () => {
       const given = statements.map(toStatement);
       const steps = untilError([FOREIGN_KEYS_OFF, BEGIN, ...given, COMMIT]);
       const question = sqlRequestOf([...steps, ROLLBACK, FOREIGN_KEYS_ON], {}, defaults);
-      const { outcomes } = await port.execute(question);
+      const { outcomes } = await this.#session.execute(question);
       // Ignore the final ROLLBACK and PRAGMA. They always run, and ROLLBACK fails after a COMMIT.
       const done = doneOf(outcomes.slice(0, -2), 2);
       return done.slice(0, given.length).map((one) => new ResultSet(one, this.#intMode));
-    });
+    }, true);
   }
 
   /** Creates a transaction. Unless its mode is `read`, it blocks other writers until it ends. */
   transaction(mode: TransactionMode = 'write'): Promise<LibsqlTransaction> {
-    const { port, defaults } = this.#parts;
-    const open = new OpenTransaction(port, defaults, mode === 'read');
+    const open = new OpenTransaction(this.#session, this.#parts.defaults, mode === 'read');
     return Promise.resolve(new LibsqlTransaction(open, this.#intMode));
   }
 

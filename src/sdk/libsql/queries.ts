@@ -44,6 +44,6 @@ export class LibsqlQueries {
     return withLibsqlErrors(async () => {
       const done = await this.#ask(statements.map(toStatement), isAtomic);
       return done.map((one) => new ResultSet(one, this.#intMode));
-    });
+    }, isAtomic);
   }
 }

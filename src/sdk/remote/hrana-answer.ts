@@ -2,6 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { parseSession, type SessionState } from '../../sqlite/request/session-state.ts';
 import { type Outcome, SKIPPED } from '../api/port.ts';
 
 /** The parsed response of `/v3/pipeline`. */
@@ -9,6 +10,7 @@ export interface PipelineAnswer {
   readonly outcomes: readonly Outcome[];
   /** Identifies the transaction that remains open, or null if there is none. */
   readonly baton: string | null;
+  readonly session: SessionState | undefined;
 }
 
 type HranaValue =
@@ -64,7 +66,12 @@ const NO_CHANGES: Changes = { affected_row_count: 0, last_insert_rowid: null };
  *   the response is not JSON
  */
 export function readPipeline(text: string, bigints: boolean): PipelineAnswer {
-  const { baton, results } = parse(text) as {
+  const {
+    baton,
+    results,
+    session = '',
+  } = parse(text) as {
+    readonly session?: string;
     readonly baton: string | null;
     readonly results: readonly PipelineResult[];
   };
@@ -77,7 +84,7 @@ export function readPipeline(text: string, bigints: boolean): PipelineAnswer {
     const error = errors[at] ?? null;
     return error === null ? SKIPPED : errorOf(error);
   });
-  return { outcomes, baton };
+  return { outcomes, baton, session: (session && parseSession(session)) || undefined };
 }
 
 /** Extracts the rows of a query from a streamed `/v3/cursor` response, one JSON line at a time. */

@@ -2,6 +2,7 @@
 
 import type { Value } from '../../base/pure/value.ts';
 import type { Condition, Statement } from '../../sqlite/request/command.ts';
+import { sessionText } from '../../sqlite/request/session-state.ts';
 import type { SqlRequest } from '../api/port.ts';
 
 /** Begins a read-only transaction. */
@@ -13,18 +14,19 @@ const END_READ = '{"stmt":{"sql":"COMMIT","want_rows":false}}';
  * extra statement that begins a read-only transaction.
  */
 export function pipelineOf(question: SqlRequest, beginsRead: boolean): string {
-  const { statements, isAtomic, transaction, mayStayOpen } = question;
+  const { statements, isAtomic, transaction, mayStayOpen, session } = question;
   const first = beginsRead ? [BEGIN_READ] : [];
   const steps = [...first, ...statements.map((statement) => stepOf(statement, first.length))];
   const batch = `{"type":"batch","batch":{"steps":[${steps.join(',')}],"atomic":${isAtomic}}}`;
   const requests = mayStayOpen ? batch : `${batch},{"type":"close"}`;
-  return `{"baton":${JSON.stringify(transaction)},"requests":[${requests}]}`;
+  const state = session === undefined ? '' : `,"session":"${sessionText(session)}"`;
+  return `{"baton":${JSON.stringify(transaction)}${state},"requests":[${requests}]}`;
 }
 
 /** Builds a `/v3/cursor` body that runs a query inside a read-only transaction. */
 export function cursorOf({ statements }: SqlRequest): string {
   const steps = [BEGIN_READ, ...statements.map((statement) => stepOf(statement, 1)), END_READ];
-  return `{"batch":{"steps":[${steps.join(',')}]}}`;
+  return `{"batch":{"steps":[${steps.join(',')}],"atomic":false}}`;
 }
 
 /** Builds the `/v3/pipeline` request body that rolls back an open transaction. */

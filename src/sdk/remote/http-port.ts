@@ -203,8 +203,13 @@ export class HttpPort implements Port, AsyncDisposable {
     // node. An open transaction exists on only one node.
     const { text, index } = await this.#send({ ...task, ...more, usesFullTimeout: mayStayOpen });
     if (index > this.index) this.index = index;
-    const { outcomes, baton } = readPipeline(text, bigints);
-    return { outcomes: beginsRead ? outcomes.slice(1) : outcomes, index, transaction: baton };
+    const { outcomes, baton, session } = readPipeline(text, bigints);
+    return {
+      outcomes: beginsRead ? outcomes.slice(1) : outcomes,
+      index,
+      transaction: baton,
+      session,
+    };
   }
 
   /** Returns the index of a recently committed log entry, using a linearizable read. */

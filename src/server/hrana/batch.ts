@@ -29,6 +29,8 @@ export interface Batch {
   readonly statements: readonly Statement[];
   /** Whether at least one statement must return its rows. */
   readonly wantsRows: boolean;
+  /** The positions of the statements whose rows the client does not want. */
+  readonly rowless?: readonly number[];
   /** If true, the first error rolls back all statements. By default they are independent. */
   readonly isAtomic?: boolean;
 }
@@ -37,8 +39,9 @@ export interface Batch {
 export function readBatch(given: unknown, texts: StoredTexts): Batch {
   let wantsRows = false;
   let storedLength = 0;
+  const rowless: number[] = [];
   const { steps, atomic } = objectOf(given, 'batch');
-  const statements = arrayOf(steps, 'steps').map((element) => {
+  const statements = arrayOf(steps, 'steps').map((element, at) => {
     const { stmt, condition } = objectOf(element, 'a step');
     // A client can store SQL on the server and refer to it by id. Check the total size before
     // parsing, because a small request that repeats one id could expand to gigabytes of SQL.
@@ -50,12 +53,13 @@ export function readBatch(given: unknown, texts: StoredTexts): Batch {
     }
     const read = readStatement(stmt, texts);
     wantsRows ||= read.wantsRows;
+    if (!read.wantsRows) rowless.push(at);
     const [statement] = read.statements;
     return condition === undefined || condition === null
       ? statement
       : { ...statement, condition: readCondition(condition, 1) };
   });
-  return { statements, wantsRows, isAtomic: atomic === true };
+  return { statements, wantsRows, rowless, isAtomic: atomic === true };
 }
 
 /**
@@ -76,7 +80,12 @@ export function readStatement(
   });
   const text = texts.of(stmt);
   const sql = stmt['script'] === true ? text : oneStatement(text);
-  return { statements: [{ sql, positional, named }], wantsRows: stmt['want_rows'] !== false };
+  const wantsRows = stmt['want_rows'] !== false;
+  return {
+    statements: [{ sql, positional, named }],
+    wantsRows,
+    rowless: wantsRows ? NO_VALUES : [0],
+  };
 }
 
 /** Returns the single statement in `sql`. @throws {HranaError} unless there is exactly one */

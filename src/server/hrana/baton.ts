@@ -6,39 +6,74 @@
  * guess that name, so they cannot forge a baton for the transaction.
  */
 
+import {
+  LIBSQL_SESSION,
+  parseSession,
+  type SessionState,
+  sessionText,
+} from '../../sqlite/request/session-state.ts';
 import type { Context } from './answer.ts';
 import { malformed } from './error.ts';
-import { arrayOf, type JsonObject, numberOf, objectOf, textOf } from './json.ts';
+import { arrayOf, idOf, type JsonObject, objectOf, textOf } from './json.ts';
 import { StoredTexts } from './stored-texts.ts';
 import type { OpenTransaction } from './stream.ts';
 
-/** Encodes the stream's state. Returns null if the stream is closed or has no state. */
-export function batonOf({ stream, texts }: Context): string | null {
+/** What a stream begins with. */
+export interface Carried {
+  readonly transaction: OpenTransaction | null;
+  readonly texts: StoredTexts;
+  readonly session: SessionState | undefined;
+  /**
+   * Whether the client is quorlite's own. It takes a baton for an open transaction, and sends the
+   * state of its session in a field, or has none.
+   */
+  readonly isOwn: boolean;
+}
+
+/** Encodes the JSON fields with which a client continues its stream. */
+export function headOf({ stream, texts }: Context, isOwn: boolean): string {
   const { isClosed, transaction } = stream;
-  const { entries } = texts;
-  if (isClosed || (transaction === null && entries.length === 0)) return null;
-  return Buffer.from(JSON.stringify({ transaction, entries })).toString('base64url');
+  const isOver = isClosed || (isOwn && transaction === null);
+  const session =
+    stream.session === undefined || (isOver && !isOwn) ? undefined : sessionText(stream.session);
+  const state = { transaction, entries: texts.entries, session: isOwn ? undefined : session };
+  const baton = isOver ? 'null' : `"${Buffer.from(JSON.stringify(state)).toString('base64url')}"`;
+  // `base_url` could direct the client to a node. It is null because any node continues a stream.
+  const head = `"baton":${baton},"base_url":null`;
+  return isOwn && session !== undefined ? `${head},"session":"${session}"` : head;
 }
 
 /**
- * Decodes a baton, the token that a client sends to continue its stream.
+ * Reads the state of a stream from the body of a request.
  *
- * @throws {HranaError} if the baton is malformed
+ * @throws {HranaError} if the baton or the session is malformed
  */
-export function readBaton(baton: unknown): {
-  readonly transaction: OpenTransaction | null;
-  readonly texts: StoredTexts;
-} {
-  if (baton === undefined || baton === null) return { transaction: null, texts: new StoredTexts() };
-  const { transaction, entries } = parse(textOf(baton, 'baton'));
+export function carriedBy(body: JsonObject): Carried {
+  const { baton = null } = body;
+  const fields = baton === null ? {} : parse(textOf(baton, 'baton'));
   const texts = new StoredTexts();
-  for (const entry of arrayOf(entries, 'baton')) {
+  for (const entry of arrayOf(fields['entries'], 'baton')) {
     const [id, sql] = arrayOf(entry, 'baton');
-    texts.store(numberOf(id, 'baton'), textOf(sql, 'baton'));
+    texts.store(idOf(id, 'baton'), textOf(sql, 'baton'));
   }
-  if (transaction === null) return { transaction, texts };
-  const { name, isReadOnly } = objectOf(transaction, 'baton');
-  return { transaction: { name: textOf(name, 'baton'), isReadOnly: isReadOnly === true }, texts };
+  const isOwn = isOwnClient(body);
+  const text = (isOwn ? body : fields)['session'];
+  const fresh = isOwn ? undefined : LIBSQL_SESSION;
+  const session = text === undefined ? fresh : parseSession(textOf(text, 'session'));
+  if (session === null) throw malformed('the state of the session is invalid');
+  if (baton === null || fields['transaction'] === null)
+    return { transaction: null, texts, session, isOwn };
+  const { name, isReadOnly } = objectOf(fields['transaction'], 'baton');
+  const transaction = { name: textOf(name, 'baton'), isReadOnly: isReadOnly === true };
+  return { transaction, texts, session, isOwn };
+}
+
+/** The client of every release sends one batch with the extension `atomic`. */
+function isOwnClient(body: JsonObject): boolean {
+  const first: unknown = Array.isArray(body['requests']) ? body['requests'][0] : body;
+  return (
+    (first as { batch?: { atomic?: unknown } } | null | undefined)?.batch?.atomic !== undefined
+  );
 }
 
 function parse(baton: string): JsonObject {

@@ -46,3 +46,9 @@ export function numberOf(value: unknown, what: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw malformed(`${what} must be a non-negative integer`);
 }
+
+/** Returns `value` if it is an integer. The ids that clients choose may be negative. */
+export function idOf(value: unknown, what: string): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value)) return value;
+  throw malformed(`${what} must be an integer`);
+}

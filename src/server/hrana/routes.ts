@@ -1,5 +1,5 @@
 /**
- * Implements Hrana, the client protocol of libSQL. Versions 2 and 3 are supported, as JSON over
+ * Implements Hrana, the client protocol of libSQL. Versions 1 to 3 are supported, as JSON over
  * HTTP. See https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
 
@@ -21,7 +21,7 @@ import {
   type Json,
 } from './answer.ts';
 import { readBatch } from './batch.ts';
-import { batonOf, readBaton } from './baton.ts';
+import { carriedBy, headOf } from './baton.ts';
 import { HranaError } from './error.ts';
 import { arrayOf, type JsonObject, objectOf, parseObject } from './json.ts';
 import { readsOf, Stream } from './stream.ts';
@@ -58,7 +58,7 @@ const RESULTS_TOO_LARGE = failed(
 );
 
 /** Handles one HTTP request on a stream and returns the response body. */
-type Respond = (context: Context, body: JsonObject) => Promise<Json>;
+type Respond = (context: Context, body: JsonObject, isOwn: boolean) => Promise<Json>;
 
 /** The Hrana routes. Clients use `GET /v2` and `GET /v3` to detect supported versions. */
 export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string, Route>> {
@@ -75,6 +75,9 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
     usesFastPath: true,
   });
   return {
+    '/v1': { permissions: [], methods: { GET: text('Hrana 1') } },
+    '/v1/execute': ofStream(runAlone('execute')),
+    '/v1/batch': ofStream(runAlone('batch')),
     '/v2': { permissions: [], methods: { GET: text('Hrana 2') } },
     '/v3': { permissions: [], methods: { GET: text('Hrana 3') } },
     '/v2/pipeline': ofStream(runPipeline),
@@ -94,7 +97,7 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
     const { parameters, response, database } = exchange;
     try {
       const body = parseObject(await bodyOf(exchange), 'the body');
-      const { transaction, texts } = readBaton(body['baton']);
+      const { transaction, texts, session, isOwn } = carriedBy(body);
       const caller = new WaitingCaller();
       response.onDisconnect(() => {
         caller.leave();
@@ -108,10 +111,11 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
         access: () => access,
         inFlight,
         transaction,
+        session,
         read,
         key,
       });
-      const json = await run({ stream, texts }, body);
+      const json = await run({ stream, texts }, body, isOwn);
       // A client that has disconnected cannot continue its transaction, so roll it back.
       if (caller.isGone) stream.close();
       answers.pieces(response, 200, { contentType, ...stream.seen }, json);
@@ -137,7 +141,11 @@ function refusalOf(cause: unknown): {
 /**
  * Handles `POST /v2/pipeline` and `/v3/pipeline`: runs requests in order, with a result for each.
  */
-export async function runPipeline(context: Context, body: JsonObject): Promise<Json> {
+export async function runPipeline(
+  context: Context,
+  body: JsonObject,
+  isOwn = false,
+): Promise<Json> {
   const requests = arrayOf(body['requests'], 'requests').map((each) => objectOf(each, 'a request'));
   const results: Json[] = [];
   let bytes = 0;
@@ -161,7 +169,7 @@ export async function runPipeline(context: Context, body: JsonObject): Promise<J
     const head = isError ? '{"type":"error","error":' : '{"type":"ok","response":';
     results.push([at === 0 ? head : `,${head}`, ...json, '}']);
   }
-  return [`{${headOf(context)},"results":[`, ...results.flat(), ']}'];
+  return [`{${headOf(context, isOwn)},"results":[`, ...results.flat(), ']}'];
 }
 
 /**
@@ -177,17 +185,20 @@ function failRequest(stream: Stream, cause: unknown): Answer {
   return failed(libsqlCodeOf(cause), cause);
 }
 
-/** `POST /v3/cursor`: runs a batch and returns its results as one JSON entry per line. */
-async function runCursor(context: Context, body: JsonObject): Promise<Json> {
-  const batch = readBatch(body['batch'], context.texts);
-  const results = await context.stream.run(batch, { mayStayOpen: true, kind: 'cursor' });
-  return [`{${headOf(context)}}\n`, ...entriesOf(results)];
+/** `POST /v1/execute` and `/v1/batch`: one request on a stream of its own. */
+function runAlone(type: string): Respond {
+  return async (context, body) => {
+    const { isError, json } = await answer(context, { ...body, type }, false);
+    if (!isError) return json;
+    const bytes = Buffer.concat(json.map((chunk) => Buffer.from(chunk)));
+    const { code, message } = parseObject(bytes, 'the error');
+    throw new HranaError(String(code), String(message));
+  };
 }
 
-/**
- * Encodes the JSON fields that a client needs to continue its stream. `base_url` could direct the
- * client to a specific node. It is null because any node can continue a stream.
- */
-function headOf(context: Context): string {
-  return `"baton":${JSON.stringify(batonOf(context))},"base_url":null`;
+/** `POST /v3/cursor`: runs a batch and returns its results as one JSON entry per line. */
+async function runCursor(context: Context, body: JsonObject, isOwn: boolean): Promise<Json> {
+  const batch = readBatch(body['batch'], context.texts);
+  const results = await context.stream.run(batch, { mayStayOpen: true, kind: 'cursor' });
+  return [`{${headOf(context, isOwn)}}\n`, ...entriesOf(results)];
 }

@@ -6,7 +6,7 @@ import { waitToParse } from '../http/exchange.ts';
 import { type Answer, answer, done, entriesOf, errorJson, failed, type Json } from './answer.ts';
 import { readBatch } from './batch.ts';
 import { HranaError, malformed } from './error.ts';
-import { type JsonObject, numberOf, objectOf, parseObject } from './json.ts';
+import { idOf, type JsonObject, numberOf, objectOf, parseObject } from './json.ts';
 import { StoredTexts } from './stored-texts.ts';
 import type { Stream } from './stream.ts';
 
@@ -134,7 +134,7 @@ export class HranaSocket {
   async #onRequest(message: JsonObject): Promise<void> {
     if (message['type'] !== 'request')
       throw malformed('the "type" of a message must be "hello" or "request"');
-    const id = numberOf(message['request_id'], 'request_id');
+    const id = idOf(message['request_id'], 'request_id');
     const request = objectOf(message['request'], 'request');
     this.#respond(id, await this.#answer(request));
   }
@@ -154,10 +154,10 @@ export class HranaSocket {
     this.#options.checkAccess();
     switch (request['type']) {
       case 'open_stream':
-        this.#open(numberOf(request['stream_id'], 'stream_id'));
+        this.#open(idOf(request['stream_id'], 'stream_id'));
         return done('open_stream');
       case 'close_stream':
-        return this.#closeStream(numberOf(request['stream_id'], 'stream_id'));
+        return this.#closeStream(idOf(request['stream_id'], 'stream_id'));
       case 'store_sql':
       case 'close_sql':
         this.#texts = this.#texts.copy();
@@ -168,7 +168,7 @@ export class HranaSocket {
       case 'fetch_cursor':
         return this.#fetch(request);
       case 'close_cursor':
-        return this.#closeCursor(numberOf(request['cursor_id'], 'cursor_id'));
+        return this.#closeCursor(idOf(request['cursor_id'], 'cursor_id'));
       default: {
         const open = this.#streamOf(request);
         const texts = this.#texts;
@@ -205,7 +205,7 @@ export class HranaSocket {
   }
 
   #streamOf(request: JsonObject): OpenStream {
-    const id = numberOf(request['stream_id'], 'stream_id');
+    const id = idOf(request['stream_id'], 'stream_id');
     const open = this.#streams.get(id);
     if (open !== undefined) return open;
     throw new HranaError('STREAM_CLOSED', `The stream ${id} is not open`);
@@ -215,7 +215,7 @@ export class HranaSocket {
     const open = this.#streamOf(request);
     const cursor: Cursor = { of: open, lines: [], forget: ignore };
     const batch = readBatch(request['batch'], this.#texts);
-    const id = numberOf(request['cursor_id'], 'cursor_id');
+    const id = idOf(request['cursor_id'], 'cursor_id');
     void this.#closeCursor(id);
     if (this.#cursors.size >= CURSORS_MAX)
       throw new HranaError('TOO_MANY_CURSORS', `Cannot open more than ${CURSORS_MAX} cursors`);
@@ -239,7 +239,7 @@ export class HranaSocket {
   }
 
   #fetch(request: JsonObject): Promise<Answer> {
-    const cursor = this.#cursors.get(numberOf(request['cursor_id'], 'cursor_id'));
+    const cursor = this.#cursors.get(idOf(request['cursor_id'], 'cursor_id'));
     const count = numberOf(request['max_count'], 'max_count');
     if (cursor === undefined) throw new HranaError('CURSOR_CLOSED', 'The cursor is not open');
     return this.#inOrder(cursor.of, () => {

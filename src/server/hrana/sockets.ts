@@ -8,6 +8,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import { type Access, accessOf } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
 import { findDatabase } from '../find-database.ts';
 import { checkPermissions, type Gate } from '../gate.ts';
 import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from '../http/body-budget.ts';
@@ -162,6 +163,7 @@ export class HranaSockets {
             access,
             inFlight,
             transaction: null,
+            session: LIBSQL_SESSION,
             read,
             key: null,
           });

@@ -1,5 +1,5 @@
 import { HranaError } from './error.ts';
-import { type JsonObject, numberOf, textOf } from './json.ts';
+import { idOf, type JsonObject, textOf } from './json.ts';
 
 /**
  * Maximum number of SQL statements that a client may store. This is enough for libSQL's client,
@@ -31,8 +31,8 @@ export class StoredTexts {
 
   /** Executes a `store_sql` or `close_sql` request. */
   change({ type, sql_id: id, sql }: JsonObject): void {
-    if (type === 'store_sql') this.store(numberOf(id, 'sql_id'), textOf(sql, 'sql'));
-    else this.close(numberOf(id, 'sql_id'));
+    if (type === 'store_sql') this.store(idOf(id, 'sql_id'), textOf(sql, 'sql'));
+    else this.close(idOf(id, 'sql_id'));
   }
 
   /** Stores an SQL statement under `id`. @throws {HranaError} if the store is full */
@@ -58,7 +58,7 @@ export class StoredTexts {
   /** Returns the SQL of a request: its `sql` field, or the text stored under its `sql_id`. */
   of({ sql, sql_id: id }: JsonObject): string {
     if (sql !== undefined && sql !== null) return textOf(sql, 'sql');
-    const stored = this.#texts.get(numberOf(id, 'sql_id'));
+    const stored = this.#texts.get(idOf(id, 'sql_id'));
     if (stored !== undefined) return stored;
     throw new HranaError('SQL_STORE_NOT_FOUND', `No SQL is stored under sql_id ${String(id)}`);
   }

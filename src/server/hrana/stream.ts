@@ -4,9 +4,15 @@ import type { Access } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { ReadRequest, Reply } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
-import { type HranaResult, readHranaResults } from '../../sqlite/result/hrana-results.ts';
+import {
+  type HranaResult,
+  readHranaResults,
+  withoutRows,
+} from '../../sqlite/result/hrana-results.ts';
+import { mayBegin } from '../../sqlite/text/control.ts';
 import { checkPermissions } from '../gate.ts';
 import { levelOf, type Parameters, parseLevel } from '../http/parameters.ts';
 import { requestKey } from '../idempotency.ts';
@@ -20,7 +26,6 @@ import {
   commitNothing,
   endsInAutocommit,
   insideOf,
-  mayBegin,
   withoutConcurrent,
 } from './transactions.ts';
 
@@ -41,6 +46,8 @@ export interface StreamOptions {
   readonly inFlight: InFlight;
   /** The open transaction to continue, or null. */
   readonly transaction: OpenTransaction | null;
+  /** The state of the stream's session. Absent if each request stands alone. */
+  readonly session?: SessionState | undefined;
   /** The `Idempotency-Key` for the stream's writes, or null. */
   readonly key: string | null;
   /** The options for each database request, such as the read consistency level and timeout. */
@@ -80,6 +87,7 @@ interface AuthorizedBatch extends Batch {
 export class Stream {
   readonly #options: StreamOptions;
   #transaction: OpenTransaction | null;
+  #session: SessionState | undefined;
   #isClosed = false;
   #mayHaveWritten = false;
   /** Zero-based number of the current request. */
@@ -89,6 +97,12 @@ export class Stream {
   constructor(options: StreamOptions) {
     this.#options = options;
     this.#transaction = options.transaction;
+    this.#session = options.session;
+  }
+
+  /** The PRAGMAs and counters of the stream's session, if it has one. */
+  get session(): SessionState | undefined {
+    return this.#session;
   }
 
   /** The open transaction, or null in autocommit mode. */
@@ -119,7 +133,10 @@ export class Stream {
    *   the stream, so that later statements do not run outside the transaction
    */
   async run(batch: Batch, options: RunOptions): Promise<readonly HranaResult[]> {
-    return readHranaResults((await this.ask(batch, options)).body);
+    const results = [...readHranaResults((await this.ask(batch, options)).body)];
+    for (const at of options.kind === undefined ? (batch.rowless ?? []) : [])
+      if (results[at] !== undefined) results[at] = withoutRows(results[at]);
+    return results;
   }
 
   /** Runs a batch as `run` does, but returns the database's reply without decoding it. */
@@ -182,7 +199,7 @@ export class Stream {
     const reply = await this.#options.database.query({
       ...this.#options.read,
       ...this.#transactionFields(mayBeOpen && options.mayStayOpen),
-      work: workOf({ ...batch, statements }, options),
+      work: { ...workOf({ ...batch, statements }, options), session: this.#session },
     });
     this.#keep(reply, true);
     if (wasOpen) checkNothingFollowsEnd(batch.statements, reply.body);
@@ -205,7 +222,7 @@ export class Stream {
     const reply = await database.execute({
       ...this.#transactionFields(options.mayStayOpen),
       ...(key === null ? undefined : { key: requestKey(key, work, part) }),
-      work,
+      work: { ...work, session: this.#session },
       timeoutMs: read.timeoutMs,
       forward: read.forward,
       acknowledge: read.acknowledge,
@@ -224,7 +241,8 @@ export class Stream {
     };
   }
 
-  #keep({ transaction: name, index, servedBy }: Reply, isReadOnly: boolean): void {
+  #keep({ transaction: name, index, servedBy, session }: Reply, isReadOnly: boolean): void {
+    this.#session = session ?? this.#session;
     this.#seen = { index, servedBy };
     this.#transaction = name === null ? null : { name, isReadOnly };
   }

@@ -3,7 +3,8 @@ import { test } from 'node:test';
 
 import { cpuMsOf } from '../../base/pure/cpu-time.suite.ts';
 import type { Condition, Statement } from '../../sqlite/request/command.ts';
-import { asRead, beginsReadOnly, insideOf, mayBegin, withoutConcurrent } from './transactions.ts';
+import { mayBegin } from '../../sqlite/text/control.ts';
+import { asRead, beginsReadOnly, insideOf, withoutConcurrent } from './transactions.ts';
 
 const AUTOCOMMIT: Condition = { kind: 'autocommit' };
 const TRUE: Condition = { kind: 'and', conditions: [] };

@@ -3,6 +3,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Condition, Statement } from '../../sqlite/request/command.ts';
 import { type HranaResult, readHranaResults } from '../../sqlite/result/hrana-results.ts';
+import { mayEnd } from '../../sqlite/text/control.ts';
 import { HranaError } from './error.ts';
 
 const READ_ONLY_BEGIN = /^\s*begin\s+(?:transaction\s+)?readonly\s*(?:;\s*)?$/i;
@@ -10,8 +11,6 @@ const CONCURRENT_BEGIN = /^(\s*begin\s+)concurrent\b/i;
 const BEGIN =
   /^\s*begin(?:\s+(?:deferred|immediate|exclusive|readonly|transaction))*\s*(?:;\s*)?$/i;
 const END = /^\s*(?:commit|end|rollback)(?:\s+transaction)?\s*(?:;\s*)?$/i;
-const MAY_END = /\b(?:commit|end|release|rollback)\b/i;
-const MAY_BEGIN = /\b(?:begin|savepoint)\b/i;
 
 /** Conditions have no literals, so true is an empty `and`, and false is an empty `or`. */
 const TRUE: Condition = { kind: 'and', conditions: [] };
@@ -40,16 +39,6 @@ export function withoutConcurrent(statement: Statement): Statement {
 /** Detects libSQL's `BEGIN TRANSACTION READONLY`, which SQLite does not support. */
 export function beginsReadOnly({ sql }: Statement): boolean {
   return READ_ONLY_BEGIN.test(sql);
-}
-
-/** Returns whether the statement might open a transaction. */
-export function mayBegin({ sql }: Statement): boolean {
-  return MAY_BEGIN.test(sql);
-}
-
-/** Returns whether the statement might end a transaction. */
-export function mayEnd({ sql }: Statement): boolean {
-  return MAY_END.test(sql);
 }
 
 /** Returns whether all statements run in a transaction that stays open, so none is committed. */

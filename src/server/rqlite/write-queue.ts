@@ -13,7 +13,7 @@ import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { WriteQueueOptions } from '../../sqlite/request/write-queue-options.ts';
 import { replyFailure } from '../../sqlite/result/failure.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
-import { mayBegin, mayEnd } from '../hrana/transactions.ts';
+import { mayBegin, mayEnd } from '../../sqlite/text/control.ts';
 import { requestKey } from '../idempotency.ts';
 import { errorsIn, resultsIn } from './results.ts';
 

@@ -1,3 +1,9 @@
+import {
+  type Counters,
+  DEFER_KEYS,
+  NO_CHANGES,
+  type SessionState,
+} from '../request/session-state.ts';
 import type { TableRights } from '../request/table-rights.ts';
 import type { Connection } from '../wasm/connection.ts';
 import type { Statement } from '../wasm/statement.ts';
@@ -7,19 +13,23 @@ import { renewSchemaVersion } from './schema-check.ts';
 import { textFrom } from './schema.ts';
 import { Statements } from './statements.ts';
 import { Watch } from './watch.ts';
-import { type Budget, type Limits, NO_CHANGES, type Counters, type Settings } from './work.ts';
+import type { Budget, Limits, Settings } from './work.ts';
 
 /** SQLITE_LIMIT_LENGTH, the ID of SQLite's limit on the size of a text, blob or row. */
 const LIMIT_LENGTH = 0;
 
 const NO_PRAGMAS: readonly string[] = [];
 
-/** SQLite turns this PRAGMA off whenever a transaction ends, including an implicit one. */
-const DEFER_KEYS = 'defer_foreign_keys';
+/** How a request uses its connection. */
+interface Use {
+  readonly isWrite: boolean;
+  /** Whether it runs on the main thread. */
+  readonly isMain: boolean;
+}
 
 /**
- * A connection and its state. Clients share it, so their temporary tables and per-request PRAGMAs
- * are reset when each request ends.
+ * A connection and its state. Clients share it, so it takes on a session's state when a request
+ * begins, and drops temporary tables and PRAGMAs when the request ends.
  */
 export class ConnectionState {
   readonly connection: Connection;
@@ -37,7 +47,14 @@ export class ConnectionState {
   /** Maximum size of a text, blob or row. */
   readonly valueBytesMax: number;
   #valueBytes: number;
-  #settings: Settings = { foreignKeys: false, recursiveTriggers: false };
+  /** The PRAGMAs that the database stores. They take effect with the next request. */
+  settings: Settings = { foreignKeys: null, recursiveTriggers: false };
+  /** The session of the current request, or null. Its switches and counters are not updated. */
+  #session: SessionState | null = null;
+  #checksForeignKeys = false;
+  #hasRecursiveTriggers = false;
+  /** Whether cached statements were prepared with other values of those two PRAGMAs. */
+  #isCacheMixed = false;
   /** Set when a request has changed the connection for good, so that it must be closed. */
   isSpoiled = false;
   readonly #begin: Statement | null;
@@ -60,24 +77,61 @@ export class ConnectionState {
     this.#commit = connection.prepare('COMMIT').statement;
   }
 
-  /** The database settings in effect on this connection. */
-  get settings(): Settings {
-    return this.#settings;
+  /**
+   * Takes on the state of `session`. The counters stay as they are for a write without a session,
+   * as in rqlite. Switches need a worker thread, and are left out with `isMain`.
+   */
+  adopt(session: SessionState | null, { isWrite, isMain }: Use): void {
+    // A client can forge its state, so it must not hold what a restricted client may not set.
+    const own = session === null || this.guard.rights === null ? session : restricted(session);
+    const hadSession = this.#session !== null;
+    this.#session = own;
+    if (this.connection.inTransaction || this.isAborted) return;
+    this.#applySettings(isWrite);
+    if (own !== null) this.restoreCounters(own.counters);
+    else if (this.guard.rights !== null || (!isWrite && hadSession))
+      this.restoreCounters(NO_CHANGES);
+    if (own !== null && own.switches.length > 0 && !isMain) this.restorePragmas(own.switches);
+  }
+
+  /** The state of the current request's session, or null if it has none. */
+  get session(): SessionState | null {
+    return this.#session;
   }
 
   /**
-   * Applies `change` to the connection's settings, and returns whether any setting changed.
-   * Unchanged settings are not set again, because that would invalidate the prepared statements.
+   * Carries out `PRAGMA foreign_keys` or `recursive_triggers`: for the session, or else for the
+   * database. Returns whether `settings` have changed.
    */
-  set(change: Partial<Settings>): boolean {
-    const { foreignKeys, recursiveTriggers } = this.#settings;
-    const settings = { ...this.#settings, ...change };
-    const changesKeys = settings.foreignKeys !== foreignKeys;
-    const changesTriggers = settings.recursiveTriggers !== recursiveTriggers;
-    if (changesKeys) this.#pragma('foreign_keys', settings.foreignKeys);
-    if (changesTriggers) this.#pragma('recursive_triggers', settings.recursiveTriggers);
-    this.#settings = settings;
-    return changesKeys || changesTriggers;
+  set(change: Partial<Settings>, isWrite: boolean): boolean {
+    const before = this.settings;
+    if (this.#session !== null) this.#session = { ...this.#session, ...change };
+    // Programs of release 0.2 rely on an ON for all clients, also if a session sends it.
+    const isFirstOn = change.foreignKeys === true && before.foreignKeys === null;
+    if (isWrite && (this.#session === null || isFirstOn)) this.settings = { ...before, ...change };
+    this.#applySettings(isWrite);
+    return (
+      this.settings.foreignKeys !== before.foreignKeys ||
+      this.settings.recursiveTriggers !== before.recursiveTriggers
+    );
+  }
+
+  /**
+   * Whether DROP TABLE must run without foreign keys. Migration tools for libSQL send each statement
+   * in a new session, so their OFF is gone when they rebuild a table.
+   */
+  get sparesChildRows(): boolean {
+    return this.#session?.isLibsql === true && this.#session.foreignKeys === null;
+  }
+
+  /** Calls `run`, whose statements must not be cached, with foreign keys off. */
+  withoutForeignKeys(run: () => void): void {
+    this.connection.checksForeignKeys = false;
+    try {
+      run();
+    } finally {
+      this.connection.checksForeignKeys = this.#checksForeignKeys;
+    }
   }
 
   /** Starts a request, with optional resource limits (`budget`) and table permissions. */
@@ -142,8 +196,6 @@ export class ConnectionState {
   /** Sets a PRAGMA until the end of the current request. */
   setForRequest(name: string, isOn: boolean): void {
     this.#pragma(name, isOn);
-    // This PRAGMA replaces LIKE by a function that indexes and generated columns may not use.
-    this.isSpoiled ||= name === 'case_sensitive_like';
     const others = this.#pragmas.filter((other) => other !== name);
     this.#pragmas = isOn ? [...others, name] : others;
   }
@@ -181,31 +233,33 @@ export class ConnectionState {
    * Saves and returns the last rowid and change count. Call after every write, even a failed one.
    */
   countChanges(): Counters {
-    const { changes, lastInsertRowid } = this.connection;
-    this.numbers = { changes, lastInsertRowid };
+    const { changes, lastInsertRowid, totalChanges } = this.connection;
+    this.numbers = { changes, lastInsertRowid, totalChanges };
     return this.numbers;
   }
 
-  /** Restores the values that `last_insert_rowid()` and `changes()` had on another connection. */
+  /** Gives the connection the counters that another one had. */
   restoreCounters(numbers: Counters): void {
     this.numbers = numbers;
-    this.guard.asOwner(() => {
-      this.connection.exec(`
-        CREATE TEMP TABLE quorlite_counted(n);
-        INSERT INTO quorlite_counted WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c)
-          SELECT n FROM c LIMIT ${numbers.changes};
-        DROP TABLE quorlite_counted`);
-    });
     this.connection.lastInsertRowid = numbers.lastInsertRowid;
+    this.connection.changes = numbers.changes;
+    this.connection.totalChanges = numbers.totalChanges;
   }
 
-  /**
-   * Resets the change count and the last inserted rowid. This keeps a client with restricted table
-   * access from seeing the values that another client's write left behind.
-   */
-  resetCounters(): void {
-    this.numbers = NO_CHANGES;
-    this.connection.lastInsertRowid = 0n;
+  #applySettings(isWrite: boolean): void {
+    const [own, stored] = [this.#session, this.settings];
+    const keys = own?.foreignKeys ?? stored.foreignKeys ?? own?.isLibsql ?? false;
+    const triggers = own?.recursiveTriggers ?? stored.recursiveTriggers;
+    if (keys !== this.#checksForeignKeys || triggers !== this.#hasRecursiveTriggers) {
+      [this.#checksForeignKeys, this.#hasRecursiveTriggers] = [keys, triggers];
+      this.connection.checksForeignKeys = keys;
+      this.connection.hasRecursiveTriggers = triggers;
+      this.#isCacheMixed = true;
+    }
+    // Only writes depend on these PRAGMAs, so clients that differ in them share cached reads.
+    if (!isWrite || !this.#isCacheMixed) return;
+    this.#isCacheMixed = false;
+    this.statements.clear();
   }
 
   #pragma(name: string, isOn: boolean): void {
@@ -213,6 +267,8 @@ export class ConnectionState {
       this.connection.exec(`PRAGMA ${name} = ${isOn ? 'ON' : 'OFF'}`);
     });
     if (name === DEFER_KEYS) this.connection.defersForeignKeys = isOn;
+    // This PRAGMA replaces LIKE by a function that indexes and generated columns may not use.
+    this.isSpoiled ||= name === 'case_sensitive_like';
   }
 
   #run(statement: Statement | null): void {
@@ -222,4 +278,9 @@ export class ConnectionState {
       statement?.reset();
     }
   }
+}
+
+function restricted(session: SessionState): SessionState {
+  const switches = session.switches.filter((name) => name === DEFER_KEYS);
+  return { ...session, foreignKeys: null, recursiveTriggers: null, switches };
 }

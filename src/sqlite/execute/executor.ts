@@ -1,4 +1,5 @@
 import type { Statement } from '../request/command.ts';
+import type { Counters } from '../request/session-state.ts';
 import type { ChangesResult, ResultColumn, RowsWriter } from '../result/rows-writer.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement as PreparedStatement } from '../wasm/statement.ts';
@@ -7,7 +8,7 @@ import { bindingOf } from './parameters.ts';
 import type { PragmaUse } from './pragmas.ts';
 import type { Compiled } from './statements.ts';
 import { OverBudget } from './watch.ts';
-import type { Limits, Counters, Settings, ConnectionWork } from './work.ts';
+import type { ConnectionWork, Limits, Settings } from './work.ts';
 
 const NO_COLUMNS: readonly ResultColumn[] = [];
 
@@ -166,8 +167,7 @@ export class Executor {
         this.#session.setForRequest(pragma.name, pragma.isOn);
         return true;
       case 'setting':
-        // As in SQLite, a PRAGMA such as foreign_keys has no effect inside a transaction.
-        if (isWrite && this.#maySet && this.#session.set(pragma.change))
+        if (this.#maySet && this.#session.set(pragma.change, isWrite))
           this.settings = this.#session.settings;
         return true;
     }
@@ -175,7 +175,8 @@ export class Executor {
 
   /**
    * Whether this request may change database settings such as `PRAGMA foreign_keys`. If not, the
-   * PRAGMA is ignored rather than rejected, because some drivers send it whenever they connect.
+   * PRAGMA is ignored rather than rejected, because some drivers send it whenever they connect. As
+   * in SQLite, it has no effect inside a transaction.
    */
   get #maySet(): boolean {
     return !this.#session.connection.inTransaction && this.#work.rights === undefined;

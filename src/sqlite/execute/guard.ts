@@ -19,6 +19,7 @@ const IGNORE = 2;
 /** SQLite's authorizer action codes. See https://www.sqlite.org/c3ref/c_alter_table.html. */
 const ACTION = {
   createTable: 2,
+  dropTable: 11,
   insert: 18,
   pragma: 19,
   select: 21,
@@ -70,6 +71,7 @@ export interface Observed {
   pragma: PragmaUse | null;
   /** Whether the statement creates a temporary object, which only this connection sees. */
   createsTemporary: boolean;
+  dropsTable: boolean;
   /**
    * The savepoint command, or null for any other statement. `operation` is BEGIN, RELEASE or
    * ROLLBACK. ASCII letters in `name` are lowercased.
@@ -91,6 +93,7 @@ export const NOTHING_OBSERVED: Readonly<Observed> = {
   control: null,
   pragma: null,
   createsTemporary: false,
+  dropsTable: false,
   savepoint: null,
   schemaChange: null,
 };
@@ -265,6 +268,7 @@ export class Guard {
     this.#noteSchemaChange(action, first);
     if (action === ACTION.analyze) return this.#analyze();
     if (observed === null) return this.#decideDuringExecution();
+    if (action === ACTION.dropTable) observed.dropsTable = true;
     if (action === ACTION.transaction) observed.control = first;
     if (action === ACTION.savepoint) {
       observed.control = 'SAVEPOINT';

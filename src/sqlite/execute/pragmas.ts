@@ -4,6 +4,7 @@
  * Names follow https://www.sqlite.org/pragma.html; docs/sql.md documents each for users.
  */
 
+import { SWITCHES } from '../request/session-state.ts';
 import type { Settings } from './work.ts';
 
 /** How a PRAGMA is carried out. */
@@ -14,9 +15,9 @@ export type PragmaUse =
   | { readonly kind: 'upkeep' }
   /** The PRAGMA is not executed. The client gets the result of the query `sql` instead. */
   | { readonly kind: 'answer'; readonly sql: string }
-  /** The PRAGMA changes a setting for all connections to the database. */
+  /** The PRAGMA changes a setting of the session, or without one, of the database. */
   | { readonly kind: 'setting'; readonly change: Partial<Settings> }
-  /** The PRAGMA changes a setting of this connection until the request ends. */
+  /** The PRAGMA changes a setting of the session, or without one, of the request. */
   | { readonly kind: 'request'; readonly name: string; readonly isOn: boolean };
 
 /**
@@ -37,15 +38,6 @@ const NATIVE = new Set([
   'table_list',
   'table_xinfo',
   'user_version',
-]);
-
-/** PRAGMAs that are off by default, and affect later statements of the same request. */
-const OF_REQUEST = new Set([
-  'case_sensitive_like',
-  'defer_foreign_keys',
-  'ignore_check_constraints',
-  'legacy_alter_table',
-  'reverse_unordered_selects',
 ]);
 
 /** PRAGMAs that always return the same result, each with the query that produces it. */
@@ -116,6 +108,6 @@ export function usePragma(name: string, value: string | null): PragmaUse {
   if (folded === 'foreign_keys') return { kind: 'setting', change: { foreignKeys: isOn } };
   if (folded === 'recursive_triggers')
     return { kind: 'setting', change: { recursiveTriggers: isOn } };
-  if (OF_REQUEST.has(folded)) return { kind: 'request', name: folded, isOn };
+  if (SWITCHES.includes(folded)) return { kind: 'request', name: folded, isOn };
   return { kind: 'answer', sql: `PRAGMA "${folded.replaceAll('"', '""')}"` };
 }

@@ -10,6 +10,7 @@
 
 import { must } from '../../base/pure/assert.ts';
 import type { Statement } from '../request/command.ts';
+import { type Counters, NO_CHANGES, withSession } from '../request/session-state.ts';
 import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
 import type { RowsWriter, StatementFailure } from '../result/rows-writer.ts';
@@ -20,15 +21,7 @@ import { describeFailure } from './failure.ts';
 import { Outcomes } from './outcomes.ts';
 import { type Compiled, SHORT_TEXT_LENGTH } from './statements.ts';
 import { OverBudget } from './watch.ts';
-import {
-  type Done,
-  type Limits,
-  NO_CHANGES,
-  type Counters,
-  type Place,
-  type Unfinished,
-  type ConnectionWork,
-} from './work.ts';
+import type { ConnectionWork, Done, Limits, Place, Unfinished } from './work.ts';
 
 /** A placeholder for the position of a transaction's BEGIN, if that was in an earlier request. */
 const EARLIER = { text: -1, length: 0 };
@@ -103,8 +96,10 @@ export class Request {
     this.#isAtomic = work.mode === 'write' ? work.transaction : work.statements.length > 1;
     const isOpen = session.connection.inTransaction || session.isAborted;
     this.#opened = isOpen ? EARLIER : null;
+    if (from !== null && from.settings !== null) session.settings = from.settings;
+    const use = { isWrite: work.mode === 'write', isMain: limits.budget !== null };
+    session.adopt(from?.session ?? work.session ?? null, use);
     if (from !== null) this.#resume(from);
-    else if (work.rights !== undefined && !isOpen) session.resetCounters();
     this.#start = this.#here().place;
   }
 
@@ -116,7 +111,7 @@ export class Request {
       if (!(cause instanceof OverBudget)) throw cause;
       return this.#giveUp();
     }
-    const results = this.#writer.finish();
+    const results = this.#withSession(this.#writer.finish());
     const isOpen = this.#opened !== null;
     return { kind: 'done', results, settings: this.#executor.settings, isOpen };
   }
@@ -127,9 +122,17 @@ export class Request {
     this.#used = place.used;
     this.#writer.resume(results);
     if (this.#work.mode === 'write') this.#session.restoreCounters(numbers);
-    if (settings === null) return;
-    this.#session.set(settings);
     this.#executor.settings = settings;
+  }
+
+  /** Adds the session's new state to the results. A streamed result has no place for it. */
+  #withSession(results: Uint8Array): Uint8Array {
+    const { session: before, rights } = this.#work;
+    const { session, numbers, pragmas: switches } = this.#session;
+    if (before === undefined || session === null || this.#limits.send !== null) return results;
+    // The total includes what triggers did to tables that the client may not see.
+    const counters = rights === undefined ? numbers : { ...numbers, totalChanges: 0 };
+    return withSession(results, { before, after: { ...session, switches, counters } });
   }
 
   #giveUp(): Unfinished {
@@ -143,7 +146,10 @@ export class Request {
     const results = this.#writer.finish().slice();
     const unsuccessful = this.#outcomes.before(place.text);
     const { settings } = this.#executor;
-    return { kind: 'unfinished', place, results, numbers, unsuccessful, settings };
+    const own = this.#session.session;
+    const switches = this.#limits.budget === null ? pragmas : (own?.switches ?? []);
+    const session = own && { ...own, switches, counters: numbers };
+    return { kind: 'unfinished', place, results, numbers, session, unsuccessful, settings };
   }
 
   #here(): ResumePoint {
@@ -157,6 +163,10 @@ export class Request {
 
   #runAll(): void {
     const { statements } = this.#work;
+    if (this.#limits.budget !== null && (this.#session.session?.switches.length ?? 0) > 0) {
+      this.#resumePoint = this.#here();
+      throw new OverBudget();
+    }
     if (this.#isAtomic) {
       this.#length = this.#writer.length;
       this.#resumePoint = this.#here();
@@ -203,7 +213,8 @@ export class Request {
       while (next !== null) {
         compiled = next;
         this.#writer.rewind(this.#length);
-        this.#runStatement(compiled, given);
+        if (compiled.dropsTable && this.#session.sparesChildRows) this.#dropAlone(compiled, given);
+        else this.#runStatement(compiled, given);
         next = this.#from < sql.length ? this.#next(sql) : null;
       }
     } catch (cause) {
@@ -228,6 +239,17 @@ export class Request {
     } finally {
       watch.leave();
     }
+  }
+
+  /** Prepares a DROP TABLE again without foreign key actions, and runs it. */
+  #dropAlone(compiled: Compiled, given: Statement): void {
+    this.#session.statements.release(compiled);
+    this.#session.withoutForeignKeys(() => {
+      this.#runStatement(
+        must(this.#next(given.sql), () => 'The statement is gone'),
+        given,
+      );
+    });
   }
 
   #runStatement(compiled: Compiled, given: Statement): void {

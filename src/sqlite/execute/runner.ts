@@ -51,9 +51,9 @@ export class Runner {
     this.#versionOf = options.version;
   }
 
-  /** Applies database settings, such as `foreign_keys`, to this connection. */
+  /** Sets the PRAGMAs that the database stores, for the next requests. */
   set settings(settings: Settings) {
-    this.#session.set(settings);
+    this.#session.settings = settings;
   }
 
   /**

@@ -151,9 +151,11 @@ export class Statements {
       return answer === null ? null : { ...answer, end, bytes: 0 };
     }
     const isAlone = from === 0 && sql.slice(end).trim() === '';
-    // PRAGMAs are never cached, because SQLite executes parts of them while preparing.
+    // PRAGMAs are never cached, because SQLite executes parts of them while preparing. A
+    // DROP TABLE is prepared with or without foreign keys, as its session requires.
+    const isPlain = pragma === null && !done.dropsTable;
     const isKept =
-      isAlone && pragma === null && sql.length <= HASHED_LENGTH_MAX && this.#guard.rights === null;
+      isAlone && isPlain && sql.length <= HASHED_LENGTH_MAX && this.#guard.rights === null;
     const isChange = control !== null || pragma?.kind === 'setting' || pragma?.kind === 'upkeep';
     return {
       ...done,

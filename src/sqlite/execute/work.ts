@@ -1,4 +1,5 @@
 import type { Work } from '../request/command.ts';
+import type { Counters, SessionState } from '../request/session-state.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
 import type { Unsuccessful } from './outcomes.ts';
 
@@ -61,9 +62,10 @@ export const DEFAULT_LIMITS: Limits = {
   send: null,
 };
 
-/** Database-wide PRAGMAs. The state machine stores them and applies them to every connection. */
+/** The PRAGMAs that a database stores. They hold wherever a session has not set its own. */
 export interface Settings {
-  readonly foreignKeys: boolean;
+  /** Null if nobody has set it. */
+  readonly foreignKeys: boolean | null;
   readonly recursiveTriggers: boolean;
 }
 
@@ -88,15 +90,6 @@ export interface Place {
   readonly used: number;
 }
 
-/** The values of `last_insert_rowid()` and `changes()` on a connection. */
-export interface Counters {
-  readonly lastInsertRowid: bigint;
-  readonly changes: number;
-}
-
-/** The counters of a statement that changed nothing. */
-export const NO_CHANGES: Counters = { lastInsertRowid: 0n, changes: 0 };
-
 /**
  * A request that was paused and must be resumed. A request pauses when it exceeds its `Budget`. It
  * also pauses before it begins a transaction that it will leave open.
@@ -112,6 +105,8 @@ export interface Unfinished {
    */
   readonly results: Uint8Array;
   readonly numbers: Counters;
+  /** The state of the request's session at `place`, or null if it has none. */
+  readonly session: SessionState | null;
   /**
    * Records which parts of the request have failed or been skipped so far. A client can make a
    * later part run only if an earlier one succeeded or failed.

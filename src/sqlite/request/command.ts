@@ -1,4 +1,5 @@
 import type { Value } from '../../base/pure/value.ts';
+import type { SessionState } from './session-state.ts';
 import type { TableRights } from './table-rights.ts';
 
 /** One SQL statement with its parameters. */
@@ -37,4 +38,6 @@ export interface Work {
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */
   readonly rights?: TableRights;
+  /** The state of the client's session. Absent if the request belongs to none. */
+  readonly session?: SessionState | undefined;
 }

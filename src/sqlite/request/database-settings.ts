@@ -23,6 +23,11 @@ export interface DatabaseSettings {
    * write is running.
    */
   readonly vacuumIntervalMs: number;
+  /**
+   * Stores `PRAGMA foreign_keys` in the database. Lists of settings leave it out, because a PRAGMA
+   * can change it too.
+   */
+  readonly foreignKeys?: boolean;
   /** Whether row changes are recorded for subscribers (change capture). */
   readonly changes: boolean;
   /** Approximate size limit of the change history. 0 means no limit. */
@@ -44,7 +49,13 @@ export interface DatabaseSettings {
 /** The settings that affect how each request is executed. */
 export type DatabaseLimits = Omit<
   DatabaseSettings,
-  'optimizeIntervalMs' | 'vacuumIntervalMs' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'
+  | 'optimizeIntervalMs'
+  | 'vacuumIntervalMs'
+  | 'shardLeader'
+  | 'sinks'
+  | 'protocol'
+  | 'chain'
+  | 'foreignKeys'
 >;
 
 /** Returns the settings that affect requests, and no other field. */
@@ -73,7 +84,10 @@ export const DEFAULT_SETTINGS: DatabaseSettings = {
 /** The minimum and maximum of each numeric setting. 0 is always allowed as well. */
 const RANGES: Readonly<
   Record<
-    Exclude<keyof DatabaseSettings, 'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain'>,
+    Exclude<
+      keyof DatabaseSettings,
+      'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain' | 'foreignKeys'
+    >,
     readonly [number, number]
   >
 > = {
@@ -94,7 +108,7 @@ const RANGES: Readonly<
  * checkSettings({ maxBytes: 1_000_000_000 });
  */
 export function checkSettings(given: unknown): Partial<DatabaseSettings> {
-  const names = Object.keys(DEFAULT_SETTINGS).join(', ');
+  const names = [...Object.keys(DEFAULT_SETTINGS), 'foreignKeys'].join(', ');
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw refusal(`expected a JSON object with any of these fields: ${names}`);
   for (const [name, value] of Object.entries(given)) {
@@ -111,8 +125,8 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
         throw refusal('protocol must be "raft" or "chain"');
       continue;
     }
-    if (name === 'changes') {
-      if (typeof value !== 'boolean') throw refusal('the "changes" setting must be true or false');
+    if (name === 'changes' || name === 'foreignKeys') {
+      if (typeof value !== 'boolean') throw refusal(`the "${name}" setting must be true or false`);
       continue;
     }
     if (name === 'shardLeader') {

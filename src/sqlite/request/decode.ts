@@ -4,6 +4,7 @@ import type { Value } from '../../base/pure/value.ts';
 import type { Condition, Statement, Work } from './command.ts';
 import { CONDITION, FLAG, TAG, WORK_VERSION, WORK_VERSION_LEAST } from './layout.ts';
 import { CONDITION_DEPTH_MAX, PARAMETERS_MAX, STATEMENTS_MAX, WORK_BYTES_MAX } from './limits.ts';
+import { readSession } from './session-state.ts';
 import { readRights } from './table-rights.ts';
 
 const NO_VALUES: readonly Value[] = [];
@@ -18,6 +19,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
   const header = new ByteReader(reader.blob());
   const format = header.u32();
   const flags = header.u8();
+  const session = flags & FLAG.session ? { session: readSession(header) } : undefined;
   const statements = readStatements(reader);
   if (version > WORK_VERSION_LEAST) readConditions(reader, statements);
   const rights = version === WORK_VERSION ? { rights: readRights(reader) } : undefined;
@@ -28,6 +30,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
     rows: (flags & FLAG.rows) !== 0,
     format,
     ...rights,
+    ...session,
   };
   return (flags & FLAG.describes) === 0 ? work : { ...work, describes: true };
 }

@@ -1,5 +1,5 @@
 import { assert } from '../../base/pure/assert.ts';
-import { ByteWriter, HASHED_LENGTH_MAX, SMALL_END } from '../../base/pure/bytes.ts';
+import { ByteWriter, HASHED_LENGTH_MAX, NO_BYTES, SMALL_END } from '../../base/pure/bytes.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { Condition, Statement, Work } from './command.ts';
 import {
@@ -11,6 +11,7 @@ import {
   WORK_VERSION_CONDITIONS,
   WORK_VERSION_LEAST,
 } from './layout.ts';
+import { writeSession } from './session-state.ts';
 import { writeRights } from './table-rights.ts';
 
 /** The encoding buffer is reused between calls, unless it has grown beyond this size. */
@@ -20,13 +21,18 @@ let shared = new ByteWriter(4096);
 
 /** Encodes `work` deterministically, in the format described in layout.ts. */
 export function encodeWork(work: Work): Uint8Array {
-  const { statements, transaction, rows, describes = false, format, rights } = work;
+  const { statements, transaction, rows, describes = false, format, rights, session } = work;
   const conditional = statements.filter(({ condition }) => condition !== undefined);
   const version = versionFor(work, conditional.length > 0);
   shared.reset();
-  shared.u8(version).varint(HEADER_BYTES);
+  const state = session === undefined ? NO_BYTES : writeSession(new ByteWriter(32), session).view();
+  shared.u8(version).varint(HEADER_BYTES + state.length);
   const flags = (transaction ? FLAG.transaction : 0) | (rows ? FLAG.rows : 0);
-  shared.u32(format).u8(flags | (describes ? FLAG.describes : 0));
+  const more = (describes ? FLAG.describes : 0) | (session === undefined ? 0 : FLAG.session);
+  shared
+    .u32(format)
+    .u8(flags | more)
+    .raw(state);
   writeStatements(shared, statements);
   if (version >= WORK_VERSION_CONDITIONS) {
     shared.varint(conditional.length);

@@ -5,7 +5,9 @@
  *     varint header bytes         header length; readers skip fields that they do not know
  *       u32  format               result format (sqlite/result/format.ts)
  *       u8   flags                1 run as one transaction, 2 return rows,
- *                                 4 describe the statements without running them (since version 2)
+ *                                 4 describe the statements without running them (since version 2),
+ *                                 8 a session follows
+ *       the state of the session  see session-state.ts
  *     varint number of SQL texts, each: varint length, UTF-8 bytes
  *     varint number of statements, each:
  *       varint index of its text  (each SQL text is stored once)
@@ -31,11 +33,11 @@ export const WORK_VERSION_LEAST = 1;
  */
 export const WORK_VERSION_CONDITIONS = 2;
 
-/** Size of the request header that this version of quorlite writes. */
+/** Size of the request header without a session. */
 export const HEADER_BYTES = 5;
 
 /** Bits of the flags byte. */
-export const FLAG = { transaction: 1, rows: 2, describes: 4 } as const;
+export const FLAG = { transaction: 1, rows: 2, describes: 4, session: 8 } as const;
 
 /** The type tag that begins each encoded condition. */
 export const CONDITION = { ok: 0, error: 1, not: 2, and: 3, or: 4, autocommit: 5 } as const;

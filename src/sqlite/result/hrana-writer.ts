@@ -94,7 +94,9 @@ export class HranaWriter implements RowsWriter {
     this.#begin('error');
     this.#json.ascii('{"message":');
     this.#json.string(code === null ? message : `SQLite error: ${message}`);
-    if (code !== null) {
+    // libSQL's Rust client requires a code.
+    if (code === null) this.#json.ascii(',"code":"SQL"');
+    else {
       const { primary, extended } = namesOfCode(code);
       this.#json.ascii(`,"code":"${primary}","extended_code":"${extended}"`);
     }

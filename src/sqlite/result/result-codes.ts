@@ -51,3 +51,11 @@ export function namesOfCode(code: number): CodeNames {
   const detail = details[(code >> 8) - 1];
   return { primary, extended: detail === undefined ? primary : `${primary}_${detail}` };
 }
+
+/** Returns the result code that has the name `name`, or undefined. */
+export function codeOfName(name: string): number | undefined {
+  const [, primary, ...detail] = name.split('_');
+  const at = NAMES.findIndex(([first]) => first === primary);
+  const extension = detail.length === 0 ? 0 : (NAMES[at]?.indexOf(detail.join('_'), 1) ?? -1);
+  return at < 0 || extension < 0 ? undefined : at + 256 * extension;
+}

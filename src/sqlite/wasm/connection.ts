@@ -16,6 +16,9 @@ const OPTION = {
   fixedPlans: { at: 32, bits: 0x00800000 },
   /** The flag behind `PRAGMA defer_foreign_keys`. */
   deferredKeys: { at: 32, bits: 0x00080000 },
+  /** The flags behind `PRAGMA foreign_keys` and `PRAGMA recursive_triggers`. */
+  foreignKeys: { at: 32, bits: 0x00004000 },
+  recursiveTriggers: { at: 32, bits: 0x00002000 },
   /** SQLITE_DBCONFIG_DEFENSIVE: rejects statements that could corrupt the database. */
   defensive: { at: 32, bits: 0x10000000 },
   /**
@@ -24,6 +27,9 @@ const OPTION = {
    */
   viewsApart: { at: 80, bits: 0x00001001 },
 } as const;
+
+/** Offsets of the 64-bit counters behind `changes()` and `total_changes()` in `struct sqlite3`. */
+const COUNTER_AT = { changes: 104, totalChanges: 112 } as const;
 
 /** The result of preparing one statement of an SQL text. */
 export interface Prepared {
@@ -110,9 +116,17 @@ export class Connection {
     return this.#instance.c.changes(this.#open());
   }
 
+  set changes(count: number) {
+    this.#setCounter('changes', count);
+  }
+
   /** Number of rows changed since the connection opened, including by triggers and foreign keys. */
   get totalChanges(): number {
     return this.#instance.c.totalChanges(this.#open());
+  }
+
+  set totalChanges(count: number) {
+    this.#setCounter('totalChanges', count);
   }
 
   /** See https://www.sqlite.org/c3ref/last_insert_rowid.html. */
@@ -178,6 +192,16 @@ export class Connection {
     this.#setOption('deferredKeys', isWanted);
   }
 
+  /** Sets `PRAGMA foreign_keys` for the statements prepared from now on, also in a transaction. */
+  set checksForeignKeys(isWanted: boolean) {
+    this.#setOption('foreignKeys', isWanted);
+  }
+
+  /** Sets `PRAGMA recursive_triggers` for the statements prepared from now on. */
+  set hasRecursiveTriggers(isWanted: boolean) {
+    this.#setOption('recursiveTriggers', isWanted);
+  }
+
   /** Whether statements that could corrupt the database are rejected or ignored. Default true. */
   set isDefensive(isWanted: boolean) {
     this.#setOption('defensive', isWanted);
@@ -213,6 +237,13 @@ export class Connection {
     this.#hooks.forget(this.#db);
     this.#instance.c.sqlite3_close_v2(this.#db);
     this.#db = 0;
+  }
+
+  #setCounter(name: keyof typeof COUNTER_AT, count: number): void {
+    const place = this.#open() + COUNTER_AT[name];
+    const { buffer } = this.#instance.heap;
+    buffer.writeUInt32LE(count % 2 ** 32, place);
+    buffer.writeUInt32LE(Math.floor(count / 2 ** 32), place + 4);
   }
 
   #hasOption(name: keyof typeof OPTION): boolean {

@@ -31,6 +31,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
     optimizeIntervalMs: given.optimize,
     vacuumIntervalMs: given.vacuum,
     changes: given.changes === null ? null : given.changes === 'on',
+    foreignKeys: given.foreignKeys === null ? null : given.foreignKeys === 'on',
     changesMaxBytes: given.changesSize,
     changesMaxAgeMs: given.changesAge,
     ...protocolSettings(given),

@@ -105,7 +105,7 @@ function apply(database: DatabaseSync, { start, entries }: Tail): Replayed {
   }
   database.exec('DROP TABLE __quorlite_state');
   checkModules(database);
-  const foreignKeys = firstValue(database, 'PRAGMA foreign_keys') === 1n;
+  const foreignKeys = firstValue(database, 'PRAGMA foreign_keys') === 1n || null;
   const recursiveTriggers = firstValue(database, 'PRAGMA recursive_triggers') === 1n;
   return { kind: 'done', settings: packSettings({ foreignKeys, recursiveTriggers }) };
 }

@@ -1,0 +1,154 @@
+/**
+ * What a SQLite connection remembers between statements, apart from its transaction. Clients share
+ * the node's connections, so this state travels with each request, and any node can continue it.
+ *
+ *     varint flags        1 libSQL's defaults; 2 and 4 foreign_keys on and off; 8 and 16
+ *                         recursive_triggers on and off; from 32 on, one for each of `SWITCHES`
+ *     i64    last_insert_rowid()
+ *     varint changes()
+ *     varint total_changes()
+ *
+ * Readers ignore unknown flags and further bytes.
+ */
+
+import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
+
+/** The values of `last_insert_rowid()`, `changes()` and `total_changes()` on a connection. */
+export interface Counters {
+  readonly lastInsertRowid: bigint;
+  readonly changes: number;
+  readonly totalChanges: number;
+}
+
+/** The counters of a connection that has changed nothing. */
+export const NO_CHANGES: Counters = { lastInsertRowid: 0n, changes: 0, totalChanges: 0 };
+
+/** The PRAGMAs that are off until a connection turns them on. Their order is part of the format. */
+export const SWITCHES: readonly string[] = [
+  'case_sensitive_like',
+  'defer_foreign_keys',
+  'ignore_check_constraints',
+  'legacy_alter_table',
+  'reverse_unordered_selects',
+];
+
+/** SQLite turns this PRAGMA off whenever a transaction ends, including an implicit one. */
+export const DEFER_KEYS = 'defer_foreign_keys';
+
+/** The state of one client's session. */
+export interface SessionState {
+  /** Whether the session stands in for a connection of libSQL. docs/sql.md says what differs. */
+  readonly isLibsql: boolean;
+  /** The session's own `PRAGMA foreign_keys`, or null to use the database's. */
+  readonly foreignKeys: boolean | null;
+  readonly recursiveTriggers: boolean | null;
+  /** Those of `SWITCHES` that are on. */
+  readonly switches: readonly string[];
+  readonly counters: Counters;
+}
+
+/** A new session with the defaults of SQLite. */
+export const SQLITE_SESSION: SessionState = {
+  isLibsql: false,
+  foreignKeys: null,
+  recursiveTriggers: null,
+  switches: [],
+  counters: NO_CHANGES,
+};
+
+/** A new session with the defaults of libSQL. */
+export const LIBSQL_SESSION: SessionState = { ...SQLITE_SESSION, isLibsql: true };
+
+const FLAG = { libsql: 1, foreignKeys: 2, recursiveTriggers: 8, switches: 32 } as const;
+
+/** Begins results that carry a session's new state. No result format begins with this byte. */
+const STATE_MARK = 0xff;
+
+/** Appends the encoded form of `state` to `writer`. */
+export function writeSession(writer: ByteWriter, state: SessionState): ByteWriter {
+  const { lastInsertRowid, changes, totalChanges } = state.counters;
+  return writer.varint(flagsOf(state)).i64(lastInsertRowid).varint(changes).varint(totalChanges);
+}
+
+/** Reads the output of `writeSession`. */
+export function readSession(reader: ByteReader): SessionState {
+  const flags = reader.varint();
+  const choice = (on: number): boolean | null => (flags & (3 * on) ? (flags & on) !== 0 : null);
+  return {
+    isLibsql: (flags & FLAG.libsql) !== 0,
+    foreignKeys: choice(FLAG.foreignKeys),
+    recursiveTriggers: choice(FLAG.recursiveTriggers),
+    switches: SWITCHES.filter((_, at) => (flags & (FLAG.switches << at)) !== 0),
+    counters: {
+      lastInsertRowid: reader.i64(),
+      changes: reader.varint(),
+      totalChanges: reader.varint(),
+    },
+  };
+}
+
+/** Returns the form of a state that clients carry. */
+export function sessionText(state: SessionState): string {
+  return Buffer.from(writeSession(new ByteWriter(32), state).view()).toString('base64url');
+}
+
+/** Reverses `sessionText`. Returns null if `text` is malformed. */
+export function parseSession(text: string): SessionState | null {
+  const reader = new ByteReader(Buffer.from(text, 'base64url'));
+  const state = readSession(reader);
+  return reader.failed ? null : state;
+}
+
+/**
+ * Puts the state `after` in front of `results`, if it differs from `before`. The state is then
+ * forwarded with the results, and stored with them for a retry.
+ */
+export function withSession(
+  results: Uint8Array,
+  { before, after }: { readonly before: SessionState; readonly after: SessionState },
+): Uint8Array {
+  const isSame = flagsOf(before) === flagsOf(after) && areEqual(before.counters, after.counters);
+  // Empty results say that a request did not run.
+  if (isSame || results.length === 0) return results;
+  const state = writeSession(new ByteWriter(32), after).view();
+  return new ByteWriter(results.length + 48).u8(STATE_MARK).blob(state).raw(results).view();
+}
+
+/** Reverses `withSession`. `session` is absent if the state has not changed. */
+export function takeSession(body: Uint8Array): {
+  readonly body: Uint8Array;
+  readonly session?: SessionState;
+} {
+  if (body[0] !== STATE_MARK) return { body };
+  const reader = new ByteReader(body, 1);
+  const session = readSession(new ByteReader(reader.blob()));
+  return { body: reader.raw(reader.left), session };
+}
+
+/**
+ * Returns `now` with the changes of a request that turned `before` into `after`. Requests of one
+ * session may overlap, and one must not undo a PRAGMA that another has set meanwhile.
+ */
+export function mergeSession(
+  now: SessionState,
+  { before, after }: { readonly before: SessionState; readonly after: SessionState },
+): SessionState {
+  const { counters } = areEqual(before.counters, after.counters) ? now : after;
+  return { ...(flagsOf(before) === flagsOf(after) ? now : after), counters };
+}
+
+function flagsOf({ isLibsql, foreignKeys, recursiveTriggers, switches }: SessionState): number {
+  let flags = isLibsql ? FLAG.libsql : 0;
+  if (foreignKeys !== null) flags |= FLAG.foreignKeys * (foreignKeys ? 1 : 2);
+  if (recursiveTriggers !== null) flags |= FLAG.recursiveTriggers * (recursiveTriggers ? 1 : 2);
+  for (const name of switches) flags |= FLAG.switches << SWITCHES.indexOf(name);
+  return flags;
+}
+
+function areEqual(a: Counters, b: Counters): boolean {
+  return (
+    a.lastInsertRowid === b.lastInsertRowid &&
+    a.changes === b.changes &&
+    a.totalChanges === b.totalChanges
+  );
+}
