@@ -10,6 +10,7 @@ const GATE = 'database/requests/database-gate.ts';
 const MACHINE = 'database/state/machine.ts';
 const RECONCILER = 'cluster/catalog/reconciler.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
+const STATE = 'sqlite/execute/connection-state.ts';
 const SQL = 'cluster/catalog/transitions.ts';
 
 /** The edits of each bug, by its name. */
@@ -76,6 +77,8 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'cursor: a conversion continues the old indexes': [
     [DATABASES, '(named, INDEX_GAP)', '(named, 0)'],
   ],
+  'session: shares cached statements': [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
+  'session: a forwarded request has none': [['sqlite/request/decode.ts', '    ...session,\n', '']],
   'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
   'cursor: skips an entry': [
     [

@@ -12,7 +12,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
   --seeds N       run this many seeds instead
   --until-failure stop at the first seed that fails
-  --bugs [TEXT]   search for each deliberate bug whose name has the text
+  --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
   --seed N        run one seed twice, compare the traces, and print its plan
   --replay FILE   the same for a plan that was saved as JSON
@@ -52,11 +52,12 @@ else await soak();
 
 async function findBugs(text: string): Promise<void> {
   const names = Object.keys(BUGS).filter((name) => name.includes(text));
+  const seeds = Number(values.seeds ?? BUG_SEEDS);
   let found = 0;
   for (const name of names) {
-    const line = await findBug(name, BUG_SEEDS);
+    const line = await findBug(name, seeds);
     if (line !== null) found++;
-    console.log(`${name.padEnd(48)} ${line?.slice(0, 70) ?? `MISSED by ${BUG_SEEDS} seeds`}`);
+    console.log(`${name.padEnd(48)} ${line?.slice(0, 70) ?? `MISSED by ${seeds} seeds`}`);
   }
   console.log(`${found} of ${names.length} deliberate bugs found`);
   if (found < names.length) process.exitCode = 1;

@@ -10,6 +10,7 @@ import { Names } from './names.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
+import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
 import { UserChanges } from './users.ts';
 import { type Violation, World } from './world.ts';
@@ -63,6 +64,7 @@ async function story(cluster: Cluster): Promise<void> {
     new Names(cluster, { names: ['c1'], pace: 6, isInPlace: true }),
     ...RECORDED.map((name) => new Recorded(cluster, name)),
     new Limits(cluster),
+    ...['session1', 'session2'].map((client) => new Session(cluster, client)),
     new UserChanges(cluster),
   ];
   const working = Promise.all(workloads.map((workload) => workload.run()));
@@ -90,6 +92,7 @@ async function setUp(cluster: Cluster): Promise<void> {
     await insist(machine, 'list', ({ db }) => db.databases.list());
   const first = cluster.machines[0] as Machine;
   await insist(first, 'add root', ({ db }) => db.users.add('*', { perms: ['all'] }));
-  for (const name of [...RECORDED.slice(1), LIMITED])
+  for (const name of [...RECORDED.slice(1), LIMITED, SHARED])
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
+  await insist(first, 'create tables', ({ db }) => db.database(SHARED).execute(SESSION_TABLES));
 }

@@ -24,6 +24,7 @@ export type Invariant =
   | 'names'
   | 'recorded'
   | 'running'
+  | 'sessions'
   | 'sink'
   | 'sleep'
   | 'stream'
