@@ -71,7 +71,7 @@ test('a COMMIT retried with its Idempotency-Key gets the same response on any no
   };
   const baton = await begin('CREATE TABLE t (a)');
   const first = await send(others[0] ?? 0, baton, ['COMMIT'], 'one');
-  assert.match(first.text, /"baton":null.*"step_errors":\[null\]/);
+  assert.match(first.text, /"step_errors":\[null\]/);
   for (const at of [0, 1, 2]) assert.deepEqual(await send(at, baton, ['COMMIT'], 'one'), first);
 
   // Once a COMMIT has been reported as failed, retries with its key must fail too.

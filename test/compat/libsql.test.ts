@@ -81,7 +81,10 @@ test('results and errors match @libsql/client over HTTP', { skip }, async () => 
   await using _served = await open({ directory: join(cluster.root, 'served'), http: { listen } });
   const clients = [await clientOf(`http://${listen}`), toLibsql(cluster.node(0))];
   for (const call of CALLS) {
-    const [expected, actual] = await Promise.all(clients.map((client) => outcomeOf(call(client))));
+    const inserts = call.toString().includes('INSERT');
+    const [expected, actual] = await Promise.all(
+      clients.map((client) => outcomeOf(call(client), inserts)),
+    );
     assert.deepEqual(actual, expected, call.toString());
   }
 });
@@ -105,10 +108,13 @@ test('a client can select a database in its URL', { skip }, async () => {
 });
 
 /** Returns a call's result as plain JSON data, or its error code if it failed. */
-async function outcomeOf(call: Promise<unknown>): Promise<unknown> {
+async function outcomeOf(call: Promise<unknown>, inserts: boolean): Promise<unknown> {
   try {
     const result = await call;
-    return JSON.parse(JSON.stringify({ result }));
+    // Each call over HTTP is a new session, so only an INSERT has the same last rowid.
+    const kept = (key: string, value: unknown) =>
+      key !== 'lastInsertRowid' || inserts ? value : null;
+    return JSON.parse(JSON.stringify({ result }, kept));
   } catch (error) {
     return codeOf(error);
   }

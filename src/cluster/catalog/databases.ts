@@ -183,7 +183,7 @@ export class NodeDatabases implements DatabaseRegistry {
     try {
       await storeForeignKeys(this.#gateOf(name), isOn, timeoutMs);
     } catch (cause) {
-      const text = `The rest of the request is done, but foreignKeys may not be set (${messageOf(cause)})`;
+      const text = `The rest is done, but foreignKeys may not be set (${messageOf(cause)})`;
       throw new QuorliteError('unknown-outcome', `${text}. Set it again`, { cause });
     }
   }

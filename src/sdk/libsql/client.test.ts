@@ -59,7 +59,9 @@ test('values are stored as libSQL stores them', async () => {
   const { rows } = await client.execute(`SELECT ${types} AS types`, args);
   assert.equal(rows[0]?.['types'], 'real integer integer real blob null text');
   const refused = client.execute('SELECT ?', [undefined as never]);
-  await assert.rejects(refused, { code: 'INVALID_REQUEST' });
+  await assert.rejects(refused, TypeError);
+  for (const value of [NaN, Infinity, 2n ** 63n])
+    await assert.rejects(client.execute('SELECT ?', [value]), RangeError);
 });
 
 test('intMode controls how integers are returned', async () => {
@@ -85,7 +87,7 @@ test('batch() is atomic, and its error identifies the statement', async () => {
     [[], [{ one: 1 }], [{ name: 'a' }]],
   );
   await assert.rejects(client.batch([insert('b'), insert('a')]), {
-    name: 'LibsqlError',
+    name: 'LibsqlBatchError',
     code: 'SQLITE_ERROR',
     extendedCode: 'SQLITE_ERROR',
     statementIndex: 1,
@@ -145,4 +147,15 @@ test('quorlite errors are converted to libSQL error codes', async () => {
   client.reconnect();
   client.close();
   assert.equal(client.closed, true);
+});
+
+test('a ROLLBACK statement closes its batch or transaction', async () => {
+  const { client, names } = await open();
+  const closed = { code: 'TRANSACTION_CLOSED' };
+  await assert.rejects(client.batch([insert('a'), 'ROLLBACK', insert('b')]), closed);
+  const transaction = await client.transaction();
+  await transaction.batch([insert('a'), 'ROLLBACK']);
+  await assert.rejects(transaction.execute(insert('b')), closed);
+  await assert.rejects(transaction.commit(), closed);
+  assert.deepEqual(await names(), []);
 });

@@ -1,10 +1,11 @@
 import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
+import { controlsIn } from '../../sqlite/text/control.ts';
 import { BEGIN, COMMIT, OpenTransaction, untilError } from '../api/open-transaction.ts';
 import { sqlRequestOf } from '../api/options.ts';
 import { type Parts, partsOf, type Quorlite } from '../api/quorlite.ts';
 import { doneOf } from '../api/result.ts';
 import { SessionPort } from '../api/session-port.ts';
-import { withLibsqlErrors } from './error.ts';
+import { transactionClosed, withLibsqlErrors } from './error.ts';
 import { LibsqlQueries } from './queries.ts';
 import { ResultSet } from './result-set.ts';
 import { type Given, toStatement } from './statement.ts';
@@ -30,6 +31,8 @@ export interface LibsqlOptions {
  * const { rows } = await client.execute('SELECT name FROM city WHERE id = ?', [1]);
  */
 export function toLibsql(db: Quorlite, { intMode = 'number' }: LibsqlOptions = {}): LibsqlClient {
+  if (!['number', 'bigint', 'string'].includes(intMode))
+    throw new TypeError(`Invalid intMode "${intMode}": use "number", "bigint" or "string"`);
   const { port, defaults } = partsOf(db);
   const integers = intMode === 'number' ? 'number' : 'bigint';
   return new LibsqlClient({ port, defaults: { ...defaults, integers } }, intMode);
@@ -48,7 +51,11 @@ export class LibsqlClient extends LibsqlQueries {
     const session = new SessionPort(parts.port, LIBSQL_SESSION);
     super(async (statements, isAtomic) => {
       const question = sqlRequestOf(statements, {}, parts.defaults);
-      return doneOf((await session.query({ ...question, isAtomic })).outcomes);
+      const { outcomes } = await session.query({ ...question, isAtomic });
+      // A batch refuses a ROLLBACK, and so is rolled back.
+      const failed = statements[outcomes.findIndex(({ kind }) => kind === 'error')];
+      if (isAtomic && controlsIn(failed?.sql ?? '')[0] === 'rollback') throw transactionClosed();
+      return doneOf(outcomes);
     }, intMode);
     this.#parts = parts;
     this.#session = session;

@@ -44,3 +44,8 @@ export async function withLibsqlErrors<T>(run: () => Promise<T>, isBatch = false
     throw new Kind(cause.message, code, cause);
   }
 }
+
+/** The error of a statement whose transaction has ended. */
+export function transactionClosed(): LibsqlError {
+  return new LibsqlError('The transaction is closed', 'TRANSACTION_CLOSED');
+}

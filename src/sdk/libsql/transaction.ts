@@ -1,6 +1,8 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { OpenTransaction } from '../api/open-transaction.ts';
 import { doneOf } from '../api/result.ts';
-import { LibsqlError, withLibsqlErrors } from './error.ts';
+import { StatementError } from '../api/statement-error.ts';
+import { transactionClosed, withLibsqlErrors } from './error.ts';
 import { LibsqlQueries } from './queries.ts';
 import type { IntMode } from './types.ts';
 
@@ -12,7 +14,14 @@ export class LibsqlTransaction extends LibsqlQueries {
   constructor(open: OpenTransaction, intMode: IntMode) {
     super(async (statements) => {
       this.#check();
-      return doneOf((await open.ask(statements, {})).outcomes);
+      try {
+        return doneOf((await open.ask(statements, {})).outcomes);
+      } catch (cause) {
+        // A statement has ended the transaction, or its error has rolled it back.
+        const isEnded = cause instanceof QuorliteError && cause.code === 'transaction-ended';
+        const isAborted = cause instanceof StatementError && cause.sqliteCode === 'SQLITE_ABORT';
+        throw (isEnded && open.lost === null) || isAborted ? transactionClosed() : cause;
+      }
     }, intMode);
     this.#open = open;
   }
@@ -30,7 +39,10 @@ export class LibsqlTransaction extends LibsqlQueries {
   async commit(): Promise<void> {
     this.#check();
     this.#isClosed = true;
+    await this.#open.idle();
+    const { hasEnded } = this.#open;
     await withLibsqlErrors(() => this.#open.commit());
+    if (hasEnded) throw transactionClosed();
   }
 
   /** Rolls back uncommitted changes. */
@@ -46,6 +58,6 @@ export class LibsqlTransaction extends LibsqlQueries {
   }
 
   #check(): void {
-    if (this.#isClosed) throw new LibsqlError('The transaction is closed', 'TRANSACTION_CLOSED');
+    if (this.#isClosed) throw transactionClosed();
   }
 }

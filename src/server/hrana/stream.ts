@@ -7,11 +7,7 @@ import type { Statement } from '../../sqlite/request/command.ts';
 import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
-import {
-  type HranaResult,
-  readHranaResults,
-  withoutRows,
-} from '../../sqlite/result/hrana-results.ts';
+import { type HranaResult, readHranaResults } from '../../sqlite/result/hrana-results.ts';
 import { mayBegin } from '../../sqlite/text/control.ts';
 import { checkPermissions } from '../gate.ts';
 import { levelOf, type Parameters, parseLevel } from '../http/parameters.ts';
@@ -28,6 +24,7 @@ import {
   insideOf,
   withoutConcurrent,
 } from './transactions.ts';
+import { withoutRows } from './without-rows.ts';
 
 /** The transaction of a stream. */
 export interface OpenTransaction {

@@ -117,8 +117,8 @@ export class ConnectionState {
   }
 
   /**
-   * Whether DROP TABLE must run without foreign keys. Migration tools for libSQL send each statement
-   * in a new session, so their OFF is gone when they rebuild a table.
+   * Whether DROP TABLE must run without foreign keys. Migration tools for libSQL send each
+   * statement in a new session, so their OFF is gone when they rebuild a table.
    */
   get sparesChildRows(): boolean {
     return this.#session?.isLibsql === true && this.#session.foreignKeys === null;

@@ -18,8 +18,8 @@ const DOCUMENTED: readonly (readonly [name: string, effect: string])[] = readFil
 
 /** How docs/sql.md starts its description for each kind of PRAGMA. */
 const EFFECTS: Readonly<Record<PragmaUse['kind'], RegExp>> = {
-  setting: /^Holds for the whole database/,
-  request: /^Holds until the request ends$/,
+  setting: /^Holds for the session, or without one for the whole database/,
+  request: /^Holds for the session, or without one until the request ends/,
   upkeep: /^As in SQLite in a write, no effect in a read$/,
   native: /^As in SQLite(?:; a change is an error in a read)?$/,
   answer: /^(?:No effect|As in SQLite, which takes no value)/,

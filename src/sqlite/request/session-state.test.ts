@@ -22,9 +22,9 @@ const STATE: SessionState = {
 
 test('a state has fixed bytes, alone and in front of results', () => {
   const hex = '4dfeffffffffffffff03ac02';
-  assert.equal(Buffer.from(sessionText(STATE), 'base64url').toString('hex'), hex);
+  assert.equal(sessionText(STATE), hex);
   assert.deepEqual(parseSession(sessionText(STATE)), STATE);
-  assert.equal(parseSession('AAAA'), null);
+  assert.equal(parseSession('4dfe'), null);
   const body = withSession(Uint8Array.of(1, 2), { before: LIBSQL_SESSION, after: STATE });
   assert.equal(Buffer.from(body).toString('hex'), `ff0c${hex}0102`);
   const taken = takeSession(body);

@@ -87,14 +87,18 @@ export function readSession(reader: ByteReader): SessionState {
   };
 }
 
-/** Returns the form of a state that clients carry. */
+/** Returns the form of a state that clients carry: its bytes in hexadecimal. */
 export function sessionText(state: SessionState): string {
-  return Buffer.from(writeSession(new ByteWriter(32), state).view()).toString('base64url');
+  const bytes = writeSession(new ByteWriter(32), state).view();
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
 /** Reverses `sessionText`. Returns null if `text` is malformed. */
 export function parseSession(text: string): SessionState | null {
-  const reader = new ByteReader(Buffer.from(text, 'base64url'));
+  if (!/^(?:[\da-f]{2}){1,128}$/.test(text)) return null;
+  const reader = new ByteReader(
+    Uint8Array.from(text.match(/../g) ?? [], (pair) => parseInt(pair, 16)),
+  );
   const state = readSession(reader);
   return reader.failed ? null : state;
 }

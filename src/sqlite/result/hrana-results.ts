@@ -10,8 +10,6 @@ export const HRANA_MARK = 0x1e;
 /** The kind byte that follows `HRANA_MARK`. */
 export const HRANA_KIND = { result: 0x72, error: 0x65, skipped: 0x73 } as const;
 
-const ROWS = ',"rows":[';
-
 /** The outcome of one statement. */
 export interface HranaResult {
   readonly kind: keyof typeof HRANA_KIND;
@@ -33,16 +31,6 @@ export function readHranaResults(bytes: Uint8Array): readonly HranaResult[] {
     start = end;
   }
   return results;
-}
-
-/** Returns a result of the plain format without its rows. */
-export function withoutRows(result: HranaResult): HranaResult {
-  if (result.kind !== 'result') return result;
-  const json = Buffer.from(result.json.buffer, result.json.byteOffset, result.json.length);
-  // A JSON string escapes its quotes, so neither text can be part of a name or a value.
-  const [from, to] = [json.indexOf(ROWS) + ROWS.length, json.lastIndexOf('],"affected_row_count"')];
-  if (from === to) return result;
-  return { kind: 'result', json: Buffer.concat([json.subarray(0, from), json.subarray(to)]) };
 }
 
 function kindOf(byte: number | undefined): HranaResult['kind'] {

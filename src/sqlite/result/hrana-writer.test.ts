@@ -92,7 +92,7 @@ test('HranaWriter writes change counts, error codes and skipped statements', () 
       'result {"cols":[],"rows":[],"affected_row_count":0,"last_insert_rowid":null}',
       'error {"message":"SQLite error: UNIQUE constraint failed: t.a","code":"SQLITE_CONSTRAINT",' +
         '"extended_code":"SQLITE_CONSTRAINT_UNIQUE"}',
-      'error {"message":"timeout"}',
+      'error {"message":"timeout","code":"SQL"}',
       'skipped null',
       'result {"params":[{"name":":a"},{"name":null}],"cols":[{"name":"b","decltype":null}],' +
         '"is_explain":false,"is_readonly":true}',
@@ -115,7 +115,7 @@ test('HranaWriter writes one cursor entry per line', () => {
       '{"type":"row","row":[{"type":"text","value":"x"}]}',
       '{"type":"step_end","affected_row_count":0,"last_insert_rowid":null}',
     ].join('\n'),
-    'error {"message":"no"}',
+    'error {"message":"no","code":"SQL"}',
   ]);
 });
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { controlsIn, mayBegin, mayEnd } from './control.ts';
 
 test('controlsIn() goes by the first words of each statement', () => {
-  const sql = `/* x */ begin; SAVEPOINT a; ROLLBACK TRANSACTION TO a; RELEASE a; END; rollback -- to`;
+  const sql = '/**/ begin; SAVEPOINT a; ROLLBACK TRANSACTION TO a; RELEASE a; END; rollback -- to';
   assert.deepEqual(controlsIn(sql), ['begin', 'savepoint', null, 'release', 'commit', 'rollback']);
 });
 
