@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 
+import { toLibsql } from '../../src/sdk/libsql/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const cluster = await LibraryCluster.start(1);
@@ -73,4 +74,10 @@ test('an empty token counts as none', async () => {
     (await post('/v3/pipeline', { requests }, { authorization: 'Bearer ' })).status,
     200,
   );
+});
+
+test('toLibsql() reports a ROLLBACK in a batch as libSQL does', async () => {
+  const batch = toLibsql(cluster.node(0)).batch(['CREATE TABLE t (a)', 'ROLLBACK', 'SELECT 1']);
+  await assert.rejects(batch, { code: 'TRANSACTION_CLOSED' });
+  assert.deepEqual(await cluster.node(0).query('SELECT * FROM sqlite_schema'), []);
 });

@@ -149,10 +149,9 @@ test('quorlite errors are converted to libSQL error codes', async () => {
   assert.equal(client.closed, true);
 });
 
-test('a ROLLBACK statement closes its batch or transaction', async () => {
+test('a ROLLBACK statement closes its transaction', async () => {
   const { client, names } = await open();
   const closed = { code: 'TRANSACTION_CLOSED' };
-  await assert.rejects(client.batch([insert('a'), 'ROLLBACK', insert('b')]), closed);
   const transaction = await client.transaction();
   await transaction.batch([insert('a'), 'ROLLBACK']);
   await assert.rejects(transaction.execute(insert('b')), closed);
