@@ -7,6 +7,7 @@ import { BUGS } from './bugs.ts';
 import { findBug } from './find-bug.ts';
 import { drawPlan, PHASES, type Plan } from './plan.ts';
 import { type Report, run } from './run.ts';
+import { mayShow } from './triggers.ts';
 
 const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
@@ -19,7 +20,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --verbose       print the trace of --seed or --replay`;
 
 /** How many seeds may pass before a deliberate bug counts as missed. */
-const BUG_SEEDS = 150;
+const BUG_SEEDS = 40;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -81,8 +82,10 @@ async function soak(): Promise<void> {
   const isOver = (): boolean =>
     (values['until-failure'] && process.exitCode === 1) ||
     (values.seeds === undefined ? performance.now() >= end : seeds >= Number(values.seeds));
-  for (; !isOver(); seeds++) {
-    const plan = drawPlan(from + seeds);
+  for (let next = from; !isOver(); next++) {
+    const plan = drawPlan(next);
+    if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
+    seeds++;
     const report = await run(plan);
     show(plan, report);
     ranMs += report.ranMs;

@@ -1,0 +1,41 @@
+/** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
+
+import type { FaultKind, Plan } from './plan.ts';
+
+type Trigger = (plan: Plan) => boolean;
+
+const isBusy: Trigger = ({ thinkMs, isCalm }) => thinkMs === 500 && !isCalm;
+const hasStaleCatalogs: Trigger = (plan) =>
+  isBusy(plan) && plan.roles.length > 1 && lasting(plan, ['slow-catalog', 'deaf-catalog']) >= 3;
+const hasConversions: Trigger = (plan) => isBusy(plan) && plan.hasChains && plan.roles.length > 1;
+
+const TRIGGERS: Readonly<Record<string, Trigger>> = {
+  'reconciler: ends before the headers': hasStaleCatalogs,
+  'reconciler: every node judges the maker': ({ isCalm }) => isCalm,
+  'reconciler: gives up after a failed step': (plan) =>
+    isBusy(plan) && lasting(plan, ['full-disk', 'isolate', 'pause']) >= 3 && plan.aim === null,
+  'reconciler: an abort leaves the seal': (plan) =>
+    plan.hasChains && plan.aim === 'convert staging',
+  'reconciler: a rename reserves no name': hasStaleCatalogs,
+  'reconciler: converts before the seal': hasConversions,
+  'agent: lets others wake a copy that it still writes': (plan) =>
+    plan.aim !== null && plan.ambushes.filter(({ kind }) => kind === 'bad-journal').length >= 2,
+  'header: ignores the seal': (plan) => hasStaleCatalogs(plan) && plan.hasChains,
+  'header: ignores the epoch': hasStaleCatalogs,
+  'sleep: nobody compares logs': (plan) => plan.roles.length > 3 && lasting(plan, ['isolate']) >= 2,
+  'sleep: voters are called only once': (plan) =>
+    plan.roles.includes('replica') && lasting(plan, ['blackout']) >= 2,
+  'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
+  'cursor: a conversion continues the old indexes': hasConversions,
+  'cursor: trusts a follower that records nothing': hasStaleCatalogs,
+};
+
+/** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
+export function mayShow(bug: string, plan: Plan): boolean {
+  return TRIGGERS[bug]?.(plan) ?? true;
+}
+
+/** How many faults of these kinds last for seconds. */
+function lasting({ faults }: Plan, kinds: readonly FaultKind[]): number {
+  return faults.filter(({ kind, forMs }) => kinds.includes(kind) && forMs >= 3000).length;
+}
