@@ -110,6 +110,7 @@ export class HttpServer {
   /** The active change subscriptions and live queries. */
   readonly #subscribers = new Set<{ leave(): void }>();
   readonly #changeSockets: ChangeSockets;
+  #takesWebSockets = false;
   readonly #process = new ProcessMeasures();
   readonly #startedAt = new Date();
   #address: Address = '';
@@ -241,7 +242,8 @@ export class HttpServer {
     });
     // Accept WebSockets only if Node supports `shouldUpgradeCallback` (24.9 and later). Older
     // versions would send every upgrade request to this listener, including those for HTTP/2.
-    if ('shouldUpgradeCallback' in server) {
+    this.#takesWebSockets = 'shouldUpgradeCallback' in server;
+    if (this.#takesWebSockets) {
       server.on('upgrade', (request, socket, head) => {
         const taker = ChangeSockets.takes(request) ? this.#changeSockets : sockets;
         void taker.accept(request, socket as Socket, head);
@@ -337,7 +339,7 @@ export class HttpServer {
 
   #start(request: IncomingMessage, response: ServerResponse): void {
     const { method = '', url = '/', headers } = request;
-    if (isWebSocket(request)) {
+    if (!this.#takesWebSockets && isWebSocket(request)) {
       const text = `WebSocket needs Node 24.9 or newer, but this node runs on ${process.version}. Use an http:// URL`;
       this.#answers.error(response, { status: 501, text, code: 'configuration' });
       return;
