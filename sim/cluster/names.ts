@@ -69,7 +69,13 @@ export class Names implements Workload {
   async check(): Promise<void> {
     const { world, members } = this.#cluster;
     for (const name of this.#names)
-      for (const machine of members) await this.#read('check', machine, name, 'read');
+      for (const machine of members) {
+        const answer = await this.#write('check', machine, name, false);
+        const isAbsent = answer.kind === 'refused' && answer.code === 'unknown-database';
+        if (answer.kind !== 'done' && !isAbsent)
+          world.violate('available', `write ${name} at ${machine.id}: ${JSON.stringify(answer)}`);
+        await this.#read('check', machine, name, 'read');
+      }
     const verdict = checkNames(this.#calls);
     if (verdict === 'undecided') world.count('histories too long to check');
     else world.violate('names', verdict);
@@ -92,10 +98,14 @@ export class Names implements Workload {
   readonly #use = async (client: string, draw: Draw): Promise<void> => {
     const [machine, name] = [this.#cluster.any(draw), draw.pick(this.#names)];
     if (draw.percent(35)) return this.#read(client, machine, name, draw.pick(READS));
-    const [id, isInteractive] = [++this.#newestId, draw.percent(20)];
-    const run = ({ db }: Running): Promise<void> => append(db.database(name), id, isInteractive);
-    await this.#send(client, machine, { kind: 'write', name, id }, run);
+    await this.#write(client, machine, name, draw.percent(20));
   };
+
+  #write(client: string, machine: Machine, name: string, isOpen: boolean): Promise<Answer<void>> {
+    const id = ++this.#newestId;
+    const run = ({ db }: Running): Promise<void> => append(db.database(name), id, isOpen);
+    return this.#send(client, machine, { kind: 'write', name, id }, run);
+  }
 
   readonly #operate = async (client: string, draw: Draw): Promise<void> => {
     const { world, members } = this.#cluster;

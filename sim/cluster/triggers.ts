@@ -22,6 +22,10 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     plan.aim !== null && plan.ambushes.filter(({ kind }) => kind === 'bad-journal').length >= 2,
   'header: ignores the seal': (plan) => hasStaleCatalogs(plan) && plan.hasChains,
   'header: ignores the epoch': hasStaleCatalogs,
+  'header: a forwarded write has no epoch': (plan) => isBusy(plan) && plan.roles.length > 1,
+  'header: a copy keeps it': hasConversions,
+  'gate: a streamed read does not wait': hasConversions,
+  'cursor: ignores the generation': isBusy,
   'sleep: nobody compares logs': (plan) => plan.roles.length > 3 && lasting(plan, ['isolate']) >= 2,
   'sleep: voters are called only once': (plan) =>
     plan.roles.includes('replica') && lasting(plan, ['blackout']) >= 2,
