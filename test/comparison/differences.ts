@@ -1,3 +1,5 @@
+import { isUtf8 } from 'node:buffer';
+
 import { type Difference, isObject, NumberText, textOf } from './compare.ts';
 import type { Statement } from './request.ts';
 
@@ -51,6 +53,19 @@ export const CLASSES: readonly DifferenceClass[] = [
     name: 'raft-index',
     sentence: 'rqlite omits raft_index for a read that does not go through its log; we send it.',
     includes: ({ at, theirs }) => at === 'raft_index' && theirs === undefined,
+  },
+  {
+    name: 'not-a-time',
+    sentence: 'rqlite returns the year 1 for other text in a date column; we return the text.',
+    includes: ({ ours, theirs }) => typeof ours === 'string' && theirs === '0001-01-01T00:00:00Z',
+  },
+  {
+    name: 'blob-in-text-column',
+    sentence: 'rqlite replaces the bytes of a blob that are not UTF-8; we return the blob.',
+    includes: ({ ours, theirs }) =>
+      typeof theirs === 'string' &&
+      theirs.includes('\uFFFD') &&
+      (Array.isArray(ours) || (typeof ours === 'string' && !isUtf8(Buffer.from(ours, 'base64')))),
   },
   {
     name: 'mixed-parameters',

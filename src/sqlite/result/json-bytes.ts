@@ -259,6 +259,17 @@ export class JsonBytes {
   }
 }
 
+/** Whether the `length` bytes at `start` are well-formed UTF-8. */
+export function isUtf8(from: Uint8Array, start: number, length: number): boolean {
+  const last = start + length;
+  for (let at = start; at < last;) {
+    const size = (from[at] ?? 0) < 0x80 ? 1 : sequenceLength(from, at, last);
+    if (size === 0) return false;
+    at += size;
+  }
+  return true;
+}
+
 function digitsOf(value: number): number {
   let digits = 1;
   for (let limit = 10; value >= limit; limit *= 10) digits++;

@@ -7,6 +7,7 @@ import type { Value } from '../../base/pure/value.ts';
 import { createRowsWriter } from './create-writer.ts';
 import { replyFailure } from './failure.ts';
 import { formatFromNumber, formatToNumber, PLAIN_FORMAT, type ResultFormat } from './format.ts';
+import { TYPE } from './row-source.ts';
 import type { ResultColumn, RowsWriter } from './rows-writer.ts';
 import { ValueRow } from './value-row.ts';
 
@@ -264,16 +265,36 @@ test('BOOLEAN, DATE, DATETIME and TIMESTAMP columns are converted', () => {
     ],
     [
       ['no', 1.5, 'rubbish', '2004-02-14 07:15:00+02:00'],
-      '["no",1.5,"0001-01-01T00:00:00Z","2004-02-14T07:15:00+02:00"]',
+      '["no",1.5,"rubbish","2004-02-14T07:15:00+02:00"]',
     ],
-    [[null, -1n, '2004-02-30', null], '[null,"1969-12-31T23:59:59Z","0001-01-01T00:00:00Z",null]'],
+    [[null, -1n, '2004-02-30', null], '[null,"1969-12-31T23:59:59Z","2004-02-30",null]'],
     [
       [5n, 999999999999n, '2004-13-01', -1n],
-      '[true,999999999999,"0001-01-01T00:00:00Z","1969-12-31T23:59:59Z"]',
+      '[true,999999999999,"2004-13-01","1969-12-31T23:59:59Z"]',
     ],
   ];
   for (const [row, text] of cases)
     assert.ok(rows(columns, [row]).includes(`"values":[${text}]`), rows(columns, [row]));
+});
+
+test('text in a date column that is not a time is returned as it is stored', () => {
+  const texts = ['', '05/03/2024', '2024-03-05 10:11:12+02', '2024-03-05 24:00', '"née"\n'];
+  for (const text of [...texts, '2024-03-05 10:11:12+25:00', '2024-03-05 10:11:12+02:61'])
+    for (const type of ['DATE', 'DATETIME', 'TIMESTAMP'])
+      assert.deepEqual(JSON.parse(rows([['a', type]], [[text]])).values, [[text]]);
+});
+
+test('a blob in a text column stays a blob unless it is UTF-8', () => {
+  const blobs = [
+    [Uint8Array.of(255, 0, 254)],
+    [Uint8Array.of(97, 0xc3)],
+    [Uint8Array.of(0xc3, 0xa9)],
+  ];
+  for (const type of ['TEXT', 'JSON', 'VARCHAR(9)']) {
+    assert.deepEqual(JSON.parse(rows([['a', type]], blobs)).values, [['/wD+'], ['YcM='], ['é']]);
+    const { values } = JSON.parse(rows([['a', type]], blobs, { blobArrays: true }));
+    assert.deepEqual(values, [[[255, 0, 254]], [[97, 0xc3]], ['é']]);
+  }
 });
 
 test('integer timestamps convert to the correct dates', () => {
@@ -343,7 +364,13 @@ test("writers that are open at the same time do not overwrite each other's outpu
 
 test('each invalid UTF-8 byte is written as an escaped U+FFFD, as in Go', () => {
   const text = (bytes: readonly number[]): string =>
-    rows([['a', 'TEXT']], [[Uint8Array.from(bytes)]]);
+    written({}, (writer) => {
+      writer.open([{ name: 'a', type: 'TEXT', table: null }]);
+      writer.row(
+        Object.assign(new ValueRow([Uint8Array.from(bytes)]), { typeOf: () => TYPE.text }),
+      );
+      writer.close(NO_CHANGES);
+    });
   assert.match(text([0x41, 0xe2, 0x82, 0x42, 0xff]), /\[\["A\\ufffd\\ufffdB\\ufffd"\]\]/);
   assert.match(text([0xef, 0xbf, 0xbd]), /\[\["\ufffd"\]\]/);
   fc.assert(

@@ -1,13 +1,14 @@
 /**
  * Encodes results exactly as rqlite's HTTP API does. Key order, type names, and the formats of
  * numbers and text are the same. Like rqlite, it omits optional fields that are zero or empty.
+ * Unlike rqlite, it returns a value as stored if it cannot be converted to its column's type.
  */
 
 import { assert } from '../../base/pure/assert.ts';
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { encodeReplyFailure, replyFailure } from './failure.ts';
 import type { ResultFormat } from './format.ts';
-import { JsonBytes, MARK } from './json-bytes.ts';
+import { isUtf8, JsonBytes, MARK } from './json-bytes.ts';
 import { namesOfCode } from './result-codes.ts';
 import { type RowSource, TYPE } from './row-source.ts';
 import type {
@@ -223,14 +224,17 @@ export class RqliteWriter implements RowsWriter {
       case TYPE.real:
         this.#real(source.real(at));
         return;
-      case TYPE.text:
+      case TYPE.text: {
         source.locate(at);
-        if (kind === 'time') this.#quoted(timeOfText(textOf(source)));
-        else json.text(source.bytes, source.start, source.length);
+        const time = kind === 'time' ? timeOfText(textOf(source)) : null;
+        if (time === null) json.text(source.bytes, source.start, source.length);
+        else this.#quoted(time);
         return;
+      }
       case TYPE.blob:
         source.locate(at);
-        if (kind === 'text') json.text(source.bytes, source.start, source.length);
+        if (kind === 'text' && isUtf8(source.bytes, source.start, source.length))
+          json.text(source.bytes, source.start, source.length);
         else if (this.#format.blobArrays) json.byteArray(source.bytes, source.start, source.length);
         else json.base64(source.bytes, source.start, source.length);
         return;

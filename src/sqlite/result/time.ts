@@ -3,9 +3,6 @@
  * TIMESTAMP columns to Go times (sqlite3.go, `nextSyncLocked`), and rqlite prints them as RFC 3339.
  */
 
-/** The value that go-sqlite3 returns for text that it cannot parse as a time. */
-const ZERO_TIME = '0001-01-01T00:00:00Z';
-
 /** Matches go-sqlite3's `SQLiteTimestampFormats`. Go accepts any number of fractional digits. */
 const TIMESTAMP =
   /^(\d{4})-(\d\d)-(\d\d)(?:[ T](\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d+))?([+-]\d\d:\d\d)?)?)?$/;
@@ -18,17 +15,18 @@ const MILLISECONDS_FROM = 1_000_000_000_000;
 const SECONDS_MIN = -62_167_219_200;
 const SECONDS_MAX = 253_402_300_799;
 
-/** Converts stored text to an RFC 3339 time. Invalid text gives Go's zero time, in the year 1. */
-export function timeOfText(text: string): string {
+/** Converts stored text to an RFC 3339 time. Returns null if the text is not a time. */
+export function timeOfText(text: string): string | null {
   const match = TIMESTAMP.exec(text.endsWith('Z') ? text.slice(0, -1) : text);
-  if (match === null) return ZERO_TIME;
+  if (match === null) return null;
   const [, year = '', month = '', day = '', hour = '0'] = match;
   const minute = match[5] ?? '00';
   const second = match[6] ?? '00';
-  if (!isDay(Number(year), Number(month), Number(day))) return ZERO_TIME;
-  if (Number(hour) > 23 || Number(minute) > 59 || Number(second) > 59) return ZERO_TIME;
+  if (!isDay(Number(year), Number(month), Number(day))) return null;
+  if (Number(hour) > 23 || Number(minute) > 59 || Number(second) > 59) return null;
   const fraction = (match[7] ?? '').slice(0, 9).replace(/0+$/, '');
   const zone = match[8] ?? '+00:00';
+  if (Number(zone.slice(1, 3)) > 23 || Number(zone.slice(4)) > 59) return null;
   return (
     `${year}-${month}-${day}T${hour.padStart(2, '0')}:${minute}:${second}` +
     (fraction === '' ? '' : `.${fraction}`) +
