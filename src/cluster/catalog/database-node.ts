@@ -101,6 +101,7 @@ export class DatabaseNode {
     const sql = options.ports?.sql ?? THREADED_SQL;
     const sqlite = new SharedSqlite({
       random: sql.random,
+      timeZone: sql.timeZone,
       functions: url === null ? null : await declareFunctions(url),
     });
     const shared = { sqlite, slots: new ThreadSlots(THREADS_MAX) };

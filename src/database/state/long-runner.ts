@@ -20,6 +20,7 @@ import type { Connection } from '../../sqlite/wasm/connection.ts';
 import type { FileSystem, Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
 import type { SqlFunction } from '../../sqlite/wasm/sql-functions.ts';
 import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
+import type { TimeZone } from '../../sqlite/wasm/system.ts';
 import { VACUUMED, VacuumedFile, writeBackup } from './backup.ts';
 import { type PackedBody, packBody } from './entry.ts';
 import { type Connections, LazyRunner } from './lazy-runner.ts';
@@ -72,6 +73,7 @@ export interface LongRunnerOptions {
   readonly functions?: readonly SqlFunction[];
   readonly random?: (into: Uint8Array) => void;
   readonly clock: Pick<Clock, 'now' | 'calendar'>;
+  readonly timeZone?: TimeZone;
 }
 
 /** Runs SQL requests on a worker thread, so that slow ones do not block the main thread. */
@@ -115,6 +117,7 @@ export class LongRunner {
       heapBytesMax: HEAP_BYTES_MAX,
       files: this.#files,
       clock: () => Math.max(this.#clockMs, clock.calendar()),
+      timeZone: options.timeZone,
       functions,
       ...(random === undefined ? {} : { random }),
     });

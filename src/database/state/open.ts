@@ -3,6 +3,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
+import type { TimeZone } from '../../sqlite/wasm/system.ts';
 import type { LongWork } from './long-work.ts';
 import { DatabaseMachine, type DatabaseMachineOptions } from './machine.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
@@ -30,6 +31,8 @@ export interface WorkerParts extends Pick<
 export interface SqlPort {
   /** The source of SQL's `random()` on the main thread. Default: the operating system's. */
   readonly random?: (into: Uint8Array) => void;
+  /** The time zone of SQL on the main thread. It must be that of `workers`. Default: UTC. */
+  readonly timeZone?: TimeZone;
   /** Memory limit for cached pages and for pages that changed since the last checkpoint. */
   readonly pageMemoryBytes: number;
   /** Returns the temporary file for the page versions of the database in `directory`. */
@@ -39,6 +42,7 @@ export interface SqlPort {
 
 /** Runs long statements on worker threads. */
 export const THREADED_SQL: SqlPort = {
+  timeZone: 'system',
   pageMemoryBytes: 67_108_864,
   spillPath: (directory) => `${directory}/versions.tmp`,
   workers: (parts) => new ThreadedWork({ ...parts, main: parts.main.share }),

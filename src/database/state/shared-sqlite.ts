@@ -7,6 +7,7 @@ import { MemoryFiles } from '../../sqlite/wasm/memory-files.ts';
 import { loadModule } from '../../sqlite/wasm/module.ts';
 import type { OpenOptions } from '../../sqlite/wasm/open-database.ts';
 import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
+import type { TimeZone } from '../../sqlite/wasm/system.ts';
 import type { ConnectionOwner, Connections } from './lazy-runner.ts';
 
 /** SQLite's heap limit on the main thread. Requests that need more continue on a worker. */
@@ -24,6 +25,7 @@ export interface SharedSqliteOptions {
   readonly functions?: FunctionsFile | null;
   /** Source of random bytes. Default: the operating system's. */
   readonly random?: ((into: Uint8Array) => void) | undefined;
+  readonly timeZone?: TimeZone | undefined;
 }
 
 /** Information about the SQLite build. */
@@ -51,7 +53,7 @@ export class SharedSqlite {
   /** Owners of open connections, least recently used first. */
   readonly #owners = new Set<ConnectionOwner>();
 
-  constructor({ functions = null, random }: SharedSqliteOptions = {}) {
+  constructor({ functions = null, random, timeZone }: SharedSqliteOptions = {}) {
     // A user-defined function cannot be interrupted, so it could block the main thread. Replace
     // each function with a stub that throws. The error moves the request to a worker thread.
     const leave = (): never => {
@@ -65,6 +67,7 @@ export class SharedSqlite {
       heapBytesMax: HEAP_BYTES_MAX,
       files: new SharedFiles(this.#files),
       clock: () => this.calendar(),
+      timeZone,
       functions: declarations.map((declared) => ({ ...declared, call: leave, begin: leave })),
       ...(random === undefined ? {} : { random }),
     });

@@ -26,6 +26,7 @@ const runner = new LongRunner({
   base: new MainFileReader(main),
   entryBytes: ENTRY_BYTES,
   clock: { now: () => performance.now(), calendar: () => Date.now() },
+  timeZone: 'system',
 });
 
 port.on('message', (asked: Asked<LongRead | LongWrite | LongBackup>) => {

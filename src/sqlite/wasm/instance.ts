@@ -2,7 +2,7 @@ import { assembleAdapter, type Signatures } from './assembler.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import { type Functions, functionsOf } from './functions.ts';
 import { GrowingHeap } from './heap.ts';
-import { systemCalls } from './system.ts';
+import { systemCalls, type TimeZone } from './system.ts';
 
 /** A function called from C. Arguments are numbers, unless its signature asks for BigInts. */
 export type Callback = (...numbers: number[]) => number;
@@ -32,9 +32,9 @@ export class Instance {
   #crashed = false;
   readonly #afterCrash = functionsAfterCrash(() => this.#failure);
 
-  constructor(module: WebAssembly.Module, heapBytesMax: number) {
+  constructor(module: WebAssembly.Module, heapBytesMax: number, timeZone: TimeZone = 'utc') {
     this.heap = new GrowingHeap(heapBytesMax);
-    const instance = new WebAssembly.Instance(module, systemCalls(module, this.heap));
+    const instance = new WebAssembly.Instance(module, systemCalls(module, this.heap, timeZone));
     this.c = functionsOf(instance);
     const { __indirect_function_table: table, __wasm_call_ctors: construct } = instance.exports;
     this.#table = table as WebAssembly.Table;

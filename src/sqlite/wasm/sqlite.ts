@@ -10,6 +10,7 @@ import { openDatabase, type OpenOptions } from './open-database.ts';
 import type { OpenFiles } from './open-files.ts';
 import { testValueLayout } from './self-test.ts';
 import { type SqlFunction, SqlFunctions } from './sql-functions.ts';
+import type { TimeZone } from './system.ts';
 import { registerVfs } from './vfs.ts';
 
 /** Options of `Sqlite`. */
@@ -22,11 +23,10 @@ export interface SqliteOptions {
    */
   readonly heapBytesMax: number;
   readonly files: FileSystem;
-  /**
-   * Returns the time for SQL's 'now', in milliseconds since 1970. SQL's 'localtime' modifier always
-   * uses UTC.
-   */
+  /** Returns the time for SQL's 'now', in milliseconds since 1970. */
   readonly clock: () => number;
+  /** Default: `utc`, which gives the same results on every machine. */
+  readonly timeZone?: TimeZone | undefined;
   /** Source of random bytes. Default: the operating system's. */
   readonly random?: (into: Uint8Array) => void;
   /** User-defined functions, which are added to every connection. */
@@ -118,7 +118,7 @@ interface Running {
 function start(options: SqliteOptions): Running {
   const { module, heapBytesMax, files, clock, random = randomFillSync } = options;
   const { functions = [] } = options;
-  const instance = new Instance(module, heapBytesMax);
+  const instance = new Instance(module, heapBytesMax, options.timeZone);
   const { c, heap } = instance;
   const sourceId = heap.cString(c.sqlite3_sourceid());
   assert(sourceId === SOURCE_ID, () => `Expected SQLite build ${SOURCE_ID}, found ${sourceId}`);
