@@ -3,6 +3,7 @@ import type { Connection } from '../wasm/connection.ts';
 import type { Statement } from '../wasm/statement.ts';
 import type { ChangeRecorder } from './change-recorder.ts';
 import { Guard } from './guard.ts';
+import { SUSPEND_KEYS } from './pragmas.ts';
 import { renewSchemaVersion } from './schema-check.ts';
 import { textFrom } from './schema.ts';
 import { Statements } from './statements.ts';
@@ -141,6 +142,7 @@ export class ConnectionState {
 
   /** Sets a PRAGMA until the end of the current request. */
   setForRequest(name: string, isOn: boolean): void {
+    if (name === SUSPEND_KEYS && this.connection.inTransaction) return;
     this.#pragma(name, isOn);
     // This PRAGMA replaces LIKE by a function that indexes and generated columns may not use.
     this.isSpoiled ||= name === 'case_sensitive_like';
@@ -209,6 +211,10 @@ export class ConnectionState {
   }
 
   #pragma(name: string, isOn: boolean): void {
+    if (name === SUSPEND_KEYS) {
+      this.#pragma('foreign_keys', !isOn && this.#settings.foreignKeys);
+      return;
+    }
     this.guard.asOwner(() => {
       this.connection.exec(`PRAGMA ${name} = ${isOn ? 'ON' : 'OFF'}`);
     });

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { Client } from './client.suite.ts';
-import { type PragmaUse, usePragma } from './pragmas.ts';
+import { type PragmaUse, reachOf, usePragma } from './pragmas.ts';
 
 /** Each PRAGMA in the table in docs/sql.md, with its documented effect. */
 const DOCUMENTED: readonly (readonly [name: string, effect: string])[] = readFileSync(
@@ -110,6 +110,20 @@ test('database settings take effect on the connection that receives them', () =>
   assert.deepEqual(client.run(['INSERT INTO c VALUES (7)']), [
     { error: 'FOREIGN KEY constraint failed' },
   ]);
+});
+
+test('suspend_foreign_keys holds for one request, and changes no setting', () => {
+  const client = new Client();
+  client.runner.settings = { foreignKeys: true, recursiveTriggers: false };
+  client.run(['CREATE TABLE p(id INTEGER PRIMARY KEY)', 'CREATE TABLE c(p REFERENCES p)']);
+  const suspend = 'PRAGMA suspend_foreign_keys';
+  const script = `${suspend} = ON; BEGIN; ${suspend} = OFF; INSERT INTO c VALUES (7); COMMIT`;
+  assert.equal(client.try([script]).settings, null);
+  assert.deepEqual(client.rows('SELECT p FROM c'), [[7]]);
+  assert.deepEqual(client.rows('PRAGMA foreign_keys'), [[1]]);
+  client.run([`${suspend} = ON`, 'BEGIN']);
+  assert.deepEqual(client.rows('PRAGMA foreign_keys'), [[1]]);
+  assert.equal(reachOf('suspend_foreign_keys', 'ON'), 'database');
 });
 
 test('run() resets per-request PRAGMAs when the request ends', () => {

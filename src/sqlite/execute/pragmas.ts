@@ -39,6 +39,13 @@ const NATIVE = new Set([
   'user_version',
 ]);
 
+/**
+ * A PRAGMA of quorlite, for migrations. It switches foreign keys off for the rest of the request,
+ * and leaves the setting of the database alone. Like `foreign_keys`, it has no effect inside a
+ * transaction.
+ */
+export const SUSPEND_KEYS = 'suspend_foreign_keys';
+
 /** PRAGMAs that are off by default, and affect later statements of the same request. */
 const OF_REQUEST = new Set([
   'case_sensitive_like',
@@ -46,6 +53,7 @@ const OF_REQUEST = new Set([
   'ignore_check_constraints',
   'legacy_alter_table',
   'reverse_unordered_selects',
+  SUSPEND_KEYS,
 ]);
 
 /** PRAGMAs that always return the same result, each with the query that produces it. */
@@ -86,6 +94,7 @@ const CHANGES = new Set([
   'ignore_check_constraints',
   'incremental_vacuum',
   'reverse_unordered_selects',
+  SUSPEND_KEYS,
   'user_version',
 ]);
 
