@@ -9,6 +9,8 @@ export type { DatabaseGrant } from '../../cluster/users/user.ts';
 export type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 export type { LiveOptions } from './live.ts';
 export type { LiveChange, LiveRow } from '../../database/changes/live.ts';
+export type { LockOptions } from './lock.ts';
+export type { MigrateOptions } from './migrate.ts';
 export type { CallOptions, Integers, ReadOptions } from './options.ts';
 export type { ReadLevel } from '../../base/pure/read-level.ts';
 export { Queries } from './queries.ts';

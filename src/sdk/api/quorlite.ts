@@ -9,6 +9,8 @@ import { type ChangesOptions, changesOf, follow, type TransactionChanges } from 
 import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
 import { type LiveOptions, sourceOf } from './live.ts';
+import { type LockOptions, withLock } from './lock.ts';
+import { migrate, type MigrateOptions } from './migrate.ts';
 import { type CallOptions, type Defaults, sqlRequestOf } from './options.ts';
 import type { SqlResponse, Port, SqlRequest } from './port.ts';
 import { parseQueryCall, type QueryArguments, Queries } from './queries.ts';
@@ -161,6 +163,41 @@ export class Quorlite extends Queries implements AsyncDisposable {
    */
   transaction<T>(run: TransactionCallback<T>, options: TransactionOptions = {}): Promise<T> {
     return runTransaction(run, options, partsOf(this));
+  }
+
+  /**
+   * Applies the SQL files of `folder` that the database has not seen, in the order of their names.
+   * Each file is applied atomically and once, also if several processes call this at the same time.
+   * Resolves with the names of those that this call applied. See docs/migrations.md.
+   *
+   * @throws {StatementError} if a file fails; the files before it stay applied
+   * @throws {QuorliteError} `invalid-request` if a file is unusable, or an applied one has changed
+   *
+   * @example
+   * const applied = await db.migrate(folder);
+   */
+  migrate(folder: string | URL, options: MigrateOptions = {}): Promise<string[]> {
+    return migrate(folder, options, partsOf(this));
+  }
+
+  /**
+   * Runs `run` while no other caller, in any process, holds the lock `name` of this database. The
+   * others wait. If the process dies, its lock expires. Calls with the same name cannot be nested.
+   *
+   * @throws whatever `run` throws, or {QuorliteError} `locked` if the lock expired meanwhile,
+   *   or the error of the write that releases it
+   *
+   * @example
+   * await db.withLock('seed', async () => {
+   *   if (!(await db.get`SELECT 1 FROM city`)) await db.execute`INSERT INTO city DEFAULT VALUES`;
+   * });
+   */
+  withLock<T>(
+    name: string,
+    run: (lost: AbortSignal) => Promise<T>,
+    options: LockOptions = {},
+  ): Promise<T> {
+    return withLock(run, { ...options, name }, { db: this, clock: this.#port.clock });
   }
 
   /**

@@ -1,0 +1,155 @@
+/**
+ * Applies migrations. Each is one request with one transaction, whose first write is the record of
+ * the migration. The primary key of that record lets only one process apply it, so no lock is
+ * needed, and the death of a process leaves nothing to clean up.
+ *
+ * Foreign keys are handled as in https://www.sqlite.org/lang_altertable.html#otheralter: off during
+ * the transaction, and checked before the commit if they were on.
+ */
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import { SUSPEND_KEYS } from '../../sqlite/execute/pragmas.ts';
+import type { Condition, Statement } from '../../sqlite/request/command.ts';
+import type { ScriptStatement } from '../../sqlite/text/splitter.ts';
+import { type MigrationFile, readMigrations, statementsOf } from './migration-files.ts';
+import { type CallOptions, type Defaults, sqlRequestOf } from './options.ts';
+import type { Outcome, Port, SqlResponse } from './port.ts';
+import { resultsOf } from './result.ts';
+import { Sql, sql } from './sql.ts';
+import { StatementError } from './statement-error.ts';
+
+/** Options of `migrate`. `timeoutMs` is the time limit for each file. */
+export type MigrateOptions = Pick<CallOptions, 'timeoutMs' | 'signal'>;
+
+type Send = (statements: readonly Statement[]) => Promise<SqlResponse>;
+
+/** A statement of a migration's request, and how to explain its failure. */
+interface Step {
+  readonly statement: Statement;
+  readonly explain?: (message: string) => string;
+}
+
+const CREATE_RECORDS = sql`CREATE TABLE IF NOT EXISTS quorlite_migrations (
+  name TEXT PRIMARY KEY, checksum TEXT NOT NULL, applied_at TEXT NOT NULL) WITHOUT ROWID`;
+const READ_RECORDS = sql`SELECT name, checksum FROM quorlite_migrations`;
+
+// SQL has no assertion outside triggers. These statements fail by calling json() with bad text.
+const FAIL_IF_KEYS_ARE_ON = sql`SELECT json('!' || foreign_keys) FROM pragma_foreign_keys
+  WHERE foreign_keys`;
+const FAIL_IF_KEYS_ARE_BROKEN = sql`SELECT json('!' || parent) FROM pragma_foreign_key_check`;
+const FIND_BROKEN_KEY = sql`SELECT "table", parent FROM pragma_foreign_key_check LIMIT 1`;
+
+/** Implements `Quorlite.migrate`. */
+export async function migrate(
+  folder: string | URL,
+  options: MigrateOptions,
+  { port, defaults }: { readonly port: Port; readonly defaults: Defaults },
+): Promise<string[]> {
+  const send: Send = (statements) => {
+    const request = sqlRequestOf(statements, options, defaults);
+    return abortable(() => port.execute(request), request.signal);
+  };
+  const pending = await pendingOf(readMigrations(folder), send);
+  // Refuse an unusable file before any other is applied.
+  const scripts = pending.map((file) => ({ file, statements: statementsOf(file) }));
+  const applied: string[] = [];
+  for (const { file, statements } of scripts) {
+    const failure = await apply(file, statements, send);
+    if (failure === null) applied.push(file.name);
+    // It is no failure if another process has applied the file.
+    else if ((await pendingOf([file], send)).length > 0) throw failure;
+  }
+  return applied;
+}
+
+/** Returns the files without a record. Throws if a file differs from its record. */
+async function pendingOf(files: readonly MigrationFile[], send: Send): Promise<MigrationFile[]> {
+  const rows = resultsOf(await send([CREATE_RECORDS, READ_RECORDS]))[1]?.rows ?? [];
+  const recorded = new Map(rows.map((row) => [row['name'], row['checksum']]));
+  const edited = files.find(({ name, checksum }) => (recorded.get(name) ?? checksum) !== checksum);
+  if (edited === undefined) return files.filter(({ name }) => !recorded.has(name));
+  throw new QuorliteError(
+    'invalid-request',
+    `Cannot migrate: ${edited.name} has changed since it was applied. ` +
+      'Restore the file, and put the change into a new one',
+  );
+}
+
+/** Applies one file. Returns null, or the error of the statement that rolled it back. */
+async function apply(
+  file: MigrationFile,
+  statements: readonly ScriptStatement[],
+  send: Send,
+): Promise<StatementError | null> {
+  const steps = stepsOf(file, statements);
+  // Position 0 tests whether keys are on, and `steps` follow it.
+  const last = steps.length;
+  const check = last + 1;
+  const { outcomes } = await send([
+    FAIL_IF_KEYS_ARE_ON,
+    ...steps.map(({ statement }, at) => (at === 0 ? statement : onlyIf(statement, ok(at)))),
+    onlyIf(FAIL_IF_KEYS_ARE_BROKEN, ok(last), failed(0)),
+    onlyIf(FIND_BROKEN_KEY, failed(check)),
+    onlyIf(sql`COMMIT`, ok(last), not(failed(check))),
+    onlyIf(sql`ROLLBACK`, not({ kind: 'autocommit' })),
+  ]);
+  const at = outcomes.findIndex(({ kind }, place) => place > 0 && kind === 'error');
+  const outcome = outcomes[at];
+  if (outcome?.kind !== 'error') return null;
+  const broken = at === check ? describeBrokenKey(outcomes[check + 1]) : null;
+  const reason = broken ?? steps[at - 1]?.explain?.(outcome.message) ?? outcome.message;
+  const text = `Cannot apply the migration ${file.name}, so it was rolled back: ${reason}`;
+  return new StatementError(
+    text,
+    broken === null ? outcome.code : 'SQLITE_CONSTRAINT_FOREIGNKEY',
+    0,
+  );
+}
+
+function stepsOf(
+  { name, text, checksum }: MigrationFile,
+  statements: readonly ScriptStatement[],
+): Step[] {
+  return [
+    { statement: new Sql(`PRAGMA ${SUSPEND_KEYS} = ON`) },
+    { statement: sql`BEGIN IMMEDIATE` },
+    {
+      statement: sql`INSERT INTO quorlite_migrations VALUES (${name}, ${checksum}, datetime())`,
+    },
+    {
+      // A leader of release 0.2 ignores the PRAGMA, and a DROP TABLE would delete child rows.
+      statement: FAIL_IF_KEYS_ARE_ON,
+      explain: () => 'the leader cannot switch foreign keys off. Upgrade all nodes first',
+    },
+    ...statements.map(({ text: own, start }) => ({
+      statement: new Sql(own),
+      explain: (message: string) => `line ${text.slice(0, start).split('\n').length}: ${message}`,
+    })),
+  ];
+}
+
+function describeBrokenKey(found: Outcome | undefined): string | null {
+  if (found?.kind !== 'done' || found.values.length === 0) return null;
+  const [table, parent] = found.values;
+  return (
+    `a row of ${String(table)} refers to a missing row of ${String(parent)}. Foreign key actions ` +
+    'do not run in a migration: update or delete such rows in the file'
+  );
+}
+
+function onlyIf(statement: Statement, ...conditions: readonly Condition[]): Statement {
+  return { ...statement, condition: { kind: 'and', conditions } };
+}
+
+function ok(step: number): Condition {
+  return { kind: 'ok', step };
+}
+
+function failed(step: number): Condition {
+  return { kind: 'error', step };
+}
+
+function not(condition: Condition): Condition {
+  return { kind: 'not', condition };
+}

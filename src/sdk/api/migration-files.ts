@@ -1,0 +1,97 @@
+import { isUtf8 } from 'node:buffer';
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { tokensIn } from '../../sqlite/text/names.ts';
+import { type ScriptStatement, splitScript } from '../../sqlite/text/splitter.ts';
+
+/** A file is one request, so both limits are half of those of a request. */
+const FILE_BYTES_MAX = 8 * 1024 * 1024;
+const STATEMENTS_MAX = 50_000;
+
+/** The comments with which dbmate, goose and sql-migrate begin the part that undoes a file. */
+const DOWN_SECTION = /^--\s*(?:migrate:|\+goose\s+|\+migrate\s+)down\b/im;
+
+/** The statements with which a file begins and commits its own transactions. */
+const OWN_TRANSACTION =
+  /^(?:begin(?: deferred| immediate| exclusive)?|commit|end)(?: transaction)?(?: ;)?$/i;
+
+/** One migration, as it is in its folder. */
+export interface MigrationFile {
+  /** The name of the file, or of the folder that holds its `migration.sql`. */
+  readonly name: string;
+  /** The text, without a byte order mark and with Unix line ends, as on any other system. */
+  readonly text: string;
+  /** The SHA-256 of `text`, in hexadecimal. */
+  readonly checksum: string;
+}
+
+/**
+ * Reads `NAME.sql` and `NAME/migration.sql` in `folder`, except `NAME.down.sql` and hidden files.
+ * They are sorted by name, with numbers compared by their value.
+ *
+ * @throws {QuorliteError} `invalid-request` if a file cannot be read or is not UTF-8; `too-large`
+ */
+export function readMigrations(folder: string | URL): MigrationFile[] {
+  try {
+    const root = folder instanceof URL ? fileURLToPath(folder) : folder;
+    return readdirSync(root)
+      .filter((name) => !/^\.|\.down\.sql$/i.test(name))
+      .sort((one, other) => (sortKeyOf(one) < sortKeyOf(other) ? -1 : 1))
+      .flatMap((name) => {
+        const nested = join(root, name, 'migration.sql');
+        if (existsSync(nested)) return readMigration(name, nested);
+        return /\.sql$/i.test(name) ? readMigration(name, join(root, name)) : [];
+      });
+  } catch (cause) {
+    if (cause instanceof QuorliteError) throw cause;
+    const text = `Cannot read the migrations: ${messageOf(cause)}. Pass a folder of SQL files`;
+    throw new QuorliteError('invalid-request', text, { cause });
+  }
+}
+
+/**
+ * Returns the statements of `file` for one transaction: without its own BEGIN and COMMIT.
+ *
+ * @throws {QuorliteError} `invalid-request` if the file undoes its own work; `too-large`
+ */
+export function statementsOf({ name, text }: MigrationFile): ScriptStatement[] {
+  if (DOWN_SECTION.test(text))
+    throw unusable(name, 'it has a "down" section, which would run too. Remove that section');
+  const statements = splitScript(text);
+  if (statements.length > STATEMENTS_MAX) throw tooLarge(name, `${STATEMENTS_MAX} statements`);
+  return statements.filter((statement) => {
+    if (!/^(?:begin|commit|end|rollback)\b/i.test(statement.text)) return true;
+    const words = tokensIn(statement.text).map((token) => token.text.toLowerCase());
+    if (words[0] === 'rollback' && words.includes('to')) return true;
+    if (OWN_TRANSACTION.test(words.join(' '))) return false;
+    const reason = 'a file is one transaction, and may only have a plain BEGIN and COMMIT';
+    throw unusable(name, `${reason}. Remove "${statement.text.slice(0, 40)}"`);
+  });
+}
+
+function readMigration(name: string, path: string): MigrationFile {
+  if (statSync(path).size > FILE_BYTES_MAX) throw tooLarge(name, `${FILE_BYTES_MAX} bytes`);
+  const bytes = readFileSync(path);
+  if (!isUtf8(bytes) || bytes.includes(0))
+    throw unusable(name, 'it is not UTF-8 text. Save it as UTF-8');
+  const text = new TextDecoder().decode(bytes).replaceAll('\r\n', '\n');
+  return { name, text, checksum: createHash('sha256').update(text).digest('hex') };
+}
+
+/** Pads numbers to the longest name that a file can have. The name itself breaks a tie. */
+function sortKeyOf(name: string): string {
+  return `${name.replaceAll(/\d+/g, (digits) => digits.padStart(255, '0'))}\0${name}`;
+}
+
+function unusable(name: string, reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot apply the migration ${name}: ${reason}`);
+}
+
+function tooLarge(name: string, limit: string): QuorliteError {
+  const text = `Cannot apply the migration ${name}: it has more than ${limit}. Split the file`;
+  return new QuorliteError('too-large', text);
+}
