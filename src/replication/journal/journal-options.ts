@@ -16,7 +16,7 @@ export interface JournalOptions {
    */
   readonly metaPath: string;
   readonly identity: Identity;
-  /** Size of a segment file. Must be a multiple of 4096 and at least 8192. */
+  /** Full size of a segment file. Must be a multiple of 4096 and at least 8192. */
   readonly segmentBytes: number;
   /** Number of empty segments to preallocate. */
   readonly spares: number;

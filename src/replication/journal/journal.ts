@@ -240,6 +240,7 @@ export class Journal {
   }
 
   #onNewSegment(): void {
+    this.#spares.grow();
     this.#collect = true;
     this.#metaStale = true;
   }
@@ -363,7 +364,7 @@ export class Journal {
     const { disk, directory, segmentBytes } = this.#options;
     const oldest = ledger.segments[0];
     if (oldest === undefined || oldest === this.#end.active.seq) return;
-    if (!pinsTooMuch(ledger, segmentBytes)) return;
+    if (!pinsTooMuch(ledger, Math.min(segmentBytes, this.#end.active.bytes))) return;
     try {
       const place = { disk, directory, segment: oldest };
       if (copyForward(place, ledger, this.#writer, this.#pending.changes)) this.#flushWanted = true;

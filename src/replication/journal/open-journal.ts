@@ -19,7 +19,7 @@ import {
   SEGMENT_HEADER_BYTES,
   segmentName,
 } from './segment.ts';
-import { Spares } from './spares.ts';
+import { SMALL_SEGMENT_BYTES, Spares } from './spares.ts';
 
 /** A journal that was recovered and can be written to. */
 export interface OpenedJournal {
@@ -117,7 +117,12 @@ function startWriting(
   const changes: Change[] = [];
   for (const repair of conclusion.repairs) writeChange(writer, repair, changes);
 
-  const spares = new Spares({ ...options, count: options.spares }, identity, nextSegment(files));
+  const startsSmall = ledger.liveBytes < SMALL_SEGMENT_BYTES;
+  const spares = new Spares(
+    { ...options, count: options.spares, startsSmall },
+    identity,
+    nextSegment(files),
+  );
   for (const spare of files.spares) spares.adopt(openSegment(disk, directory, spare));
   try {
     const active =

@@ -15,12 +15,20 @@ import {
 /** Delay before retrying when there is no disk space or file descriptor for a spare segment. */
 const RETRY_MS = 1000;
 
+/** The size of a segment while the journal is almost empty. */
+export const SMALL_SEGMENT_BYTES = 1_048_576;
+
+/** With less free space, the disk may soon be full, so the spares have their full size. */
+const AMPLE_BYTES = 1024 * 1024 * 1024;
+
 /** Options of the pool of spare segments. */
 export interface SparesOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly directory: string;
   readonly segmentBytes: number;
+  /** Whether new segments are small until `grow` is called. */
+  readonly startsSmall: boolean;
   /** Number of spare segments to keep ready. */
   readonly count: number;
   /** Called on any disk error other than a full disk or too many open files. */
@@ -37,6 +45,7 @@ interface Making {
   readonly seq: number;
   readonly temporary: string;
   readonly file: DiskFile;
+  readonly bytes: number;
   readonly salt: number;
   /** Set when creation is cancelled. Pending callbacks then only clean up. */
   cancelled: boolean;
@@ -54,6 +63,7 @@ export class Spares {
   #making: Making | null = null;
   #nextSeq: number;
   #attempts = 0;
+  #isSmall: boolean;
   #low = false;
   #retry: Timer | null = null;
   #stopped = false;
@@ -63,6 +73,7 @@ export class Spares {
     this.#options = options;
     this.#identity = identity;
     this.#nextSeq = nextSeq;
+    this.#isSmall = options.startsSmall;
   }
 
   /** The number of spare segments that are ready for use. */
@@ -80,6 +91,11 @@ export class Spares {
     this.#identity = identity;
   }
 
+  /** Gives all further segments their full size. */
+  grow(): void {
+    this.#isSmall = false;
+  }
+
   /** Adds an empty segment found at startup to the pool. Add segments in ascending order. */
   adopt(segment: OpenSegment): void {
     this.#ready.push(segment);
@@ -92,7 +108,7 @@ export class Spares {
    * @throws {QuorliteError} `disk-full` or `disk`
    */
   take(bytesMin: number): OpenSegment {
-    const { disk, directory, segmentBytes, clock } = this.#options;
+    const { disk, directory, clock } = this.#options;
     const seq = this.#nextSeq;
     const spare = this.#ready[0];
     if (spare !== undefined && spare.bytes >= bytesMin) {
@@ -107,7 +123,7 @@ export class Spares {
       disk.remove(`${directory}/${segmentName(tooSmall)}`);
     }
     this.#cancel();
-    const bytes = Math.max(segmentBytes, bytesMin);
+    const bytes = Math.max(this.#segmentBytes(), bytesMin);
     const segment = createSegment(disk, this.#plan(seq, bytes, clock.calendar()));
     this.#nextSeq++;
     return segment;
@@ -135,14 +151,15 @@ export class Spares {
   }
 
   #begin(): void {
-    const { disk, directory, count, segmentBytes, clock } = this.#options;
+    const { disk, directory, count, clock } = this.#options;
     if (this.#stopped || this.#making !== null || this.#ready.length >= count) return;
     const seq = this.#nextSeq + this.#ready.length;
-    const { block, salt } = encodeSegmentHeader(this.#plan(seq, segmentBytes, clock.calendar()));
     const temporary = `${directory}/${segmentName(seq)}.${this.#attempts++}.tmp`;
     try {
+      const bytes = this.#segmentBytes();
+      const { block, salt } = encodeSegmentHeader(this.#plan(seq, bytes, clock.calendar()));
       const file = disk.open(temporary, 'create');
-      this.#making = { seq, temporary, file, salt, cancelled: false };
+      this.#making = { seq, temporary, file, bytes, salt, cancelled: false };
       file.write(block, 0);
       this.#fill(this.#making, block.length);
     } catch (error) {
@@ -153,10 +170,10 @@ export class Spares {
   // Fills the new file with zeros. Each event loop turn writes one chunk, in about 0.3 ms.
   #fill(making: Making, at: number): void {
     if (making.cancelled) return;
-    const { clock, segmentBytes } = this.#options;
+    const { clock } = this.#options;
     try {
-      const next = at + writeZeros(making.file, at, segmentBytes);
-      if (next < segmentBytes) clock.defer(() => this.#fill(making, next));
+      const next = at + writeZeros(making.file, at, making.bytes);
+      if (next < making.bytes) clock.defer(() => this.#fill(making, next));
       else making.file.syncSoon((error) => this.#synced(making, error));
     } catch (error) {
       this.#failed(error);
@@ -183,9 +200,9 @@ export class Spares {
       this.#failed(error);
       return;
     }
-    const { seq, file, salt } = making;
+    const { seq, bytes, file, salt } = making;
     this.#making = null;
-    this.#ready.push({ seq, bytes: this.#options.segmentBytes, salt, file });
+    this.#ready.push({ seq, bytes, salt, file });
     this.#setLow(false);
     this.refill();
   }
@@ -224,6 +241,12 @@ export class Spares {
     if (this.#low === low) return;
     this.#low = low;
     this.#options.onSpace(low);
+  }
+
+  #segmentBytes(): number {
+    const { disk, directory, segmentBytes } = this.#options;
+    if (!this.#isSmall || segmentBytes <= SMALL_SEGMENT_BYTES) return segmentBytes;
+    return disk.freeBytes(directory) < AMPLE_BYTES ? segmentBytes : SMALL_SEGMENT_BYTES;
   }
 
   #plan(seq: number, bytes: number, createdAt: number): SegmentPlan {
