@@ -17,7 +17,7 @@ export { Queries } from './queries.ts';
 export { type BatchStatement, Quorlite } from './quorlite.ts';
 export type { AnyRow, Result } from './result.ts';
 export type { SavedBackup } from './save-backup.ts';
-export { Sql, sql, type TemplateValue } from './sql.ts';
+export { list, Sql, sql, type TemplateValue } from './sql.ts';
 export { StatementError } from './statement-error.ts';
 export type { Transaction, TransactionCallback, TransactionOptions } from './transaction.ts';
 export type { DatabaseRights, UserFields, UserInfo, Users } from './users.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Sql, sql, type TemplateValue } from './sql.ts';
+import { list, Sql, sql, type TemplateValue } from './sql.ts';
 import type { Parameter } from './value.ts';
 
 test('sql binds every value as a parameter of the matching SQLite type', () => {
@@ -18,6 +18,22 @@ test('sql inlines nested fragments and keeps their parameters in order', () => {
   const { sql: text, positional } = sql`SELECT ${1} WHERE ${inner} AND d = ${4}${sql``}`;
   assert.equal(text, 'SELECT ?  WHERE b = ?  OR c = ?  AND d = ? ');
   assert.deepEqual(positional, [1n, 2n, 3n, 4n]);
+});
+
+test('list() binds each value, and joins values and fragments with commas', () => {
+  const { sql: text, positional } =
+    sql`${0} IN (${list([1, "'", sql`(${2}, ${3})`])}), (${list([])})`;
+  assert.equal(text, '?  IN (? , ? , (? , ? )), ()');
+  assert.deepEqual(positional, [0n, 1n, "'", 2n, 3n]);
+});
+
+test('list() and sql say what to do with an unusable list', () => {
+  const most = Array.from({ length: 32_766 }, () => 1);
+  assert.equal(sql`${list(most)}`.positional.length, most.length);
+  assert.throws(() => list([...most, 1]), { code: 'too-large', message: /json_each/ });
+  assert.throws(() => list('abc' as never), /pass an array/);
+  assert.throws(() => list([undefined as never]), /Cannot store undefined/);
+  assert.throws(() => sql`IN (${[1] as never})`, /list\(values\)/);
 });
 
 test('sql rejects a value that is interpolated inside quotes or a comment', () => {

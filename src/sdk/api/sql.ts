@@ -1,6 +1,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
+import { PARAMETERS_MAX } from '../../sqlite/request/limits.ts';
 import { toStored } from '../../sqlite/request/to-stored.ts';
 import { StatementSplitter } from '../../sqlite/text/splitter.ts';
 import type { Bindings, Parameter } from './value.ts';
@@ -53,6 +54,33 @@ export function sql(strings: TemplateStringsArray, ...values: readonly TemplateV
     joined += (part?.sql ?? PLACEHOLDER) + (strings[at + 1] ?? '');
   });
   return new Sql(joined, parameters);
+}
+
+/**
+ * Builds a fragment of values or fragments with commas between them, as for `IN (…)`. The list may
+ * be empty.
+ *
+ * @throws {QuorliteError} `invalid-request` if a value cannot be stored, or `too-large` for more
+ *   than 32,766 values
+ *
+ * @example
+ * const cities = await db.query`SELECT name FROM city WHERE id IN (${list([1, 2, 3])})`;
+ */
+export function list(values: readonly TemplateValue[]): Sql {
+  // `Array.from` would take a string as a list of its characters.
+  const isArray: boolean = Array.isArray(values);
+  if (!isArray) throw new QuorliteError('invalid-request', 'Cannot build a list: pass an array');
+  const parts = Array.from(values, (value) =>
+    isParameter(value) ? new Sql(PLACEHOLDER, [value]) : value,
+  );
+  const parameters = parts.flatMap(positionalOf);
+  if (parameters.length <= PARAMETERS_MAX)
+    return new Sql(parts.map((part) => part.sql).join(', '), parameters);
+  throw new QuorliteError(
+    'too-large',
+    `Cannot build a list of ${parameters.length} values: the limit is ${PARAMETERS_MAX}. ` +
+      'Pass them as one JSON text, and use IN (SELECT value FROM json_each(?))',
+  );
 }
 
 /**

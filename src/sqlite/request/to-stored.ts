@@ -4,6 +4,8 @@ import type { Value } from '../../base/pure/value.ts';
 const ADVICE =
   'a value must be null, a number, a bigint, a string, a boolean or a Uint8Array; ' +
   'store a Date as date.toISOString() or date.getTime(), other objects as JSON.stringify(value)';
+const ARRAY_ADVICE =
+  'for IN (…), put list(values) into an sql template; store an array as JSON.stringify(values)';
 
 /**
  * Converts `value` to a SQLite value. A number that is a safe integer becomes an INTEGER.
@@ -24,7 +26,7 @@ export function toStored(value: Value | boolean): Value {
     default:
       if (value === null || value instanceof Uint8Array) return value;
       // JavaScript callers can pass values that the types forbid.
-      throw unusable(describe(value), ADVICE);
+      throw unusable(describe(value), Array.isArray(value) ? ARRAY_ADVICE : ADVICE);
   }
 }
 
