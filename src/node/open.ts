@@ -13,9 +13,11 @@ import type { Address } from '../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../base/pure/logger.ts';
 import type { Role } from '../base/pure/role.ts';
 import { abortable } from '../base/system/abortable.ts';
+import { checkNodeVersion } from '../base/system/node-version.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
 import type { DiscoveryMode } from '../cluster/discovery/discovery.ts';
 import type { TransportFactory, TransportName } from '../replication/peer/transports.ts';
+import { type NamesOf, warnOfUnknown } from '../sdk/api/known-options.ts';
 import { DEFAULTS, type Defaults } from '../sdk/api/options.ts';
 import { Quorlite } from '../sdk/api/quorlite.ts';
 import { traced } from '../sdk/api/traced-port.ts';
@@ -26,10 +28,14 @@ import { NODE_DEFAULTS } from './defaults.ts';
 import { portOf } from './node-port.ts';
 import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+import { assembleTemporary, isTemporary } from './temporary.ts';
 
 /** Options of `open`. Addresses are `host:port`; times are in milliseconds. */
 export interface OpenOptions extends Partial<Defaults> {
-  /** The data directory, created if missing. Only one process can use it at a time. */
+  /**
+   * The data directory, created if missing. Only one database can use it at a time. `:memory:`
+   * opens a throw-away database, which `close` deletes.
+   */
   readonly directory: string;
 
   /** The address to listen on for other nodes. Omit it for a single-node database. */
@@ -139,6 +145,62 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly transactionLimits?: { readonly idleMs: number; readonly totalMs: number };
 }
 
+type Http = NonNullable<OpenOptions['http']>;
+
+const SERVER_TLS: NamesOf<Http['tls']> = {
+  cert: true,
+  key: true,
+  ca: true,
+  verifyClient: true,
+  verifyCommonName: true,
+};
+
+const GRPC: NamesOf<OpenOptions['grpc']> = {
+  listen: true,
+  advertise: true,
+  allowHosts: true,
+  allowAnonymous: true,
+  bodyBytesMax: true,
+  tls: SERVER_TLS,
+};
+
+const OPEN_OPTIONS: NamesOf<OpenOptions & { foreignKeys: unknown }> = {
+  directory: true,
+  listen: true,
+  advertise: true,
+  peers: true,
+  join: true,
+  discovery: { mode: true, key: true, config: true } satisfies NamesOf<OpenOptions['discovery']>,
+  role: true,
+  zone: true,
+  secret: true,
+  tls: { ...SERVER_TLS, verifyName: true, noVerify: true } satisfies NamesOf<OpenOptions['tls']>,
+  transport: true,
+  id: true,
+  http: {
+    ...GRPC,
+    allowOrigin: true,
+    writeQueue: { capacity: true, batchSize: true, timeoutMs: true, transaction: true },
+  } satisfies NamesOf<Http>,
+  grpc: GRPC,
+  auth: true,
+  functions: true,
+  autoBackup: true,
+  autoRestore: true,
+  foreignKeys: true,
+  forward: true,
+  signal: true,
+  logger: true,
+  electionTimeoutMs: true,
+  heartbeatIntervalMs: true,
+  readWorkers: true,
+  writeTimeoutMs: true,
+  transactionLimits: { idleMs: true, totalMs: true },
+  timeoutMs: true,
+  integers: true,
+  level: true,
+};
+
 /** Timeout of one attempt to catch up with the leader. */
 const CATCH_UP_MS = 10_000;
 
@@ -173,12 +235,15 @@ const NAMES: OptionNames = {
  * const cities = await db.query<{ id: number; name: string }>`SELECT * FROM city`;
  */
 export async function open(given: OpenOptions): Promise<Quorlite> {
+  checkNodeVersion();
+  checkDirectory(given);
+  warnOfUnknown('open()', given, OPEN_OPTIONS);
   // Drop undefined options (such as unset environment variables), so that defaults apply.
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const options = Object.fromEntries(defined) as unknown as OpenOptions;
   const settings = settingsOf(options);
   checkSettings(settings, NAMES);
-  const node = await assembleNode(settings);
+  const node = await (isTemporary(options.directory) ? assembleTemporary : assembleNode)(settings);
   const { forward = true, signal = null } = options;
   try {
     await abortable(() => ready(node), signal);
@@ -189,6 +254,19 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   const port = portOf(node, forward);
   const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
   return new Quorlite(traced(port, MAIN), { timeoutMs, integers, level });
+}
+
+/** JavaScript callers can pass what the types forbid. */
+function checkDirectory(given: { readonly directory?: unknown } | null | undefined): void {
+  if (typeof given?.directory === 'string') return;
+  const advice =
+    given?.directory instanceof URL
+      ? 'convert the URL with fileURLToPath()'
+      : "call open({ directory: './data' })";
+  throw new QuorliteError(
+    'configuration',
+    `Cannot open the database: the option directory must be a path; ${advice}`,
+  );
 }
 
 /** Resolves when `node` has a leader and has caught up with it. */

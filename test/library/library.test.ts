@@ -27,7 +27,7 @@ test('open() returns a persistent database that preserves every value type', asy
     await using db = await open({ ...missing, ...folder });
     await db.execute`CREATE TABLE t (a, b, c, d, e, f, g)`;
     await db.execute('INSERT INTO t VALUES (?, ?, ?, ?, ?, ?, ?)', values);
-    await assert.rejects(open(folder), { code: 'locked' });
+    await assert.rejects(open(folder), { code: 'locked', message: /this process has already/ });
   }
   await using db = await open(folder);
   const [a, b, c, d, e, f, g] = values;

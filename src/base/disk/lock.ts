@@ -1,5 +1,5 @@
 import { readFileSync, truncateSync } from 'node:fs';
-import { DatabaseSync } from 'node:sqlite';
+import type { DatabaseSync } from 'node:sqlite';
 
 import { messageOf, QuorliteError } from '../pure/errors.ts';
 
@@ -74,7 +74,8 @@ function isTorn(path: string, error: unknown): boolean {
 
 function openDatabase(path: string): DatabaseSync {
   try {
-    return new DatabaseSync(path);
+    // Not imported, so that an older Node gets as far as `checkNodeVersion`.
+    return new (process.getBuiltinModule('node:sqlite').DatabaseSync)(path);
   } catch (cause) {
     throw unusable(path, cause);
   }
@@ -86,11 +87,12 @@ function lockFailure(path: string, database: DatabaseSync, cause: unknown): Quor
   }
   const pid = holder(database);
   const who = pid === null ? 'another process' : `process ${pid}`;
-  return new QuorliteError(
-    'locked',
-    `Cannot lock ${path}: ${who} uses this data directory; stop it, or use another directory`,
-    { cause },
-  );
+  const reason =
+    pid === process.pid
+      ? 'this process has already opened this data directory; reuse that database, or close it ' +
+        `first. If it has not, process ${pid} of another container uses the directory`
+      : `${who} uses this data directory; stop it, or use another directory`;
+  return new QuorliteError('locked', `Cannot lock ${path}: ${reason}`, { cause });
 }
 
 function unusable(path: string, cause: unknown): QuorliteError {

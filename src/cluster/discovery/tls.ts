@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { createSecureContext, getCACertificates } from 'node:tls';
+// Not imported by name, so that an older Node gets as far as `checkNodeVersion`.
+import nodeTls from 'node:tls';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Fields } from '../../base/pure/fields.ts';
@@ -22,7 +23,7 @@ export function tlsIn(fields: Fields, isNeeded: boolean): TlsOptions {
     throw fields.refusal('tls_config', 'set both cert_file and key_file, or neither');
   if (!isNeeded) return {};
   try {
-    const secureContext = createSecureContext({
+    const secureContext = nodeTls.createSecureContext({
       ca: ca.length > 0 ? ca : knownAuthorities(),
       ...(cert === undefined || key === undefined ? {} : { cert, key }),
     });
@@ -37,7 +38,9 @@ export function tlsIn(fields: Fields, isNeeded: boolean): TlsOptions {
  * system's certificates, so a configuration written for it may rely on them.
  */
 function knownAuthorities(): string[] {
-  return [...new Set([...getCACertificates('bundled'), ...getCACertificates('system')])];
+  return [
+    ...new Set([...nodeTls.getCACertificates('bundled'), ...nodeTls.getCACertificates('system')]),
+  ];
 }
 
 /** Reads PEM data from a file or an inline field. As in rqlite, inline data may be Base64. */

@@ -25,7 +25,8 @@
  */
 
 import { hash } from 'node:crypto';
-import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+// Not imported by name, so that an older Node gets as far as `checkNodeVersion`.
+import zlib from 'node:zlib';
 
 import { assert } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
@@ -72,7 +73,7 @@ const FLAG = { begins: 1, ends: 2, holds: 4 } as const;
 const COMPRESSION = { none: 0, zstd: 1 } as const;
 
 /** Use a fast compression level, because entries are compressed while a client waits. */
-const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
 /** The metadata of an entry: everything except its page changes. */
 export interface EntryHeader {
@@ -116,7 +117,7 @@ export interface DecodedEntry extends EntryHeader {
 export function packBody(body: Uint8Array): PackedBody {
   assert(body.length <= BODY_BYTES_MAX, () => `Log entry too large: ${body.length} bytes`);
   if (body.length > COMPRESS_FROM_BYTES) {
-    const bytes = zstdCompressSync(body, ZSTD);
+    const bytes = zlib.zstdCompressSync(body, ZSTD);
     if (bytes.length < body.length) return { compression: COMPRESSION.zstd, bytes };
   }
   return { compression: COMPRESSION.none, bytes: body };
@@ -127,7 +128,7 @@ export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'ne
   if (compression === COMPRESSION.none) return bytes;
   if (compression !== COMPRESSION.zstd) return 'newer';
   try {
-    return zstdDecompressSync(bytes, { maxOutputLength: BODY_BYTES_MAX });
+    return zlib.zstdDecompressSync(bytes, { maxOutputLength: BODY_BYTES_MAX });
   } catch {
     // Invalid zstd data: the entry is malformed.
     return null;

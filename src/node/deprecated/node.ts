@@ -1,4 +1,5 @@
 import { NO_BYTES } from '../../base/pure/bytes.ts';
+import { checkNodeVersion } from '../../base/system/node-version.ts';
 import type { Database as CurrentDatabase } from '../../database/requests/database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { PLAIN_PARTICIPATION } from '../../replication/host/membership/participation.ts';
@@ -22,6 +23,7 @@ const FORMAT = { options: 0x700, rqlite: 1 } as const;
  * @deprecated Use `open`.
  */
 export async function openNode(options: NodeOptions): Promise<RunningNode> {
+  checkNodeVersion();
   const node = await openCatalog({
     ...PLAIN_PARTICIPATION,
     ...NODE_DEFAULTS,

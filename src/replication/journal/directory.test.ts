@@ -142,7 +142,7 @@ test('DirectoryLock.acquire() is exclusive, names the holder, and is released on
   try {
     const path = `${directory}/lock`;
     const first = DirectoryLock.acquire(path);
-    const held = { code: 'locked', message: new RegExp(`process ${process.pid} uses this`) };
+    const held = { code: 'locked', message: new RegExp(`this process has .*${process.pid}`) };
     assert.throws(() => DirectoryLock.acquire(path), held);
     first.close();
     DirectoryLock.acquire(path).close();

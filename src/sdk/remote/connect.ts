@@ -1,3 +1,5 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { type NamesOf, warnOfUnknown } from '../api/known-options.ts';
 import { DEFAULTS, type Defaults, type QueryOptions, readLevelOf } from '../api/options.ts';
 import { Quorlite } from '../api/quorlite.ts';
 import { traced } from '../api/traced-port.ts';
@@ -22,6 +24,21 @@ export interface ConnectOptions
   readonly socketsMax?: number;
 }
 
+const CONNECT_OPTIONS: NamesOf<ConnectOptions> = {
+  nodes: true,
+  database: true,
+  discover: true,
+  connectTimeoutMs: true,
+  socketsMax: true,
+  user: true,
+  password: true,
+  token: true,
+  tls: { ca: true, cert: true, key: true, insecure: true } satisfies NamesOf<ConnectOptions['tls']>,
+  timeoutMs: true,
+  integers: true,
+  level: true,
+};
+
 /** The default options of the connections. */
 export const SENDER_DEFAULTS: Pick<SenderOptions, 'discover' | 'connectTimeoutMs' | 'socketsMax'> =
   { discover: true, connectTimeoutMs: 2_000, socketsMax: 64 };
@@ -38,6 +55,12 @@ export const SENDER_DEFAULTS: Pick<SenderOptions, 'discover' | 'connectTimeoutMs
  * const cities = await remote.query<{ name: string }>`SELECT name FROM city`;
  */
 export function connect(given: ConnectOptions): Quorlite {
+  // JavaScript callers can pass what the types forbid.
+  if (!Array.isArray((given as ConnectOptions | undefined)?.nodes)) {
+    const text = "the option nodes must be a list; call connect({ nodes: ['http://host:4001'] })";
+    throw new QuorliteError('configuration', `Cannot connect: ${text}`);
+  }
+  warnOfUnknown('connect()', given, CONNECT_OPTIONS);
   // Drop undefined options (such as unset environment variables), so that the defaults apply.
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const options: ConnectOptions = { ...Object.fromEntries(defined), nodes: given.nodes };

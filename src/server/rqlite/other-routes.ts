@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { findPackageJSON } from 'node:module';
+// Not imported by name, so that an older Node gets as far as `checkNodeVersion`.
+import nodeModule from 'node:module';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Handler, Route } from '../http/exchange.ts';
@@ -82,6 +83,6 @@ function licenseList(): string {
 
 /** Reads a package's package.json. Returns null if it is missing, as in a bundled application. */
 function manifestOf(name: string): Manifest | null {
-  const path = findPackageJSON(name, import.meta.url);
+  const path = nodeModule.findPackageJSON(name, import.meta.url);
   return path === undefined ? null : (JSON.parse(readFileSync(path, 'utf8')) as Manifest);
 }

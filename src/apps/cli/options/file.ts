@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { parse, TomlError } from 'smol-toml';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { nearest } from './nearest.ts';
+import { nearest } from '../../../base/pure/nearest.ts';
 
 /** A value from the configuration file, converted to its command-line form. */
 export interface FileEntry {

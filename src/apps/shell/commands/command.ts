@@ -1,5 +1,5 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { nearest } from '../../cli/options/nearest.ts';
+import { nearest } from '../../../base/pure/nearest.ts';
 import type { Client } from '../client.ts';
 import type { Next } from '../script-run.ts';
 import type { Session } from '../session.ts';
