@@ -22,6 +22,23 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     await db.execute`DROP TABLE t`;
     assert.deepEqual(await shop.database('main').query`SELECT name FROM sqlite_schema`, []);
   },
+  'a backup loads after ALTER COLUMN has left rows that do not fit': async (db, folder) => {
+    await db.databases.create('shop');
+    const shop = db.database('shop');
+    await db.databases.configure('shop', { changes: true });
+    const { index } =
+      await shop.execute`CREATE TABLE t (a INTEGER); INSERT INTO t VALUES (NULL), (1)`;
+    const alter = "ALTER TABLE t ALTER COLUMN a TO a text NOT NULL DEFAULT 'x' CHECK (a > 'a')";
+    await shop.execute(alter);
+    for await (const { changes } of shop.changes({ since: String(index) })) {
+      assert.deepEqual(changes, [{ op: 'schema', sql: alter }]);
+      break;
+    }
+    await shop.backup(join(folder, 'altered.db'));
+    await db.databases.load('shop', join(folder, 'altered.db'));
+    await shop.execute`INSERT INTO t DEFAULT VALUES`;
+    assert.deepEqual(await shop.query`SELECT a FROM t`, [{ a: null }, { a: 1 }, { a: 'x' }]);
+  },
   'transactions, streams, batches and backups use the selected database': async (db, folder) => {
     await db.databases.create('shop');
     const shop = db.database('shop');

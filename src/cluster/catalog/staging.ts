@@ -1,5 +1,6 @@
 /** The first phase of a fork, a load or a conversion: the node that has the data makes the copy. */
 
+import { BUILT_IN } from '../../base/pure/built-in.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -99,9 +100,18 @@ async function whenReplicated(
   }
 }
 
+/**
+ * Returns the first damage that SQLite finds, or `ok`. A value that does not fit its column is no
+ * damage: ALTER COLUMN leaves such values, and the backup of that database must load.
+ */
+const FIND_DAMAGE = `SELECT coalesce((
+  SELECT integrity_check FROM ${BUILT_IN}.pragma_integrity_check
+  WHERE integrity_check NOT GLOB '* value in *' AND integrity_check NOT GLOB 'CHECK constraint *'
+), 'ok')`;
+
 /** Runs an integrity check. @throws {QuorliteError} `invalid-request` if it finds damage */
 async function check(held: HeldDatabase): Promise<void> {
-  const asked = held.use((database) => ask(database, 'PRAGMA integrity_check(1)', CHECK_MS));
+  const asked = held.use((database) => ask(database, FIND_DAMAGE, CHECK_MS));
   const said = await asked.catch((error: unknown) => {
     // Some damage, such as a malformed schema, makes SQLite fail before the check starts.
     if (error instanceof QuorliteError && error.code === 'disk') return error.message;

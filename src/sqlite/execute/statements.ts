@@ -1,7 +1,9 @@
 import { HASHED_LENGTH_MAX } from '../../base/pure/bytes.ts';
+import { type ColumnChange, parseColumnChange } from '../text/alter-column.ts';
 import type { Connection, Prepared } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement } from '../wasm/statement.ts';
+import { standInOf } from './alter-column.ts';
 import { safeValueBytes } from './cost.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
 import { SchemaCheck } from './schema-check.ts';
@@ -34,6 +36,8 @@ export interface Compiled extends Readonly<Observed> {
   readonly valueBytesMax: number;
   /** Memory that the statement takes in the cache; 0 if it is not cached. */
   readonly bytes: number;
+  /** For libSQL's ALTER COLUMN: what to do instead of running `statement`. */
+  readonly columnChange?: ColumnChange;
 }
 
 /**
@@ -132,6 +136,18 @@ export class Statements {
   }
 
   #compile(sql: string, from: number): Compiled | null {
+    try {
+      return this.#compileNative(sql, from);
+    } catch (cause) {
+      const isAtTo = cause instanceof SqliteError && /^near "to": syntax/i.test(cause.message);
+      const columnChange = isAtTo ? parseColumnChange(sql, from) : null;
+      const standIn = columnChange && this.#compileNative(standInOf(columnChange), 0);
+      if (columnChange === null || standIn === null) throw cause;
+      return { ...standIn, columnChange, end: columnChange.end, valueBytesMax: 0, bytes: 0 };
+    }
+  }
+
+  #compileNative(sql: string, from: number): Compiled | null {
     const nul = from === 0 ? sql.indexOf('\0') : -1;
     // SQLite would silently ignore everything after the NUL.
     if (nul >= 0) {

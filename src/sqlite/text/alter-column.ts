@@ -1,0 +1,77 @@
+/** The syntax of libSQL's `ALTER TABLE t ALTER COLUMN x TO x TEXT NOT NULL`. */
+
+import { foldName } from '../../base/pure/text.ts';
+import { type Token, tokensIn } from './names.ts';
+import { StatementSplitter } from './splitter.ts';
+
+/** A statement that replaces the definition of a column. The names are without quotes. */
+export interface ColumnChange {
+  /** The statement as the client wrote it. */
+  readonly sql: string;
+  /** The offset in the SQL text after the statement. */
+  readonly end: number;
+  readonly table: string;
+  readonly column: string;
+  /** The new definition, which begins with the name of the column. */
+  readonly definition: string;
+}
+
+/** A script is split in pieces of this length, so that only its next statement is scanned. */
+const PIECE_LENGTH = 1024;
+
+/** Parses the statement at the offset `from` of `sql`. Returns null if it is of another kind. */
+export function parseColumnChange(sql: string, from: number): ColumnChange | null {
+  const splitter = new StatementSplitter();
+  let statement = null;
+  for (let at = from; statement === null && at < sql.length; at += PIECE_LENGTH)
+    statement = splitter.push(sql.slice(at, at + PIECE_LENGTH))[0] ?? null;
+  statement ??= splitter.finish();
+  if (statement === null) return null;
+  const { text } = statement;
+  const tokens = tokensIn(text).filter((token) => token.text !== ';');
+  if (tokens[3]?.text === '.' && isNamed(tokens[2], 'main')) tokens.splice(2, 2);
+  const [, , table, , , column] = tokens;
+  const words = [0, 1, 3, 4, 6].map((at) => foldName(tokens[at]?.text ?? '')).join(' ');
+  if (words !== 'alter table alter column to' || table === undefined || column === undefined)
+    return null;
+  const [definition] = itemsOf(tokens.slice(7));
+  const [first, last] = [definition?.[0], definition?.at(-1)];
+  if (first === undefined || last === undefined || last !== tokens.at(-1)) return null;
+  return {
+    sql: text,
+    end: from + statement.end,
+    table: unquote(table.text),
+    column: unquote(column.text),
+    definition: text.slice(first.start, last.end),
+  };
+}
+
+/** Returns the statement `create` with `definition` for its column at `place`, counted from 0. */
+export function withDefinition(create: string, place: number, definition: string): string {
+  const tokens = tokensIn(create);
+  const old = itemsOf(tokens.slice(tokens.findIndex(({ text }) => text === '(') + 1))[place];
+  return create.slice(0, old?.[0]?.start) + definition + create.slice(old?.at(-1)?.end);
+}
+
+/** Splits tokens at the commas outside parentheses. Stops at an unmatched `)`. */
+function itemsOf(tokens: readonly Token[]): Token[][] {
+  const items: Token[][] = [[]];
+  let depth = 0;
+  for (const token of tokens) {
+    if (token.text === '(') depth++;
+    if (token.text === ')' && --depth < 0) break;
+    if (token.text === ',' && depth === 0) items.push([]);
+    else items.at(-1)?.push(token);
+  }
+  return items;
+}
+
+function isNamed(token: Token | undefined, name: string): boolean {
+  return foldName(unquote(token?.text ?? '')) === name;
+}
+
+function unquote(text: string): string {
+  const quote = text.charAt(0);
+  if (quote === '[') return text.slice(1, -1);
+  return '\'"`'.includes(quote) ? text.slice(1, -1).replaceAll(quote + quote, quote) : text;
+}
