@@ -12,10 +12,12 @@ import { type Answered, isAcknowledged, numberIn, read, send, write } from './sq
 const file = import.meta.filename;
 const NEEDS = 'mount -t tmpfs -o size=1m tmpfs /tmp';
 const MIB = 1024 * 1024;
-/** Enough space for a node's database and its journal, which takes 64 MiB after a restart. */
+/** Enough space for a node's database and its journal, which takes up to 64 MiB after a restart. */
 const NODE_MIB = 128;
 /** Enough space for four journal segments, but not for a fifth. */
 const JOURNAL_MIB = 4 * 16 + 4;
+/** The part of a change that a node keeps in memory. */
+const PAGE_MEMORY_MIB = 64;
 const ROW_BYTES = 256 * 1024;
 
 /** A directory on its own small file system, which a test can fill. */
@@ -213,7 +215,7 @@ isolatedTest({
     await using load = await Load.start(cluster.urls);
     await load.acknowledges(50);
     const large = `INSERT INTO t WITH RECURSIVE n(x) AS
-      (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${NODE_MIB})
+      (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${NODE_MIB + PAGE_MEMORY_MIB})
       SELECT x, randomblob(${MIB}) FROM n`;
     const answer = await write(cluster.url(0), [large], 60_000);
     assert.match(answer.text, /no space left on device/);
