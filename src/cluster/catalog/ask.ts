@@ -12,11 +12,20 @@ export type Change = readonly [sql: string, ...values: Value[]];
 
 /** Runs a query and returns its first value, or its error message. */
 export async function ask(database: Database, sql: string, timeoutMs: number): Promise<string> {
+  return String((await askAll(database, sql, timeoutMs))[0]);
+}
+
+/** Runs a query and returns all its values, or its error message. */
+export async function askAll(
+  database: Database,
+  sql: string,
+  timeoutMs: number,
+): Promise<string[]> {
   const work = workOf([[sql]], false);
   const bounds = { ...NO_BOUNDS, timeoutMs, forward: false };
   const { body } = await database.query({ ...bounds, level: 'linearizable', work });
   const [result] = readTyped(body, false);
-  return String(result?.kind === 'done' ? result.values[0] : result?.message);
+  return result?.kind === 'done' ? result.values.map(String) : [String(result?.message)];
 }
 
 /** Executes `sql` and returns its error message, or null on success. */

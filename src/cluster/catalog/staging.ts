@@ -7,7 +7,7 @@ import { sleep } from '../../base/system/waiting.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { ask } from './ask.ts';
+import { askAll } from './ask.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import type { OperationKind } from './records.ts';
 
@@ -99,14 +99,24 @@ async function whenReplicated(
   }
 }
 
+/** Matches a value that does not fit its column. ALTER COLUMN leaves those, so they must load. */
+const MISFIT = /^(?:\S+ value in |CHECK constraint failed in )/;
+
+/** After this many findings, the check has stopped early, and may have missed damage. */
+const FINDINGS_MAX = 500_000;
+
 /** Runs an integrity check. @throws {QuorliteError} `invalid-request` if it finds damage */
 async function check(held: HeldDatabase): Promise<void> {
-  const asked = held.use((database) => ask(database, 'PRAGMA integrity_check(1)', CHECK_MS));
-  const said = await asked.catch((error: unknown) => {
+  const asked = held.use((database) =>
+    askAll(database, `PRAGMA integrity_check(${FINDINGS_MAX})`, CHECK_MS),
+  );
+  const findings = await asked.catch((error: unknown) => {
     // Some damage, such as a malformed schema, makes SQLite fail before the check starts.
-    if (error instanceof QuorliteError && error.code === 'disk') return error.message;
+    if (error instanceof QuorliteError && error.code === 'disk') return [error.message];
     throw error;
   });
+  const tooMany = findings.length < FINDINGS_MAX ? 'ok' : `${findings[0]}, and too many others`;
+  const said = findings.find((finding) => !MISFIT.test(finding)) ?? tooMany;
   if (said === 'ok') return;
   throw new QuorliteError('invalid-request', `Cannot load the file: it is damaged (${said})`);
 }
