@@ -43,6 +43,10 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'reconciler: converts before the seal': [
     [SQL, "copy === null || kind === 'convert'", 'copy === null'],
   ],
+  'reconciler: never notes a departure': [[ACTIONS, "role === 'leaving' &&", 'false &&']],
+  'reconciler: writes no header to a named database': [
+    [ACTIONS, 'maker === null && !isAligned', 'maker === null && !record.name && !isAligned'],
+  ],
   'agent: keeps a removed database': [
     [AGENT, 'id <= catalog.newestId &&', 'id % 5 > 0 && id <= catalog.newestId &&'],
   ],
@@ -55,14 +59,25 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'header: missing in checkpoints': [
     ['database/state/metadata.ts', 'if (header !== null) writer', 'if (false) writer'],
   ],
-  'header: a copy keeps it': [[MACHINE, '{ header: null, settings', '{ settings']],
+  'header: its log entry has no seal': [
+    ['database/state/header.ts', '(isSealed ? FLAG.sealed : 0)', '0'],
+  ],
   'header: its limits are not used': [[MACHINE, 'this.#header?.limits ?? null', 'null']],
   'header: a change of settings does not wait': [
     [DATABASES, 'if (isAsked) await', 'if (false) await'],
   ],
   'sleep: nobody compares logs': [[REPAIRS, 'isLagging(hosted) || isOutdated', 'isOutdated']],
-  'sleep: voters are called only once': [
+  'sleep: a replica wakes no voters': [
     ['replication/host/groups/idle-groups.ts', '      this.#callForLeaders(awake);\n', ''],
+    ['replication/host/groups/groups.ts', '&& isAlone)', '&& false)'],
+  ],
+  'sleep: a new member wakes nothing': [[REPAIRS, '|| isOutdated(hosted, this.members) ||', '||']],
+  'sleep: forgets the term': [
+    [
+      'replication/host/groups/sleep.ts',
+      'hardState: { term, vote }',
+      'hardState: { term: 0, vote }',
+    ],
   ],
   'sleep: a standby prevents it': [
     [
@@ -74,24 +89,15 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'cursor: ignores the generation': [
     [GATE, '(request.generation || generation) !== generation', 'false'],
   ],
-  'cursor: a conversion continues the old indexes': [
-    [DATABASES, '(named, INDEX_GAP)', '(named, 0)'],
-  ],
   'session: shares cached statements': [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
   'session: a forwarded request has none': [['sqlite/request/decode.ts', '    ...session,\n', '']],
   'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
+  'cursor: ignores where a load begins': [[GATE, 'Math.max(begins, isPlain ? renamed : 0)', '0']],
   'cursor: skips an entry': [
     [
       'database/changes/cursor.ts',
       'this.after = part.through;',
       'this.after = part.through + Number(part.records.length > 1);',
-    ],
-  ],
-  'cursor: trusts a follower that records nothing': [
-    [
-      'database/changes/changes.ts',
-      'const isCurrent = await this.#catchUp();',
-      'const isCurrent = true;',
     ],
   ],
 };

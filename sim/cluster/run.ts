@@ -12,6 +12,7 @@ import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
 import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
+import { Swaps } from './swaps.ts';
 import { UserChanges } from './users.ts';
 import { type Violation, World } from './world.ts';
 
@@ -63,6 +64,7 @@ async function story(cluster: Cluster): Promise<void> {
     new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
     new Names(cluster, { names: ['c1'], pace: 6, isInPlace: true }),
     ...RECORDED.map((name) => new Recorded(cluster, name)),
+    new Swaps(cluster),
     new Limits(cluster),
     ...['session1', 'session2'].map((client) => new Session(cluster, client)),
     new UserChanges(cluster),

@@ -1,6 +1,6 @@
 /** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
 
-import type { FaultKind, Plan } from './plan.ts';
+import type { Fault, FaultKind, Plan } from './plan.ts';
 
 type Trigger = (plan: Plan) => boolean;
 
@@ -23,15 +23,18 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'header: ignores the seal': (plan) => hasStaleCatalogs(plan) && plan.hasChains,
   'header: ignores the epoch': hasStaleCatalogs,
   'header: a forwarded write has no epoch': (plan) => isBusy(plan) && plan.roles.length > 1,
-  'header: a copy keeps it': hasConversions,
   'gate: a streamed read does not wait': hasConversions,
   'cursor: ignores the generation': isBusy,
-  'sleep: nobody compares logs': (plan) => plan.roles.length > 3 && lasting(plan, ['isolate']) >= 2,
-  'sleep: voters are called only once': (plan) =>
-    plan.roles.includes('replica') && lasting(plan, ['blackout']) >= 2,
+  'sleep: nobody compares logs': endsInBlackout,
+  'sleep: a replica wakes no voters': ({ roles }) => roles.includes('replica'),
+  'sleep: a new member wakes nothing': ({ faults, thinkMs, workMs }) =>
+    thinkMs === 4000 && faults.some(({ kind, atMs }) => kind === 'add' && atMs > 0.9 * workMs),
+  'reconciler: never notes a departure': (plan) =>
+    plan.roles.length > 3 && lasting(plan, ['remove']) >= 2,
+  'header: its log entry has no seal': (plan) =>
+    plan.hasChains && plan.aim?.startsWith('convert') === true,
+  'cursor: ignores where a load begins': isBusy,
   'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
-  'cursor: a conversion continues the old indexes': hasConversions,
-  'cursor: trusts a follower that records nothing': hasStaleCatalogs,
 };
 
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
@@ -42,4 +45,15 @@ export function mayShow(bug: string, plan: Plan): boolean {
 /** How many faults of these kinds last for seconds. */
 function lasting({ faults }: Plan, kinds: readonly FaultKind[]): number {
   return faults.filter(({ kind, forMs }) => kinds.includes(kind) && forMs >= 3000).length;
+}
+
+/** Whether one node is away until all lose power, and nobody uses the databases afterwards. */
+function endsInBlackout({ faults, workMs, roles }: Plan): boolean {
+  const last = faults.find(({ kind, atMs, forMs }) => kind === 'blackout' && atMs + forMs > workMs);
+  const isAway = ({ kind, atMs, forMs }: Fault): boolean =>
+    last !== undefined &&
+    ['kill', 'power', 'isolate'].includes(kind) &&
+    atMs + 5000 < last.atMs &&
+    last.atMs < atMs + forMs;
+  return roles.length > 1 && faults.some(isAway);
 }
