@@ -104,6 +104,8 @@ export class Upkeep {
 
   async #look(): Promise<void> {
     const { agent, node } = this.#parts;
+    // A witness may lead for a moment, but has neither headers nor data.
+    if (node.isWitness) return;
     const before = this.#seen;
     this.#seen = new Map();
     for (const [name, { record, held }] of agent.named) {
