@@ -22,10 +22,6 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
       "phase === 'decided' && (made !== null || old === null) &&",
     ],
   ],
-  'reconciler: ends before the headers': [
-    [ACTIONS, '(isForced || (isReady(old) && isReady(made)))', 'true'],
-    [SQL, 'AND (forced OR', 'AND (1 OR'],
-  ],
   'reconciler: every node judges the maker': [
     [
       RECONCILER,
@@ -35,11 +31,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [RECONCILER, '!node.isLeader || !isWaiting', '!isWaiting'],
   ],
   'reconciler: keeps a copy that was given up': [[RECONCILER, ', ...this.#givenUp()]', ']']],
-  'reconciler: gives up after a failed step': [[RECONCILER, 'clock.after(AGAIN_MS, end);', '']],
   'reconciler: an abort leaves the seal': [[SQL, 'SET sealed = 0,', 'SET sealed = 1,']],
-  'reconciler: a rename reserves no name': [
-    [SQL, "o.phase = 'decided' AND o.name", '0 AND o.name'],
-  ],
   'reconciler: converts before the seal': [
     [SQL, "copy === null || kind === 'convert'", 'copy === null'],
   ],
@@ -71,7 +63,6 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['replication/host/groups/idle-groups.ts', '      this.#callForLeaders(awake);\n', ''],
     ['replication/host/groups/groups.ts', '&& isAlone)', '&& false)'],
   ],
-  'sleep: a new member wakes nothing': [[REPAIRS, '|| isOutdated(hosted, this.members) ||', '||']],
   'sleep: forgets the term': [
     [
       'replication/host/groups/sleep.ts',
@@ -92,7 +83,6 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'session: shares cached statements': [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
   'session: a forwarded request has none': [['sqlite/request/decode.ts', '    ...session,\n', '']],
   'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
-  'cursor: ignores where a load begins': [[GATE, 'Math.max(begins, isPlain ? renamed : 0)', '0']],
   'cursor: skips an entry': [
     [
       'database/changes/cursor.ts',

@@ -10,13 +10,9 @@ const hasStaleCatalogs: Trigger = (plan) =>
 const hasConversions: Trigger = (plan) => isBusy(plan) && plan.hasChains && plan.roles.length > 1;
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
-  'reconciler: ends before the headers': hasStaleCatalogs,
   'reconciler: every node judges the maker': ({ isCalm }) => isCalm,
-  'reconciler: gives up after a failed step': (plan) =>
-    isBusy(plan) && lasting(plan, ['full-disk', 'isolate', 'pause']) >= 3 && plan.aim === null,
   'reconciler: an abort leaves the seal': (plan) =>
     plan.hasChains && plan.aim === 'convert staging',
-  'reconciler: a rename reserves no name': hasStaleCatalogs,
   'reconciler: converts before the seal': hasConversions,
   'agent: lets others wake a copy that it still writes': (plan) =>
     plan.aim !== null && plan.ambushes.filter(({ kind }) => kind === 'bad-journal').length >= 2,
@@ -27,13 +23,10 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'cursor: ignores the generation': isBusy,
   'sleep: nobody compares logs': endsInBlackout,
   'sleep: a replica wakes no voters': ({ roles }) => roles.includes('replica'),
-  'sleep: a new member wakes nothing': ({ faults, thinkMs, workMs }) =>
-    thinkMs === 4000 && faults.some(({ kind, atMs }) => kind === 'add' && atMs > 0.9 * workMs),
   'reconciler: never notes a departure': (plan) =>
     plan.roles.length > 3 && lasting(plan, ['remove']) >= 2,
   'header: its log entry has no seal': (plan) =>
     plan.hasChains && plan.aim?.startsWith('convert') === true,
-  'cursor: ignores where a load begins': isBusy,
   'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
 };
 
