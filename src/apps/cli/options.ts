@@ -239,7 +239,7 @@ export const setOptions: OptionTable<SetOptions> = {
     about: 'record row changes, so that clients such as `quorlite tail` can read them',
   }),
   foreignKeys: optional(oneOf(['on', 'off']), {
-    about: 'store PRAGMA foreign_keys, for all clients that set none of their own',
+    about: 'store PRAGMA foreign_keys as the default of all clients',
   }),
   changesSize: optional(size({ min: '64KiB', max: '64TiB' }), {
     about: 'approximate size limit of the recorded changes',

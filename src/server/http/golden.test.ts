@@ -8,6 +8,7 @@ import { HttpServer } from '../server.ts';
 import { type Call, databasesOf, FakeDatabase, nodeOf, replyOf } from './fake-database.suite.ts';
 import { RawClient } from './raw-client.suite.ts';
 import { PLAIN_OPTIONS } from './server.suite.ts';
+import { sessionText } from '../../sqlite/request/session-state.ts';
 
 /*
  * Each file of testdata/ lists the requests and responses of one connection, in this format:
@@ -139,7 +140,8 @@ function describe(call: Call): string {
   }
   if (call.kind === 'abandon') return `abandon ${call.transaction}`;
   const { work, ...others } = call.request;
-  const { statements, transaction, rows, ...rest } = { ...work, ...others };
+  const session = work.session && sessionText(work.session);
+  const { statements, transaction, rows, ...rest } = { ...work, ...others, session };
   const usual: Record<string, unknown> = {
     transaction: false,
     rows: false,
