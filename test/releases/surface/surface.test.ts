@@ -20,6 +20,10 @@ const CORRECTED: Readonly<Record<string, readonly string[]>> = {
     // The parameter was refused as unsupported.
     'http GET /db/query?q=SELECT+id+FROM+t&associative&qualify_columns',
   ],
+  '0.2': [
+    // A stream that the client has not closed has a baton, as Hrana requires.
+    'http POST /dev/a/v3/pipeline {"requests":[{"type":"execute","stmt":{"sql":"SELECT * FROM t"}}]}',
+  ],
 };
 
 const listed = await describePackage(TESTED_ROOT);
