@@ -4,11 +4,11 @@ import { test } from 'node:test';
 
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
+import { sessionText } from '../../sqlite/request/session-state.ts';
 import { HttpServer } from '../server.ts';
 import { type Call, databasesOf, FakeDatabase, nodeOf, replyOf } from './fake-database.suite.ts';
 import { RawClient } from './raw-client.suite.ts';
 import { PLAIN_OPTIONS } from './server.suite.ts';
-import { sessionText } from '../../sqlite/request/session-state.ts';
 
 /*
  * Each file of testdata/ lists the requests and responses of one connection, in this format:

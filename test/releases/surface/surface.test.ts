@@ -22,7 +22,8 @@ const CORRECTED: Readonly<Record<string, readonly string[]>> = {
   ],
   '0.2': [
     // A stream that the client has not closed has a baton, as Hrana requires.
-    'http POST /dev/a/v3/pipeline {"requests":[{"type":"execute","stmt":{"sql":"SELECT * FROM t"}}]}',
+    'http POST /dev/a/v3/pipeline ' +
+      '{"requests":[{"type":"execute","stmt":{"sql":"SELECT * FROM t"}}]}',
   ],
 };
 
