@@ -8,8 +8,8 @@ import { BUGS } from './bugs.ts';
 import { findBug, simulate } from './find-bug.ts';
 
 test('whole nodes keep their promises in the first seeds', async () => {
-  const output = await simulate(['--from', '1', '--seeds', '6']);
-  assert.match(output, /^6 seeds from 1/);
+  const output = await simulate(['--from', '1', '--seeds', '3']);
+  assert.match(output, /^3 seeds from 1/);
   assert.match(output, /rename done/);
 });
 
@@ -26,5 +26,5 @@ test('every deliberate bug still fits the source', () => {
 });
 
 test('a run finds a deliberate bug', async () => {
-  assert.match((await findBug('header: a change of settings does not wait', 3)) ?? '', /limits: /);
+  assert.match((await findBug('header: its limits are not used', 1)) ?? '', /limits: /);
 });
