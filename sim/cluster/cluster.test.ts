@@ -26,5 +26,5 @@ test('every deliberate bug still fits the source', () => {
 });
 
 test('a run finds a deliberate bug', async () => {
-  assert.match((await findBug('header: its limits are not used', 1)) ?? '', /limits: /);
+  assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
 });
