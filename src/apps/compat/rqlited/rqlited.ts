@@ -6,7 +6,7 @@ import { ignoreNotInChain } from '../../../base/pure/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { VERSION } from '../../../base/pure/version.ts';
-import { workOf } from '../../../cluster/catalog/ask.ts';
+import { storeForeignKeys } from '../../../cluster/catalog/ask.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
 import { checkSettings, type OptionNames, authenticatesPeers } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
@@ -192,10 +192,7 @@ export async function configure(
   for (;;) {
     try {
       await database.caughtUp(SETTING_MS).catch(ignoreNotInChain);
-      if (foreignKeys) {
-        const work = workOf([['PRAGMA foreign_keys = ON']], false);
-        await database.execute({ work, timeoutMs: SETTING_MS, forward: true });
-      }
+      if (foreignKeys) await storeForeignKeys(database, true, SETTING_MS);
       if (hasIntervals) await databases.configure('main', intervalsMs, SETTING_MS);
       return;
     } catch (error) {
