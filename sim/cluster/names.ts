@@ -111,7 +111,10 @@ export class Names implements Workload {
     const { world, members } = this.#cluster;
     const voters = members.filter(({ role }) => role === 'voter');
     const machine = draw.pick(world.plan.isCalm || draw.percent(70) ? voters : members);
-    const kind = draw.pick(this.#isInPlace ? IN_PLACE : OPERATIONS);
+    const drawn = draw.pick(this.#isInPlace ? IN_PLACE : OPERATIONS);
+    // Only a database that exists and has the other protocol is converted, which is rare.
+    const isAimed = world.plan.aim?.startsWith('convert') === true && draw.percent(40);
+    const kind = isAimed ? 'convert' : drawn;
     const [step, run] = this.#operationOf(kind, draw);
     world.onOperation();
     const beganMs = world.now;

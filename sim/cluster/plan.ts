@@ -107,7 +107,8 @@ export function drawPlan(seed: number): Plan {
     ambushes: faultsUntil(draw.below(8), draw.pick([1, 5, 50, 500])),
     aim: draw.percent(60) ? draw.pick(PHASES) : null,
   };
-  if (!isCalm) return plan;
+  const isConverting = plan.aim?.startsWith('convert') === true && !roles.includes('witness');
+  if (!isCalm) return { ...plan, hasChains: plan.hasChains || isConverting };
   const lasting = { atMs: 0, forMs: workMs, node: draw.below(3), other: 0 };
   const faults = (['cut-replica', 'slow-sql'] as const).map((kind) => ({ ...lasting, kind }));
   return { ...plan, faults, ambushes: [], aim: null };
