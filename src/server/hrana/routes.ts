@@ -1,6 +1,6 @@
 /**
- * Implements Hrana, the client protocol of libSQL. Versions 1 to 3 are supported, as JSON over
- * HTTP. See https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
+ * Implements Hrana, the client protocol of libSQL. Versions 1 to 3 are supported over HTTP.
+ * See https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -22,6 +22,7 @@ import {
 } from './answer.ts';
 import { readBatch } from './batch.ts';
 import { carriedBy, headOf } from './baton.ts';
+import { bytesOf, type Encoding, JSON_ENCODING, protobufOf } from './encodings.ts';
 import { HranaError } from './error.ts';
 import { arrayOf, type JsonObject, objectOf, parseObject } from './json.ts';
 import { readsOf, Stream } from './stream.ts';
@@ -33,9 +34,6 @@ export interface HranaRoutesOptions {
   /** The product's version. */
   readonly version: string;
 }
-
-/** The content type has no charset parameter, because libSQL clients require this exact value. */
-const contentType = 'application/json';
 
 /**
  * Size limit for the results of one pipeline (a list of requests), which are all kept in memory.
@@ -68,10 +66,10 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
     ({ response }) => {
       answers.text(response, 200, said);
     };
-  const ofStream = (respond: Respond): Route => ({
+  const ofStream = (respond: Respond, encoding = JSON_ENCODING): Route => ({
     // Writes also need the `execute` permission. `Stream` checks that for each batch.
     permissions: ['query'],
-    methods: { POST: streamHandler(options, respond) },
+    methods: { POST: streamHandler(options, respond, encoding) },
     usesFastPath: true,
   });
   return {
@@ -83,6 +81,9 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
     '/v2/pipeline': ofStream(runPipeline),
     '/v3/pipeline': ofStream(runPipeline),
     '/v3/cursor': ofStream(runCursor),
+    '/v3-protobuf': { permissions: [], methods: { GET: text('Hrana 3') } },
+    '/v3-protobuf/pipeline': ofStream(runPipeline, protobufOf('pipeline')),
+    '/v3-protobuf/cursor': ofStream(runCursor, protobufOf('cursor')),
     '/version': { permissions: [], methods: { GET: text(`quorlite ${version}`) } },
     '/health': { permissions: [], methods: { GET: text('ok') } },
   };
@@ -90,13 +91,17 @@ export function hranaRoutes(options: HranaRoutesOptions): Readonly<Record<string
 
 /**
  * Creates the HTTP handler for requests on a Hrana stream. If it responds with an HTTP error
- * status, the client considers the stream closed.
+ * status, the client considers the stream closed. The body of such an error is always JSON.
  */
-function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond): Handler {
+function streamHandler(
+  { answers, inFlight }: HranaRoutesOptions,
+  run: Respond,
+  { contentType, decode, encode }: Encoding,
+): Handler {
   return async (exchange) => {
     const { parameters, response, database } = exchange;
     try {
-      const body = parseObject(await bodyOf(exchange), 'the body');
+      const body = decode(await bodyOf(exchange), 'the body');
       const { transaction, texts, session, isOwn } = carriedBy(body);
       const caller = new WaitingCaller();
       response.onDisconnect(() => {
@@ -116,13 +121,14 @@ function streamHandler({ answers, inFlight }: HranaRoutesOptions, run: Respond):
         key,
       });
       const json = await run({ stream, texts }, body, isOwn);
+      const pieces = encode === undefined ? json : [await encode(json)];
       // A client that has disconnected cannot continue its transaction, so roll it back.
       if (caller.isGone) stream.close();
-      answers.pieces(response, 200, { contentType, ...stream.seen }, json);
+      answers.pieces(response, 200, { contentType, ...stream.seen }, pieces);
     } catch (cause) {
       const { status, code, error } = refusalOf(cause);
       const json = [errorJson(code, messageOf(cause))];
-      answers.pieces(response, status, { contentType, error }, json);
+      answers.pieces(response, status, { contentType: JSON_ENCODING.contentType, error }, json);
     }
   };
 }
@@ -190,8 +196,7 @@ function runAlone(type: string): Respond {
   return async (context, body) => {
     const { isError, json } = await answer(context, { ...body, type }, false);
     if (!isError) return json;
-    const bytes = Buffer.concat(json.map((chunk) => Buffer.from(chunk)));
-    const { code, message } = parseObject(bytes, 'the error');
+    const { code, message } = parseObject(bytesOf(json), 'the error');
     throw new HranaError(String(code), String(message));
   };
 }

@@ -5,8 +5,9 @@ import { libsqlCodeOf, messageOf, QuorliteError } from '../../base/pure/errors.t
 import { waitToParse } from '../http/exchange.ts';
 import { type Answer, answer, done, entriesOf, errorJson, failed, type Json } from './answer.ts';
 import { readBatch } from './batch.ts';
+import { bytesOf, JSON_ENCODING, protobufOf } from './encodings.ts';
 import { HranaError, malformed } from './error.ts';
-import { idOf, type JsonObject, numberOf, objectOf, parseObject } from './json.ts';
+import { idOf, type JsonObject, numberOf, objectOf } from './json.ts';
 import { StoredTexts } from './stored-texts.ts';
 import type { Stream } from './stream.ts';
 
@@ -29,6 +30,11 @@ export interface HranaSocketOptions {
   /** Called when an internal error has closed the connection. */
   readonly onFailure: (cause: unknown) => void;
 }
+
+/** The subprotocol whose messages are binary. */
+export const PROTOBUF_PROTOCOL = 'hrana3-protobuf';
+
+const PROTOBUF = protobufOf('socket');
 
 /** Maximum streams per connection. Clients open one per transaction, or even one per request. */
 const STREAMS_MAX = 1_024;
@@ -62,6 +68,7 @@ interface Cursor {
  */
 export class HranaSocket {
   readonly #options: HranaSocketOptions;
+  readonly #isBinary: boolean;
   readonly #streams = new Map<number, OpenStream>();
   readonly #cursors = new Map<number, Cursor>();
   /**
@@ -82,6 +89,7 @@ export class HranaSocket {
   constructor(options: HranaSocketOptions) {
     this.#options = options;
     const { socket } = options;
+    this.#isBinary = socket.protocol === PROTOBUF_PROTOCOL;
     socket.on('message', (data, isBinary) => {
       void this.#onMessage(data as Buffer, isBinary);
     });
@@ -102,8 +110,9 @@ export class HranaSocket {
     try {
       this.#readyToParse = this.#readyToParse.then(() => waitToParse(bytes.length));
       await this.#readyToParse;
-      if (isBinary) throw malformed('messages must be text frames');
-      const message = parseObject(bytes, 'a message');
+      if (isBinary !== this.#isBinary)
+        throw malformed(`messages must be ${isBinary ? 'text' : 'binary'} frames`);
+      const message = (isBinary ? PROTOBUF : JSON_ENCODING).decode(bytes, 'a message');
       if (message['type'] === 'hello') await this.#onHello(message['jwt']);
       else await this.#onRequest(message);
     } catch (cause) {
@@ -122,11 +131,11 @@ export class HranaSocket {
   async #onHello(token: unknown): Promise<void> {
     try {
       if (typeof token === 'string' && token !== '') await this.#options.logIn(token);
-      this.#send(['{"type":"hello_ok"}']);
+      await this.#send(['{"type":"hello_ok"}']);
     } catch (cause) {
       if (!(cause instanceof QuorliteError)) throw cause;
       const error = errorJson(libsqlCodeOf(cause), cause.message);
-      this.#send([`{"type":"hello_error","error":${error}}`]);
+      await this.#send([`{"type":"hello_error","error":${error}}`]);
     }
   }
 
@@ -136,7 +145,7 @@ export class HranaSocket {
       throw malformed('the "type" of a message must be "hello" or "request"');
     const id = idOf(message['request_id'], 'request_id');
     const request = objectOf(message['request'], 'request');
-    this.#respond(id, await this.#answer(request));
+    await this.#respond(id, await this.#answer(request));
   }
 
   async #answer(request: JsonObject): Promise<Answer> {
@@ -262,20 +271,20 @@ export class HranaSocket {
     return answered;
   }
 
-  #respond(id: number, { isError, json }: Answer): void {
+  #respond(id: number, { isError, json }: Answer): Promise<void> {
     const head = isError
       ? `{"type":"response_error","request_id":${id},"error":`
       : `{"type":"response_ok","request_id":${id},"response":`;
-    this.#send([head, ...json, '}']);
+    return this.#send([head, ...json, '}']);
   }
 
-  #send(json: Json): void {
+  async #send(json: Json): Promise<void> {
     const { count, socket } = this.#options;
     if (this.#isGone) return;
-    const bytes = bytesOf(json);
+    const bytes = this.#isBinary ? await PROTOBUF.encode(json) : bytesOf(json);
     const release = count(bytes.length);
     this.#growBacklog();
-    socket.send(bytes, { binary: false }, () => {
+    socket.send(bytes, { binary: this.#isBinary }, () => {
       release();
       this.#shrinkBacklog();
     });
@@ -299,12 +308,6 @@ export class HranaSocket {
     socket.close(CLOSE.internalError);
     onFailure(cause);
   }
-}
-
-function bytesOf(json: Json): Buffer {
-  return Buffer.concat(
-    json.map((piece) => (typeof piece === 'string' ? Buffer.from(piece, 'latin1') : piece)),
-  );
 }
 
 function ignore(): void {

@@ -25,7 +25,7 @@ import { reportInternal } from '../internal-error.ts';
 import type { RequestMeasures } from '../metrics/requests.ts';
 import { answerPings } from '../pings.ts';
 import { socketServer } from '../socket-server.ts';
-import { HranaSocket } from './socket.ts';
+import { HranaSocket, PROTOBUF_PROTOCOL } from './socket.ts';
 import { readsOf, Stream } from './stream.ts';
 
 /** The server components that Hrana WebSocket connections use. */
@@ -42,8 +42,8 @@ export interface HranaSocketsOptions {
   readonly measures: RequestMeasures;
 }
 
-/** Subprotocols in order of preference. The server handles all of them the same way. */
-const PROTOCOLS = ['hrana3', 'hrana2', 'hrana1'];
+/** Subprotocols in order of preference. JSON is first, because the database returns its rows so. */
+const PROTOCOLS = ['hrana3', PROTOBUF_PROTOCOL, 'hrana2', 'hrana1'];
 
 /** Idle time before TCP keep-alive probes check whether the client is still there. */
 const KEEP_ALIVE_MS = 60_000;
