@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
-
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { readPemFile } from '../../base/system/settings-file.ts';
 import { portTo } from '../../sdk/remote/connect.ts';
 import type { TlsOptions } from '../../sdk/remote/credentials.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
@@ -62,7 +61,7 @@ function tlsOf({ ca, cert, key, insecure }: AccessOptions): TlsOptions | undefin
 
 function readText(file: string | null): string | undefined {
   try {
-    return file === null ? undefined : readFileSync(file, 'utf8');
+    return file === null ? undefined : readPemFile(file);
   } catch (cause) {
     const text = `Cannot read ${file}: ${messageOf(cause)}`;
     throw new QuorliteError('configuration', text, { cause });

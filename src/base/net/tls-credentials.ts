@@ -1,9 +1,10 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
 import { messageOf, QuorliteError } from '../pure/errors.ts';
 import type { Logger } from '../pure/logger.ts';
+import { readPemFile } from '../system/settings-file.ts';
 
 /** Paths of the TLS certificate and key files, in PEM format. */
 export interface CertificateFiles {
@@ -147,7 +148,7 @@ function checkKey(files: CertificateFiles, certificate: X509Certificate, key: Ke
 }
 
 function readPem(path: string, what: string): Buffer {
-  return parse(path, what, () => readFileSync(path));
+  return parse(path, what, () => Buffer.from(readPemFile(path), 'latin1'));
 }
 
 function parse<T>(path: string, what: string, make: () => T): T {

@@ -1,5 +1,6 @@
 import { parseDuration } from './duration.ts';
 import { messageOf, QuorliteError } from './errors.ts';
+import { parseJsonFile } from './json-file.ts';
 
 /** Environment variables. */
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -43,11 +44,10 @@ export class Fields {
       (found, braced?: string, plain?: string) => environment[braced ?? plain ?? ''] ?? found,
     );
     try {
-      return new Fields(JSON.parse(json), [file], environment);
+      return new Fields(parseJsonFile(json), [file], environment);
     } catch (error) {
       if (error instanceof QuorliteError) throw error;
-      const where = /\(line \d+ column \d+\)/.exec(messageOf(error));
-      throw invalid([file], `it is not JSON${where === null ? '' : ` ${where[0]}`}`);
+      throw invalid([file], messageOf(error));
     }
   }
 

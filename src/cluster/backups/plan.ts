@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
-
 import { type Environment, Fields } from '../../base/pure/fields.ts';
+import { readSettingsFile } from '../../base/system/settings-file.ts';
 
 /** A bucket of an S3-compatible service, with its credentials. */
 export interface BucketPlace {
@@ -75,7 +74,7 @@ export function readRestorePlan(file: string, environment: Environment): Restore
 }
 
 function readFields(file: string, environment: Environment): Fields {
-  return Fields.parse(() => readFileSync(file, 'utf8'), file, environment);
+  return Fields.parse(() => readSettingsFile(file), file, environment);
 }
 
 function locationIn(fields: Fields): Location {

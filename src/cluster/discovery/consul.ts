@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs';
-
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Environment, Fields } from '../../base/pure/fields.ts';
+import { readSettingsFile } from '../../base/system/settings-file.ts';
 import { ask, serverUrl, type TlsOptions } from './http.ts';
 import type { Store } from './store.ts';
 import { tlsIn } from './tls.ts';
@@ -99,7 +98,7 @@ class ConsulStore implements Store {
 
 function tokenIn(fields: Fields, file: string): string {
   try {
-    return readFileSync(file, 'utf8').trim();
+    return readSettingsFile(file).trim();
   } catch (error) {
     throw fields.refusal('token_file', messageOf(error));
   }

@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs';
-
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type Environment, Fields } from '../../base/pure/fields.ts';
 import type { Address } from '../../base/pure/ids.ts';
+import { readSettingsFile } from '../../base/system/settings-file.ts';
 import { consulIn } from './consul.ts';
 import type { Discovery, DiscoveryMode } from './discovery.ts';
 import { hostsIn, servicesIn } from './dns.ts';
@@ -48,7 +47,7 @@ export function parseDiscovery(
 function readFields(config: string, environment: Environment): Fields {
   if (config.trimStart().startsWith('{'))
     return Fields.parse(() => config, 'the discovery configuration', environment);
-  return Fields.parse(() => readFileSync(config, 'utf8'), config, environment);
+  return Fields.parse(() => readSettingsFile(config), config, environment);
 }
 
 function discoveryIn(

@@ -1,10 +1,11 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 // Not imported by name, so that an older Node gets as far as `checkNodeVersion`.
 import nodeTls from 'node:tls';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Fields } from '../../base/pure/fields.ts';
+import { readPemFile } from '../../base/system/settings-file.ts';
 import type { TlsOptions } from './http.ts';
 
 /**
@@ -47,7 +48,7 @@ function knownAuthorities(): string[] {
 function pemIn(sub: Fields, name: string): readonly string[] {
   const file = sub.text(`${name}_file`, '');
   const given = sub.text(`${name}_pem`, '');
-  if (file !== '') return [read(sub, `${name}_file`, () => readFileSync(file, 'utf8'))];
+  if (file !== '') return [read(sub, `${name}_file`, () => readPemFile(file))];
   if (given === '') return [];
   return [given.includes('-----BEGIN') ? given : Buffer.from(given, 'base64').toString('utf8')];
 }
@@ -59,7 +60,7 @@ function directoryIn(sub: Fields): readonly string[] {
     readdirSync(directory)
       .map((name) => path.join(directory, name))
       .filter((file) => statSync(file).isFile())
-      .map((file) => readFileSync(file, 'utf8')),
+      .map((file) => readPemFile(file)),
   );
 }
 

@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
-
 import { type Environment, Fields } from '../../base/pure/fields.ts';
+import { readSettingsFile } from '../../base/system/settings-file.ts';
 import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
 
 /**
@@ -11,7 +10,7 @@ import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
 export function readCdcConfig(given: string, environment: Environment): Partial<SinkSettings> {
   if (/^https?:\/\//.test(given)) return { ...DEFAULTS, url: given };
   if (given === 'stdout') return { ...DEFAULTS, url: 'stdout:' };
-  const fields = Fields.parse(() => readFileSync(given, 'utf8'), given, environment);
+  const fields = Fields.parse(() => readSettingsFile(given), given, environment);
   const endpoint = fields.text('endpoint');
   const isExponential = fields.text('transmit_retry_policy', '') === 'ExponentialRetryPolicy';
   const retryMs = fields.milliseconds('transmit_min_backoff', DEFAULTS.retryMs);

@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { finished } from 'node:stream/promises';
 
+import { readPemFile } from '../../base/system/settings-file.ts';
 import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import type { Target } from './target.ts';
 
@@ -12,7 +12,7 @@ const REASON_LENGTH_MAX = 200;
 /** Posts each batch to `url`. A 2xx response acknowledges the batch. */
 export function openHttp(url: string, sink: SinkSettings): Target {
   const isSecure = url.startsWith('https:');
-  const read = (file: string): Buffer | undefined => (file === '' ? undefined : readFileSync(file));
+  const read = (file: string): string | undefined => (file === '' ? undefined : readPemFile(file));
   const agent = isSecure
     ? new HttpsAgent({
         keepAlive: true,

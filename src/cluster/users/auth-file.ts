@@ -1,7 +1,14 @@
-import { readFileSync } from 'node:fs';
-
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { parseJsonFile } from '../../base/pure/json-file.ts';
+import { readSettingsFile } from '../../base/system/settings-file.ts';
 import { parseUser, type User } from './user.ts';
+
+/** Password hashes of other programs, which would otherwise be taken as the password itself. */
+const OTHER_HASHES: Readonly<Record<string, RegExp>> = {
+  bcrypt: /^\$2[abxy]?\$\d\d\$[./A-Za-z\d]{53}$/,
+  Argon2: /^\$argon2(?:id?|d)\$(?:v=\d+\$)?m=\d+,/,
+  crypt: /^\$(?:[156y]|apr1|pbkdf2[\w-]*)\$\S+\$[./+A-Za-z\d]{22,}$/,
+};
 
 /**
  * Reads users from a file in rqlite's format: a list of objects with `username`, `password` and
@@ -11,16 +18,26 @@ import { parseUser, type User } from './user.ts';
  */
 export function readAuthFile(path: string): readonly User[] {
   try {
-    const document: unknown = JSON.parse(readFileSync(path, 'utf8'));
+    const document = parseJsonFile(readSettingsFile(path));
     if (!Array.isArray(document)) throw new Error('the file must contain a list of users');
     const users = document.map((given) => parseUser(given));
     const names = users.map(({ username }) => username);
     const twice = names.find((name, at) => names.indexOf(name) !== at);
     if (twice !== undefined) throw new Error(`the user ${twice} is listed twice`);
+    for (const { username, password } of users) refuseOtherHash(username, password ?? '');
     if (users.length === 0) throw new Error('the file lists no users, so nobody could log in');
     return users;
   } catch (cause) {
     const text = `Cannot use the users in ${path}: ${messageOf(cause)}`;
     throw new QuorliteError('configuration', text, { cause });
   }
+}
+
+function refuseOtherHash(username: string, password: string): void {
+  const [kind] = Object.entries(OTHER_HASHES).find(([, form]) => form.test(password)) ?? [];
+  if (kind === undefined) return;
+  throw new Error(
+    `the password of ${username} is a hash made by ${kind}, which is not supported. ` +
+      'Write the password itself, or its scrypt hash',
+  );
 }

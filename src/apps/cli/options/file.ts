@@ -4,6 +4,7 @@ import { parse, TomlError } from 'smol-toml';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { nearest } from '../../../base/pure/nearest.ts';
+import { decodeTextFile } from '../../../base/pure/text-file.ts';
 
 /** A value from the configuration file, converted to its command-line form. */
 export interface FileEntry {
@@ -33,7 +34,7 @@ export interface ConfigFile {
 export function readConfigFile(path: string): ConfigFile {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = textOf(path, readFileSync(path));
   } catch (error) {
     throw failure(`Cannot read the configuration file ${path}: ${messageOf(error)}`, error);
   }
@@ -60,13 +61,26 @@ export function parseConfigFile(path: string, text: string): ConfigFile {
   };
 }
 
+/** Decodes the file. Only its comments may have another encoding than UTF-8 or UTF-16. */
+function textOf(path: string, bytes: Buffer): string {
+  try {
+    return decodeTextFile(bytes);
+  } catch (error) {
+    const text = bytes.toString('utf8');
+    if (text.includes('\0') || JSON.stringify(parseToml(path, text)).includes('\uFFFD'))
+      throw error;
+    return text;
+  }
+}
+
 function parseToml(path: string, text: string): Readonly<Record<string, unknown>> {
   try {
-    return parse(text);
+    return parse(text.replaceAll(/\r(?!\n)/g, '\n'));
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
+    // The rest of the error quotes the file, which may contain secrets.
     const reason = error.message.split('\n')[0] ?? '';
-    throw failure(`Cannot read the configuration file ${path}:${error.line}: ${reason}`, error);
+    throw failure(`Cannot read the configuration file ${path}:${error.line}: ${reason}`, null);
   }
 }
 
@@ -83,7 +97,7 @@ function toText(value: unknown, source: string): string {
 function placeOf(key: string, path: string, text: string): string {
   const escaped = key.replaceAll(/[^\w]/g, String.raw`\$&`);
   const assignment = new RegExp(String.raw`^\s*(\[\s*)?["']?${escaped}["']?\s*[=.\]]`);
-  const line = text.split('\n').findIndex((candidate) => assignment.test(candidate));
+  const line = text.split(/\r\n?|\n/).findIndex((candidate) => assignment.test(candidate));
   return line < 0 ? path : `${path}:${line + 1}`;
 }
 

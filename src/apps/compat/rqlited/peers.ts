@@ -1,9 +1,11 @@
-import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync } from 'node:fs';
 
 import { parseAddress } from '../../../base/pure/address.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Address } from '../../../base/pure/ids.ts';
+import { parseJsonFile } from '../../../base/pure/json-file.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { readSettingsFile } from '../../../base/system/settings-file.ts';
 import { openSurvivor } from '../../../cluster/catalog/survivor.ts';
 
 /**
@@ -41,7 +43,7 @@ export async function takePeers(
 function parse(file: string): readonly { readonly id: string; readonly address: Address }[] {
   let peers: unknown;
   try {
-    peers = JSON.parse(readFileSync(file, 'utf8'));
+    peers = parseJsonFile(readSettingsFile(file));
   } catch (error) {
     throw wrong(file, messageOf(error));
   }
