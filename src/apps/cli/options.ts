@@ -38,6 +38,12 @@ export const ROW_MODES = [
   'insert',
 ] as const;
 
+/** What the shell's CSV does with text that a spreadsheet would run as a formula. */
+export type Formulas = (typeof FORMULAS)[number];
+
+/** Valid values of `--formulas`. */
+export const FORMULAS = ['warn', 'inert', 'keep'] as const;
+
 /** Options of `quorlite dev`. */
 export interface DevOptions {
   readonly nodes: number;
@@ -54,6 +60,7 @@ export interface ShellOptions extends AccessOptions {
   readonly file: string | null;
   readonly level: ReadLevel;
   readonly mode: RowMode;
+  readonly formulas: Formulas;
   /** Request timeout in milliseconds. */
   readonly timeout: number;
 }
@@ -161,6 +168,10 @@ export const shellOptions: OptionTable<ShellOptions> = {
     { ...oneOf(ROW_MODES), placeholder: 'mode' },
     { about: `output format: ${ROW_MODES.join(', ')}`, default: 'table' },
   ),
+  formulas: option(oneOf(FORMULAS), {
+    about: 'how CSV output treats text that a spreadsheet would run as a formula',
+    default: 'warn',
+  }),
   timeout: option(duration({ min: '100ms', max: '1h' }), {
     about: 'request timeout',
     default: '30s',

@@ -1,4 +1,6 @@
-/** A column value returned by the cluster. */
+import { textLiteral } from '../../sqlite/text/quote.ts';
+
+/** A column value returned by the cluster. An INTEGER is a bigint, and a REAL is a number. */
 export type Cell = null | boolean | number | bigint | string | Uint8Array;
 
 /** The rows of one statement. */
@@ -17,9 +19,9 @@ export function plain(cell: Exclude<Cell, null>, blobArrays = false): string {
 /** Formats a value as an SQL literal. */
 export function literal(cell: Cell): string {
   if (cell === null) return 'NULL';
-  if (typeof cell === 'string') return `'${cell.replaceAll("'", "''")}'`;
+  if (typeof cell === 'string') return textLiteral(cell);
   if (typeof cell === 'number' && !Number.isFinite(cell)) return cell > 0 ? '9e999' : '-9e999';
-  return plain(cell);
+  return typeof cell === 'number' ? String(cell).replace(/^-?\d+$/, '$&.0') : plain(cell);
 }
 
 /** Escapes control characters, so that data cannot send commands to the terminal. */

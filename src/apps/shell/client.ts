@@ -41,7 +41,12 @@ export class Client implements Connection, AsyncDisposable {
     { transaction: isAtomic, stopsWrites, signal, ...settings }: RunSettings,
   ): Promise<readonly StatementOutcome[]> {
     const bound = statements.map((sql) => ({ sql, positional: [], named: [] }));
-    const question = { ...sqlRequestOf(bound, settings, DEFAULTS), isAtomic, signal };
+    const question = {
+      ...sqlRequestOf(bound, settings, DEFAULTS),
+      bigints: true,
+      isAtomic,
+      signal,
+    };
     const roles = statements.map(roleOf);
     const isWrite = roles.includes('write') && (isAtomic || !roles.includes('alone'));
     if (stopsWrites && isWrite)

@@ -38,13 +38,16 @@ const FRAMES: Readonly<Record<'table' | 'box' | 'markdown' | 'column', Frame>> =
   column: { left: '', between: '  ', right: '', rules: [null, ['', '-', '  ', ''], null] },
 };
 
+/** What Markdown could read as markup inside a table. An underscore within a word is none. */
+const MARKUP = /[\\|`*~$<[\]]|&(?=#?\w+;)|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/gu;
+
 /** Formats rows as aligned columns, with numbers right-aligned. */
 export function formatGrid({ columns, rows }: RowSet, format: RowFormat): string {
   const { mode, widths: wanted } = format;
   const frame = FRAMES[mode as keyof typeof FRAMES];
   const hasHeader = format.headers ?? true;
   const escape = (text: string): string => {
-    return mode === 'markdown' ? visible(text).replaceAll('|', String.raw`\|`) : visible(text);
+    return visible(mode === 'markdown' ? text.replaceAll(MARKUP, String.raw`\$&`) : text);
   };
   const header = columns.map(escape);
   const textOf = (cell: Cell): string => {

@@ -32,6 +32,12 @@ export class Output {
     } else this.#try(() => writeFileSync(this.#descriptor ?? 0, text));
   }
 
+  /** Writes a remark to standard error, so that it stays out of the results. */
+  warn(message: string): void {
+    this.progress?.clear();
+    process.stderr.write(`Warning: ${message}\n`);
+  }
+
   /**
    * Redirects output to `file`, overwriting it, or to standard output if `file` is null. With
    * `isOnce`, the redirection ends after the next statement or command.

@@ -1,4 +1,4 @@
-import type { RowMode } from '../cli/options.ts';
+import type { Formulas, RowMode } from '../cli/options.ts';
 
 /** How rows are printed. */
 export interface RowFormat {
@@ -17,6 +17,9 @@ export interface RowFormat {
   /** Whether to print BLOBs as arrays of bytes. */
   readonly blobArrays: boolean;
   readonly colours: boolean;
+  /** The text between the fields of `csv`, `list` and `tabs`; null uses the mode's own. */
+  readonly separator: string | null;
+  readonly formulas: Formulas;
 }
 
 /** The default format settings. */
@@ -27,4 +30,13 @@ export const PLAIN: Omit<RowFormat, 'mode'> = {
   table: 'table',
   blobArrays: false,
   colours: false,
+  separator: null,
+  formulas: 'warn',
+};
+
+/** The separators of the modes that have one. */
+export const SEPARATORS: Readonly<Partial<Record<RowMode, string>>> = {
+  csv: ',',
+  list: '|',
+  tabs: '\t',
 };

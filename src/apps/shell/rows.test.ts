@@ -144,3 +144,27 @@ test('formatRows() draws a query plan as a tree, even if a row is its own parent
 test('nameOf() quotes keywords and names with special characters', () => {
   assert.equal(['order', 'Table', 'a"b', 'id'].map(nameOf).join(' '), '"order" "Table" "a""b" id');
 });
+
+test('formatRows() writes literals that keep their type and characters', () => {
+  const rows: RowSet = { columns: ['a'], rows: [[2, 2n, 1e21, "a\0'\\b"]] };
+  assert.equal(format(rows, 'quote'), String.raw`2.0,2,1e+21,unistr('a\u0000''\\b')` + '\n');
+  assert.equal(format({ columns: ['a'], rows: [[-Infinity]] }, 'json'), '[{"a":-9e999}]\n');
+});
+
+test('formatRows() escapes the markup of Markdown', () => {
+  const rows: RowSet = { columns: ['a_b'], rows: [['<b>x</b> [y](z) *a* _b_ `c` &lt; & \\|']] };
+  assert.equal(
+    format(rows, 'markdown', { headers: false }),
+    '| \\<b>x\\</b> \\[y\\](z) \\*a\\* \\_b\\_ \\`c\\` \\&lt; & \\\\\\| |\n',
+  );
+  assert.match(format(rows, 'markdown'), /^\| a_b /);
+});
+
+test('formatRows() changes formulas in CSV only on request, and never numbers', () => {
+  const rows: RowSet = { columns: ['=a'], rows: [['=1+1', '\t@x', '-5', -5n, -Infinity, 'a;b']] };
+  assert.equal(format(rows, 'csv'), '=a\n=1+1,\t@x,-5,-5,-Infinity,a;b\n');
+  assert.equal(
+    format(rows, 'csv', { formulas: 'inert' }),
+    `"'=a"\n"'=1+1","'\t@x",-5,-5,-Infinity,"a;b"\n`,
+  );
+});

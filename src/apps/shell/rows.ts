@@ -1,7 +1,9 @@
+import { csvField, inertCsvField, isFormula } from '../../base/pure/csv-field.ts';
+import { quoted } from '../../sqlite/text/quote.ts';
 import { type Cell, literal, plain, type RowSet, visible } from './cell.ts';
 import { formatGrid } from './grid.ts';
 import { KEYWORDS } from './keywords.ts';
-import type { RowFormat } from './row-format.ts';
+import { type RowFormat, SEPARATORS } from './row-format.ts';
 import { displayWidth, pad } from './width.ts';
 
 /**
@@ -16,11 +18,9 @@ export function formatRows(rows: RowSet, format: RowFormat): string {
     case 'markdown':
       return isPlan(rows) ? formatPlan(rows) : formatGrid(rows, format);
     case 'csv':
-      return formatSeparated(rows, { ...format, separator: ',', quote: csvField, names: true });
     case 'list':
-      return formatSeparated(rows, { ...format, separator: '|', quote: String, names: false });
     case 'tabs':
-      return formatSeparated(rows, { ...format, separator: '\t', quote: String, names: false });
+      return formatSeparated(rows, format);
     case 'quote':
       return formatLiterals(rows, format, (values) => values);
     case 'insert':
@@ -44,28 +44,28 @@ export function nameOf(name: string): string {
  * that tab completion can match the input `ke` to a column named `key`.
  */
 export function quoteIfSpecial(name: string): string {
-  return /^[A-Za-z_]\w*$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`;
+  return /^[A-Za-z_]\w*$/.test(name) ? name : quoted(name);
 }
 
-interface Separated extends RowFormat {
-  readonly separator: string;
-  readonly quote: (text: string) => string;
-  /** Whether this mode shows column names by default. */
-  readonly names: boolean;
+/** Whether the rows would be printed as CSV with a cell that a spreadsheet may evaluate. */
+export function hasFormula({ columns, rows }: RowSet, { mode, headers }: RowFormat): boolean {
+  const test = (cell: Cell): boolean => typeof cell === 'string' && isFormula(cell);
+  if (mode !== 'csv') return false;
+  return (headers !== false && columns.some(test)) || rows.some((row) => row.some(test));
 }
 
-function formatSeparated({ columns, rows }: RowSet, format: Separated): string {
-  const { separator, quote, names, headers, nullText, blobArrays } = format;
-  const lines = rows.map((row) =>
-    row.map((cell) => (cell === null ? (nullText ?? '') : quote(plain(cell, blobArrays)))),
-  );
-  const all = (headers ?? names) ? [columns.map(quote), ...lines] : lines;
-  return all.map((fields) => `${fields.join(separator)}\n`).join('');
-}
-
-/** Quotes a CSV field (RFC 4180). An empty string becomes `""`, because NULL is an empty field. */
-function csvField(text: string): string {
-  return text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+function formatSeparated({ columns, rows }: RowSet, format: RowFormat): string {
+  const { mode, headers, nullText, blobArrays, formulas } = format;
+  const separator = format.separator ?? SEPARATORS[mode] ?? '';
+  const fieldOf = (cell: Cell): string => {
+    if (cell === null) return nullText ?? '';
+    const text = plain(cell, blobArrays);
+    if (mode !== 'csv') return text;
+    const isInert = formulas === 'inert' && typeof cell === 'string';
+    return (isInert ? inertCsvField : csvField)(text, separator);
+  };
+  const all = (headers ?? mode === 'csv') ? [columns, ...rows] : rows;
+  return all.map((row) => `${row.map(fieldOf).join(separator)}\n`).join('');
 }
 
 function formatLiterals(
@@ -105,6 +105,7 @@ function formatLines({ columns, rows }: RowSet, { nullText, blobArrays }: RowFor
 
 function jsonOf(cell: Cell): string {
   if (typeof cell === 'bigint') return String(cell);
+  if (cell === Infinity || cell === -Infinity) return literal(cell);
   return JSON.stringify(cell instanceof Uint8Array ? plain(cell) : cell);
 }
 

@@ -10,11 +10,15 @@ import {
   ScriptPlan,
 } from './plan.ts';
 import type { RowFormat } from './row-format.ts';
-import { formatRows } from './rows.ts';
+import { formatRows, hasFormula } from './rows.ts';
 import { Runner } from './runner.ts';
 
 /** Printed after BEGIN, to explain why the following statements produce no output yet. */
 const BEGUN = 'The following statements run as one transaction when you COMMIT';
+
+const FORMULA =
+  'a spreadsheet would run a cell of this CSV as a formula. ' +
+  'Use .formulas inert to prevent that, or .formulas keep to hide this warning';
 
 /** The on/off settings of a session. */
 export interface Switches {
@@ -172,6 +176,10 @@ export class Session {
     if (outcome.kind === 'rows') {
       const colours = this.format.colours && this.output.file === null;
       this.write(formatRows(outcome.rows, { ...this.format, colours }));
+      if (this.format.formulas === 'warn' && hasFormula(outcome.rows, this.format)) {
+        this.output.warn(FORMULA);
+        this.format = { ...this.format, formulas: 'keep' };
+      }
     } else if (outcome.kind === 'done') {
       if (describe !== null) this.write(`${describe(outcome.rowsAffected)}\n`);
       if (this.is.changes) this.write(`last insert ID: ${outcome.lastInsertRowid}\n`);

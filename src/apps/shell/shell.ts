@@ -17,7 +17,7 @@ import { TypedLines } from './typed-lines.ts';
 
 /** `quorlite shell`: resolves with the exit code. */
 export async function shell(options: ShellOptions, url: string | null): Promise<number> {
-  const { db, command, file, level, mode, timeout: timeoutMs } = options;
+  const { db, command, file, level, mode, formulas, timeout: timeoutMs } = options;
   await using client = new Client(await connectTo({ ...options, url }, db), db);
   const isTyped = command === null && file === null && process.stdin.isTTY;
   const session = new Session({
@@ -25,7 +25,7 @@ export async function shell(options: ShellOptions, url: string | null): Promise<
     output: new Output((text) => process.stdout.write(text)),
     level,
     timeoutMs,
-    format: { ...PLAIN, mode, colours: hasColours() },
+    format: { ...PLAIN, mode, formulas, colours: hasColours() },
     stopsWrites: isTyped,
     describe: isTyped ? (count) => `${count} ${count === 1 ? 'row' : 'rows'} affected` : null,
     onError: sayError,

@@ -37,7 +37,6 @@ export const ABSENT: Shell['absent'] = {
   '.load': 'clients cannot load extensions',
   '.shell': 'run programs in another terminal',
   '.system': 'run programs in another terminal',
-  '.separator': 'use .mode csv, tabs or list',
   '.fullschema': 'use .schema',
   '.explain': 'use .eqp on, or EXPLAIN QUERY PLAN before a statement',
   '.parameter': 'the shell has no parameters; write the values directly in the SQL',

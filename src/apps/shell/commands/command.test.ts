@@ -103,3 +103,22 @@ test('.import inserts records, and says which line is wrong', async (t) => {
   await assert.rejects(fake.run(`.import ${file} city`), { message: /line 2 has a quote that is/ });
   await assert.rejects(fake.run(`.import ${file}`), { message: /FILE TABLE$/ });
 });
+
+test('CSV output follows .separator, and warns once about a formula', async (t) => {
+  await using fake = await FakeShell.start(answering(() => [['=1', 'a;b']]));
+  const { session } = fake.shell;
+  const warn = t.mock.method(session.output, 'warn', () => undefined);
+  const printed = async (command: string): Promise<string> => {
+    await fake.run(command);
+    await session.add({ sql: 'SELECT 1', line: 1 });
+    await session.flush();
+    return fake.written();
+  };
+  assert.equal(await printed('.mode list'), '=1|a;b\n');
+  assert.equal(await printed('.separator "\\t"'), '=1\ta;b\n');
+  assert.equal(warn.mock.callCount(), 0);
+  assert.equal(await printed('.mode csv'), 'c0,c1\n=1,a;b\n');
+  assert.equal(await printed('.separator ;'), 'c0;c1\n=1;"a;b"\n');
+  assert.equal(await printed('.formulas inert'), `c0;c1\n"'=1";"a;b"\n`);
+  assert.equal(warn.mock.callCount(), 1);
+});

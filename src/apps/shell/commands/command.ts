@@ -24,7 +24,8 @@ export interface DotCommand {
   readonly about: string;
   /** Arguments offered by tab completion. */
   readonly words?: readonly string[];
-  readonly run: (shell: Shell, args: readonly string[]) => Promise<void> | void;
+  /** `line` is the whole command, as it was typed. */
+  readonly run: (shell: Shell, args: readonly string[], line: string) => Promise<void> | void;
 }
 
 /**
@@ -34,7 +35,7 @@ export interface DotCommand {
  */
 export async function runDotCommand(shell: Shell, line: string): Promise<Next> {
   const [word = '', ...args] = argumentsOf(line);
-  await commandOf(shell, word.toLowerCase()).run(shell, args);
+  await commandOf(shell, word.toLowerCase()).run(shell, args, line);
   shell.session.output.next();
   return shell.isOver ? 'quit' : 'go on';
 }

@@ -1,7 +1,7 @@
 import { READ_LEVELS } from '../../../base/pure/read-level.ts';
-import { ROW_MODES } from '../../cli/options.ts';
+import { FORMULAS, ROW_MODES } from '../../cli/options.ts';
 import { duration, durationText, ValueError } from '../../cli/options/value.ts';
-import type { RowFormat } from '../row-format.ts';
+import { type RowFormat, SEPARATORS } from '../row-format.ts';
 import type { Session, Switches } from '../session.ts';
 import { choose, type DotCommand, refusal, type Shell, joinArguments } from './command.ts';
 
@@ -81,7 +81,32 @@ export const DISPLAY_COMMANDS: readonly DotCommand[] = [
     words: ROW_MODES,
     run: ({ session }, [word, table]) => {
       if (word === undefined) session.write(`${session.format.mode}\n`);
-      else change(session, { mode: choose('.mode', word, ROW_MODES), ...(table && { table }) });
+      else {
+        const mode = choose('.mode', word, ROW_MODES);
+        const separator = mode in SEPARATORS ? null : session.format.separator;
+        change(session, { mode, separator, ...(table && { table }) });
+      }
+    },
+  },
+  {
+    name: '.separator',
+    usage: 'TEXT',
+    about: 'Set the separator of .import and of the modes csv, list and tabs; \\t is a tab',
+    run: ({ session }, _args, line) => {
+      // The usual rules for arguments would drop a semicolon and a backslash.
+      const [, double, single, bare] = /^\S+\s+(?:"(.+?)";?|'(.+?)';?|(\S+))\s*$/.exec(line) ?? [];
+      const text = double ?? single ?? bare;
+      if (text === undefined) throw refusal('Cannot run .separator: specify one separator');
+      change(session, { separator: text.replaceAll('\\t', '\t') });
+    },
+  },
+  {
+    name: '.formulas',
+    usage: FORMULAS.join('|'),
+    about: 'Set how CSV output treats text that a spreadsheet would run as a formula',
+    words: FORMULAS,
+    run: ({ session }, [word]) => {
+      change(session, { formulas: choose('.formulas', word, FORMULAS) });
     },
   },
   {

@@ -1,0 +1,11 @@
+/** Quotes a name for use as an SQL identifier. */
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+/** Returns an SQL expression for exactly this text. SQL cannot contain a NUL character itself. */
+export function textLiteral(text: string): string {
+  if (!text.includes('\0')) return `'${text.replaceAll("'", "''")}'`;
+  const escaped = text.replaceAll('\\', '\\\\').replaceAll('\0', '\\u0000');
+  return `unistr(${textLiteral(escaped)})`;
+}
