@@ -3,6 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 
 import { makeLocalCluster, type LocalCluster } from '../../src/apps/cli/local-cluster.ts';
 import { heal } from '../../src/apps/demo/killer.ts';
@@ -244,4 +245,21 @@ test('long output is not truncated when the reader is slow', async () => {
     'SELECT hex(zeroblob(4e6))',
   ]);
   assert.deepEqual([code, stdout.length], [0, 8_000_001]);
+});
+
+test('quorlite import reads files and pipes, and .import joins a transaction', async () => {
+  const csv = 'Prices\n\nzip;price;id\n007;1,5;9007199254740993\n';
+  const packed = join(directory, 'prices.csv.gz');
+  await writeFile(packed, gzipSync(csv));
+  const url = ['--url', cluster.urls.join(',')];
+  const first = await runProgram(['import', packed, 'price', ...url], '');
+  assert.match(first.stderr, /^Note: The header is on line 3/);
+  assert.match(first.stdout, /"zip" TEXT, "price" REAL, "id" INTEGER\)\n1 row imported\n$/);
+  const second = await runProgram(['import', '-', 'price', ...url], '{"zip":"a\\u0000","price":2}');
+  assert.equal(second.code, 0, second.stderr);
+  const script = `BEGIN;\n.import ${packed} price\nROLLBACK;\n.mode quote\nSELECT * FROM price;\n`;
+  assert.equal(
+    (await shell([], script)).stdout,
+    "1 row imported\n'007',1.5,9007199254740993\nunistr('a\\u0000'),2.0,NULL\n",
+  );
 });

@@ -8,6 +8,7 @@ import { addBenchCommand } from './bench/command.ts';
 import { addCommand } from './command.ts';
 import { addDatabaseCommands } from './database/commands.ts';
 import { addDoctorCommands } from './doctor/commands.ts';
+import { addImportCommand } from './import/command.ts';
 import {
   backupOptions,
   demoOptions,
@@ -160,6 +161,7 @@ function addClients(program: Command, onExit: (code: number) => void): void {
     },
     onExit,
   );
+  addImportCommand(program, onExit);
 }
 
 function addObservers(program: Command, onExit: (code: number) => void): void {

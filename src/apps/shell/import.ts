@@ -1,62 +1,71 @@
-import { BUILT_IN } from '../../base/pure/built-in.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { literal } from './cell.ts';
-import { csvRecords } from './csv.ts';
-import { ScriptError } from './plan.ts';
-import { nameOf } from './rows.ts';
+import { parseArgs } from 'node:util';
+
+import { importedOf, importFile } from '../cli/import/file.ts';
+import { fileFlags, importOptionsOf } from '../cli/import/options.ts';
+import { kebabCase, optionEntries, resolveOptions } from '../cli/options/table.ts';
+import type { ImportPlan } from '../import/inspect.ts';
+import { createOf, insertOf, tuplesOf } from '../import/write.ts';
+import { refusal, type Shell } from './commands/command.ts';
+import { SEPARATORS } from './row-format.ts';
 import type { Session } from './session.ts';
 
-/** The target table of an import, and the number of leading records to skip. */
-export interface Import {
-  readonly table: string;
-  readonly skip: number;
+/**
+ * `.import`. As in SQLite's shell, it sends CSV fields as text, unless `--infer` is given, and
+ * `--csv` overrides the mode and the separator.
+ */
+export async function importCommand(
+  { session, client }: Shell,
+  args: readonly string[],
+): Promise<void> {
+  const specs = optionEntries(fileFlags);
+  const types = specs.map(([name, { placeholder }]) => [
+    kebabCase(name),
+    { type: placeholder === '' ? 'boolean' : 'string' },
+  ]);
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    options: {
+      ...(Object.fromEntries(types) as object),
+      csv: { type: 'boolean' },
+      infer: { type: 'boolean' },
+    },
+    allowPositionals: true,
+  });
+  const [file, table, ...rest] = positionals;
+  if (file === undefined || table === undefined || rest.length > 0)
+    throw refusal('Cannot run .import: the syntax is .import [OPTION…] FILE TABLE');
+  const given: Readonly<Record<string, string | boolean | undefined>> = values;
+  const flags = Object.fromEntries(
+    specs.map(([name]) => [name, given[kebabCase(name)]?.toString()]),
+  );
+  const chosen = importOptionsOf(
+    resolveOptions(fileFlags, { flags, env: {}, envPrefix: '', file: null }),
+  );
+  const { mode, separator } = values.csv
+    ? { mode: 'csv' as const, separator: null }
+    : session.format;
+  const options = {
+    ...chosen,
+    format: values.csv ? ('csv' as const) : chosen.format,
+    isText: values.infer !== true,
+    separator: chosen.separator ?? separator,
+    usualSeparator: SEPARATORS[mode] ?? ',',
+  };
+  const { timeoutMs, signal } = session;
+  const instead = session.plan.begin === null ? null : (plan: ImportPlan) => hold(session, plan);
+  const job = { file, table, options, connection: client, timeoutMs, signal, instead };
+  session.write(`${importedOf((await importFile(job)).count)}\n`);
 }
 
-/**
- * Inserts CSV records into a table, and returns how many were inserted. Values are sent as text,
- * and SQLite converts them according to the column types. If the table does not exist, it is
- * created with the column names in the first record.
- *
- * @throws {QuorliteError} naming the line that failed; the records before it are inserted
- */
-export async function importCsv(
-  session: Session,
-  source: AsyncIterable<string>,
-  { table, skip }: Import,
-): Promise<number> {
-  const columns = await session.rowsOf(
-    `SELECT name FROM ${BUILT_IN}.pragma_table_info(${literal(table)})`,
-  );
-  let width = columns.rows.length;
-  let count = -skip;
-  session.isQuiet = true;
-  try {
-    for await (const { fields, line } of csvRecords(source)) {
-      if (count++ < 0) continue;
-      if (width === 0) {
-        const names = fields.map((name) => `${nameOf(name)} TEXT`).join(', ');
-        await session.add({ sql: `CREATE TABLE ${nameOf(table)} (${names})`, line });
-        width = fields.length;
-        count = 0;
-        continue;
-      }
-      if (fields.length !== width) {
-        const text = `line ${line} has ${fields.length} fields, but the table has ${width} columns`;
-        throw new QuorliteError('invalid-request', text);
-      }
-      const values = fields.map(literal).join(', ');
-      await session.add({ sql: `INSERT INTO ${nameOf(table)} VALUES (${values})`, line });
-    }
-    await session.flush();
-    return Math.max(0, count);
-  } catch (error) {
-    const isPlaced = error instanceof ScriptError;
-    // A `ScriptError` means that a statement failed. After any other error, such as a malformed
-    // record, still insert the records that were buffered before the error.
-    if (!isPlaced) await session.flush();
-    const text = `Cannot import${isPlaced ? ` line ${error.line}` : ''}: ${messageOf(error)}`;
-    throw new QuorliteError('sql', text, { cause: error });
-  } finally {
-    session.isQuiet = false;
+/** Adds the rows to the transaction that the shell collects until `COMMIT`. */
+async function hold(session: Session, plan: ImportPlan): Promise<number> {
+  const { table, fields, isNew } = plan;
+  if (isNew) await session.add({ sql: createOf(table, fields), line: 1 });
+  let count = 0;
+  for await (const tuples of tuplesOf(plan)) {
+    for (const tuple of tuples)
+      await session.add({ sql: insertOf(table, [tuple]), line: tuple.line });
+    count += tuples.length;
   }
+  return count;
 }

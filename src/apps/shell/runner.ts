@@ -118,7 +118,11 @@ interface Failure {
   readonly message: string;
 }
 
-function firstFailure(outcomes: readonly StatementOutcome[], expected: number): Failure | null {
+/** Finds the first statement that failed or has no outcome. */
+export function firstFailure(
+  outcomes: readonly StatementOutcome[],
+  expected: number,
+): Failure | null {
   for (const [at, outcome] of outcomes.entries()) {
     if (outcome.kind === 'error') return { at, message: outcome.message };
   }

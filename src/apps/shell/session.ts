@@ -55,8 +55,6 @@ export class Session {
   timeoutMs: number;
   /** Cancels the request in progress. */
   signal: AbortSignal | null = null;
-  /** Suppresses per-statement output, for commands such as `.import` that print a summary. */
-  isQuiet = false;
   readonly is: Switches = { bail: true, changes: false, echo: false, eqp: false, timer: false };
   readonly output: Output;
   readonly plan: ScriptPlan = new ScriptPlan();
@@ -172,7 +170,6 @@ export class Session {
 
   #show(outcome: StatementOutcome): void {
     const { describe } = this.#settings;
-    if (this.isQuiet) return;
     if (outcome.kind === 'rows') {
       const colours = this.format.colours && this.output.file === null;
       this.write(formatRows(outcome.rows, { ...this.format, colours }));

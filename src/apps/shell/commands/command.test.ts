@@ -89,19 +89,31 @@ test('.import inserts records, and says which line is wrong', async (t) => {
   writeFileSync(file, 'id,my name\r\n1,"it\'s, ""x"""\r\n\r\n2,"two\nlines"\r\n');
   await using fake = await FakeShell.start(answering(() => []));
   assert.equal(await fake.run(`.import ${file} city`), '2 rows imported\n');
-  const [, ...statements] = fake.server.seen.flatMap(statementsOf);
-  assert.deepEqual(statements, [
-    'CREATE TABLE city (id TEXT, "my name" TEXT)',
-    `INSERT INTO city VALUES ('1', 'it''s, "x"')`,
-    "INSERT INTO city VALUES ('2', 'two\nlines')",
+  const sent = (): readonly string[] => fake.server.seen.splice(0).flatMap(statementsOf).slice(-2);
+  assert.deepEqual(sent(), [
+    'CREATE TABLE "city" ("id" TEXT, "my name" TEXT)',
+    `INSERT INTO "city" ("id","my name") VALUES ('1','it''s, "x"'),('2','two\nlines')`,
   ]);
-  assert.equal(await fake.run(`.import --skip 9 ${file} city`), '0 rows imported\n');
+  await fake.run(`.import --infer ${file} city`);
+  assert.match(sent()[0] ?? '', /"id" INTEGER/);
   writeFileSync(file, 'a\n1\n2,3\n');
-  const message = 'Cannot import: line 3 has 2 fields, but the table has 1 columns';
+  const message = /a.csv: line 3 has 2 fields, but the header has 1/;
   await assert.rejects(fake.run(`.import ${file} city`), { message });
   writeFileSync(file, 'a\n"1\n');
   await assert.rejects(fake.run(`.import ${file} city`), { message: /line 2 has a quote that is/ });
   await assert.rejects(fake.run(`.import ${file}`), { message: /FILE TABLE$/ });
+  await assert.rejects(fake.run(`.import --skip x ${file} city`), { message: /--skip x/ });
+
+  writeFileSync(file, 'a,b|c\n1,2|3\n');
+  for (const [command, columns] of Object.entries({
+    '.mode box': '"a" TEXT, "b|c" TEXT',
+    '.mode list': '"a,b" TEXT, "c" TEXT',
+    '.separator ;': '"a,b|c" TEXT',
+  })) {
+    await fake.run(command);
+    await fake.run(`.import ${file} t`);
+    assert.equal(sent()[0], `CREATE TABLE "t" (${columns})`);
+  }
 });
 
 test('CSV output follows .separator, and warns once about a formula', async (t) => {

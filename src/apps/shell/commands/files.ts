@@ -1,15 +1,14 @@
 import { createReadStream } from 'node:fs';
-import { Readable, Writable } from 'node:stream';
-import { parseArgs } from 'node:util';
+import { Writable } from 'node:stream';
 
 import type { BackupOptions } from '../../../sdk/api/backup.ts';
 import { piecesOf } from '../../../sdk/api/databases.ts';
 import { save } from '../../cli/backup/save.ts';
 import { loadFile } from '../../cli/load/file.ts';
 import { Progress } from '../../cli/progress.ts';
-import { importCsv } from '../import.ts';
+import { importCommand } from '../import.ts';
 import { runScript } from '../script-run.ts';
-import { type DotCommand, refusal, runDotCommand, type Shell, joinArguments } from './command.ts';
+import { type DotCommand, runDotCommand, type Shell, joinArguments } from './command.ts';
 
 /** Commands that read and write files. */
 export const FILE_COMMANDS: readonly DotCommand[] = [
@@ -23,9 +22,9 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
   },
   {
     name: '.import',
-    usage: '[--skip N] FILE TABLE',
-    about: 'Import a CSV file into TABLE, creating the table if needed',
-    run: importFile,
+    usage: '[OPTION…] FILE TABLE',
+    about: 'Import CSV or JSON Lines, with the options of quorlite import; --infer infers types',
+    run: importCommand,
   },
   {
     name: '.backup',
@@ -82,28 +81,6 @@ export function saveTo(
   target: string | Writable,
 ): Promise<void> {
   return save(client.port, { ...options, ...(signal && { signal }) }, target);
-}
-
-async function importFile({ session }: Shell, args: readonly string[]): Promise<void> {
-  const { values, positionals } = parseArgs({
-    args: [...args],
-    // `--csv` is accepted for compatibility with SQLite's shell. CSV is the only format.
-    options: { skip: { type: 'string', default: '0' }, csv: { type: 'boolean' } },
-    allowPositionals: true,
-  });
-  const [file, table, ...rest] = positionals;
-  if (file === undefined || table === undefined || rest.length > 0 || !/^\d+$/.test(values.skip)) {
-    throw refusal('Cannot run .import: the syntax is .import [--skip N] FILE TABLE');
-  }
-  const progress = await Progress.of(file);
-  const source = Readable.from(progress.count(piecesOf(file)), { objectMode: false });
-  try {
-    const target = { table, skip: Number(values.skip) };
-    const count = await importCsv(session, source.setEncoding('utf8'), target);
-    session.write(`${count} row${count === 1 ? '' : 's'} imported\n`);
-  } finally {
-    progress.clear();
-  }
 }
 
 /** Runs a script file and shows progress. */

@@ -1,0 +1,45 @@
+/** Reads numbers as people and spreadsheets write them. */
+
+import type { DecimalMark } from './terms.ts';
+
+const FORMS: Readonly<Record<DecimalMark, RegExp>> = {
+  '.': formOf('.', ','),
+  ',': formOf(',', '.'),
+};
+
+/** Returns the number in `text` as SQL writes it, or null if it is none with this decimal mark. */
+export function numberOf(text: string, mark: DecimalMark): string | null {
+  const found = FORMS[mark].exec(text);
+  if (found === null) return null;
+  const [, sign = '', whole = '', group, fraction, exponent = ''] = found;
+  if (whole === '' && fraction === undefined) return null;
+  // Telephone numbers and IPv4 addresses have groups too.
+  if (fraction === undefined && (group === ' ' || /^\d+(?:\.\d+){3}$/.test(whole))) return null;
+  const digits = group === undefined ? whole : whole.replaceAll(group, '');
+  const rest = fraction === undefined ? exponent : `.${fraction}${exponent}`;
+  return `${sign === '−' ? '-' : sign}${digits}${rest}`;
+}
+
+/**
+ * Returns the type that holds a result of `numberOf` without loss: `long` is an integer that a REAL
+ * would round. Codes such as `007`, `+4712345678` and `12E3`, and too many digits, need `text`.
+ */
+export function storageOf(number: string): 'integer' | 'long' | 'real' | 'text' {
+  if (/^(?:\+|-?0\d|-?\d+e\d)/i.test(number)) return 'text';
+  if (/^-?\d+$/.test(number)) {
+    if (Number.isSafeInteger(Number(number))) return 'integer';
+    return number.length <= 20 && BigInt.asIntN(64, BigInt(number)) === BigInt(number)
+      ? 'long'
+      : 'text';
+  }
+  if (/^-?\d+\.0+$/.test(number) && !Number.isSafeInteger(Number(number))) return 'text';
+  if (number.length <= 18) return 'real';
+  const digits = /[1-9](?:\d*[1-9])?/.exec(number.replace('.', '').replace(/e.*/i, ''));
+  // NumPy writes 19 digits, always with an exponent.
+  return (digits?.[0].length ?? 0) <= (/e/i.test(number) ? 19 : 17) ? 'real' : 'text';
+}
+
+function formOf(mark: string, other: string): RegExp {
+  const grouped = String.raw`[1-9]\d{0,2}([${other}'’ \u00a0\u202f])\d{3}(?:\3\d{3})*`;
+  return new RegExp(String.raw`^([-+−]?)(\d*|${grouped})(?:[${mark}](\d+))?([eE][-+]?\d+)?$`);
+}

@@ -1,0 +1,208 @@
+/**
+ * The second step of an import: it inserts the rows.
+ *
+ * A file that fits in one request is one transaction. A larger one takes many. It then fills a new
+ * table under another name and renames it at the end, so that the table appears whole or not at
+ * all. An existing table keeps the requests that succeeded, and the error says how to continue.
+ */
+
+import { messageOf } from '../../base/pure/errors.ts';
+import { quoted } from '../../sqlite/text/quote.ts';
+import type { ImportPlan } from './inspect.ts';
+import type { Field, Row } from './terms.ts';
+
+/** The database of an import. */
+export interface Writer {
+  /**
+   * Runs statements in one transaction. Resolves with null, or with the failure that rolled it
+   * back. An error with the code `unknown-outcome` means that it may have committed.
+   */
+  readonly run: (statements: readonly string[]) => Promise<Failure | null>;
+  /** Stops the import between two requests. */
+  readonly signal: AbortSignal | null;
+}
+
+/** The statement that failed. A failed commit is at the position after the last statement. */
+export interface Failure {
+  readonly at: number;
+  readonly message: string;
+}
+
+/** One row as SQL: the columns that it sets, and their values. */
+export interface Tuple {
+  readonly line: number;
+  readonly columns: string;
+  readonly values: string;
+}
+
+/** A statement that defines a table, or the rows of one INSERT. */
+type Step = string | readonly Tuple[];
+
+/** A request may have 16 MiB and 100,000 statements. */
+const WHOLE = { bytes: 12 * 2 ** 20, steps: 50_000 };
+/** A large file goes in small requests, so that other writers wait only briefly. */
+const PART = { bytes: 2 ** 20, steps: 5000 };
+const INSERT_ROWS_MAX = 500;
+const INSERT_BYTES_MAX = 2 ** 18;
+
+/**
+ * Inserts the rows of a checked file, and resolves with their number.
+ *
+ * @throws {Error} whose message names the line that failed, and says what the table contains now
+ */
+export async function write(plan: ImportPlan, writer: Writer): Promise<number> {
+  const suffix = crypto.getRandomValues(new Uint16Array(1)).join('');
+  const unfinished = `${plan.table} (unfinished import ${suffix})`;
+  let [table, written, requests] = [plan.table, 0, 0];
+  const send = async (inserts: readonly (readonly Tuple[])[], isLast: boolean): Promise<void> => {
+    writer.signal?.throwIfAborted();
+    if (plan.isNew && !isLast) table = unfinished;
+    const create = plan.isNew && requests++ === 0 ? [createOf(table, plan.fields)] : [];
+    const rename = isLast && table === unfinished ? renameOf(table, plan.table) : [];
+    await run(writer, table, [...create, ...inserts, ...rename]);
+    written += inserts.reduce((sum, rows) => sum + rows.length, 0);
+  };
+  try {
+    const queue = new Queue();
+    let limit = WHOLE;
+    for await (const tuples of tuplesOf(plan))
+      for (const tuple of tuples) {
+        queue.add(tuple);
+        while (queue.exceeds(limit)) {
+          limit = PART;
+          await send(queue.take(PART), false);
+        }
+      }
+    await send(queue.take(WHOLE), true);
+    return written;
+  } catch (cause) {
+    const isUnknown = (cause as { code?: string }).code === 'unknown-outcome';
+    const state =
+      table === unfinished
+        ? await discard(writer, unfinished, isUnknown)
+        : stateOf(plan, written, isUnknown);
+    throw new Error(`${messageOf(cause).replace(/\.$/, '')}. ${state}`, { cause });
+  }
+}
+
+/** Yields the rows to insert, in groups. @throws if the file has changed since it was checked */
+export async function* tuplesOf(plan: ImportPlan): AsyncGenerator<readonly Tuple[]> {
+  const { fields, fromRow, rowCount } = plan;
+  const listOf = (some: readonly Field[]): string => some.map(({ name }) => quoted(name)).join(',');
+  const all = listOf(fields);
+  const tupleOf = ({ line, cells }: Row): Tuple => {
+    const literals = fields.map(({ at, literalOf }) => {
+      const cell = cells[at];
+      // In a new table the default is NULL, and rows with the same columns share a statement.
+      return cell === undefined ? (plan.isNew ? 'NULL' : undefined) : literalOf(cell);
+    });
+    if (!literals.includes(undefined)) return { line, columns: all, values: literals.join(',') };
+    const columns = listOf(fields.filter((_, at) => literals[at] !== undefined));
+    return { line, columns, values: literals.filter((one) => one !== undefined).join(',') };
+  };
+  let count = 0;
+  for await (const rows of plan.rows()) {
+    const skipped = Math.max(0, fromRow - 1 - count);
+    count += rows.length;
+    if (count > rowCount) break;
+    yield rows.slice(skipped).map(tupleOf);
+  }
+  if (count !== rowCount) throw new Error('the file changed during the import');
+}
+
+/** Returns the statement that creates the table of a file. */
+export function createOf(table: string, fields: readonly Field[]): string {
+  const columns = fields.map(({ name, type }) => `${quoted(name)} ${type}`.trim());
+  return `CREATE TABLE ${quoted(table)} (${columns.join(', ')})`;
+}
+
+/** Returns the statement for rows that set the same columns. */
+export function insertOf(table: string, tuples: readonly Tuple[]): string {
+  const columns = tuples[0]?.columns ?? '';
+  if (columns === '') return `INSERT INTO ${quoted(table)} DEFAULT VALUES`;
+  const rows = tuples.map(({ values }) => values).join('),(');
+  return `INSERT INTO ${quoted(table)} (${columns}) VALUES (${rows})`;
+}
+
+/** The rows that are not sent yet, grouped into statements. */
+class Queue {
+  readonly #inserts: { readonly tuples: Tuple[]; bytes: number }[] = [];
+  #bytes = 0;
+
+  add(tuple: Tuple): void {
+    let last = this.#inserts.at(-1);
+    let bytes = bytesOf(tuple.values) + 3;
+    const isFull = (last?.bytes ?? 0) + bytes > INSERT_BYTES_MAX || tuple.columns === '';
+    if (
+      last?.tuples[0]?.columns !== tuple.columns ||
+      isFull ||
+      last.tuples.length === INSERT_ROWS_MAX
+    ) {
+      last = { tuples: [], bytes: 0 };
+      this.#inserts.push(last);
+      bytes += bytesOf(tuple.columns) + 100;
+    }
+    last.tuples.push(tuple);
+    last.bytes += bytes;
+    this.#bytes += bytes;
+  }
+
+  exceeds({ bytes, steps }: typeof PART): boolean {
+    return this.#bytes > bytes || this.#inserts.length > steps;
+  }
+
+  /** Removes the first statements that stay within the limits, but at least one. */
+  take({ bytes, steps }: typeof PART): readonly (readonly Tuple[])[] {
+    let sum = 0;
+    const over = this.#inserts.findIndex((insert, at) => {
+      sum += insert.bytes;
+      return at > 0 && (sum > bytes || at === steps);
+    });
+    const taken = this.#inserts.splice(0, over < 0 ? Infinity : over);
+    for (const insert of taken) this.#bytes -= insert.bytes;
+    return taken.map(({ tuples }) => tuples);
+  }
+}
+
+/** An upper bound of the length in UTF-8. */
+function bytesOf(text: string): number {
+  return /[^\0-\x7f]/.test(text) ? text.length * 3 : text.length;
+}
+
+async function run(writer: Writer, table: string, steps: readonly Step[]): Promise<void> {
+  if (steps.length === 0) return;
+  const failure = await writer.run(
+    steps.map((step) => (typeof step === 'string' ? step : insertOf(table, step))),
+  );
+  if (failure === null) return;
+  const step = steps[failure.at];
+  if (typeof step !== 'object') throw new Error(failure.message);
+  if (step.length === 1) throw new Error(`line ${step[0]?.line}: ${failure.message}`);
+  // Nothing was applied. Repeat it with a statement for each of those rows, to find the line.
+  await run(writer, table, steps.toSpliced(failure.at, 1, ...step.map((tuple) => [tuple])));
+}
+
+/** The legacy rule keeps an unrelated, invalid view from failing the rename. */
+function renameOf(from: string, to: string): readonly string[] {
+  return [
+    'PRAGMA legacy_alter_table = ON',
+    `ALTER TABLE ${quoted(from)} RENAME TO ${quoted(to)}`,
+    'PRAGMA legacy_alter_table = OFF',
+  ];
+}
+
+async function discard(writer: Writer, table: string, isUnknown: boolean): Promise<string> {
+  const drop = `DROP TABLE IF EXISTS ${quoted(table)}`;
+  const failure = await writer.run([drop]).catch((error: unknown) => error);
+  const state = isUnknown ? 'If the table exists, it is complete' : 'Nothing was imported';
+  return failure === null ? state : `${state}. To free the space, run ${drop}`;
+}
+
+function stateOf({ fromRow, rowCount }: ImportPlan, written: number, isUnknown: boolean): string {
+  const last = fromRow - 1 + written;
+  if (written === 0)
+    return isUnknown ? 'Check the table: rows may have been imported' : 'Nothing was imported';
+  const done = `Rows ${fromRow} to ${last} of ${rowCount} are in the table`;
+  if (isUnknown) return `${done}, and perhaps more. Count them, and continue with --from-row`;
+  return `${done}. To continue, use --from-row ${last + 1}`;
+}
