@@ -87,6 +87,7 @@ test('a table reads the same however it is saved', async () => {
     Buffer.from(wide).swap16(),
     Buffer.from(plain, 'latin1'),
     'id;name;price\n1;Málaga;1.234,5\n2;a,b;−2\n',
+    'Prices, all\nof March, 2024\n\nid;name;price\n1;Málaga;1234,5\n2;a,b;-2\n',
     'sep=:\nid:name:price\n1:Málaga:1\u00a0234.5\n2:a,b:-2\n',
     '"id"|"name"|"price"\n"1"|"Málaga"|"1,234.5"\n"2"|"a,b"|"-2"\n',
     '{"id":1,"name":"M\\u00e1laga","price":1234.5}\r\n\r\n{"price":-2,"ID":2,"name":"a,b"}',

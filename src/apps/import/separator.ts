@@ -112,11 +112,19 @@ async function firstRecords(
   return records;
 }
 
-/** The share of the records that have the usual number of fields, if that is more than one. */
+/**
+ * The longest run of records with the usual number of fields, if that is more than one, as a share
+ * of all records. A title that has a wrong separator does not add to it: the header is between.
+ */
 function agreementOf({ records, width }: Sample): number {
   const lines = records.filter((record) => !isEmptyLine(record) && !isComment(record, width));
   if (width === 1) return 0;
-  return lines.filter(({ cells }) => cells.length === width).length / lines.length;
+  let [run, longest] = [0, 0];
+  for (const { cells } of lines) {
+    run = cells.length === width ? run + 1 : 0;
+    longest = Math.max(longest, run);
+  }
+  return longest / lines.length;
 }
 
 function checked(separator: string): string {
