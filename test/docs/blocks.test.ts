@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 
 import { parsePage, readPages } from './pages.ts';
 import { commandsOf, parseCommand } from './parse.ts';
-import { runPage } from './run.ts';
+import { RECIPES, runPage } from './run.ts';
 
 const pages = readPages();
 const fence = (info: string, code: string): string => `~~~${info}\n${code}\n~~~\n`;
@@ -36,5 +36,5 @@ test('the test runner detects a broken example', async () => {
 
 describe('the examples run', { concurrency: 3 }, () => {
   for (const page of pages.filter(({ blocks }) => blocks.some(({ kind }) => kind !== 'marked')))
-    test(page.path, async () => runPage(page));
+    if (page.path !== RECIPES) test(page.path, async () => runPage(page));
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
@@ -25,13 +25,17 @@ const NEEDS_CLUSTER = '[example cluster](getting-started.md';
 const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
 
+/** This page needs other people's packages, so test/compat runs it. */
+export const RECIPES = 'docs/recipes.md';
+
 /**
  * Runs the code blocks of a documentation page. Rejects if a block fails, or if its output differs
- * from the output that the page shows.
+ * from the output that the page shows. `packages` is a `node_modules` for the examples.
  */
-export async function runPage(page: Page): Promise<void> {
+export async function runPage(page: Page, packages?: string): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const directory = stack.use(mkdtempDisposableSync(join(tmpdir(), 'quorlite-docs-'))).path;
+  if (packages !== undefined) symlinkSync(packages, join(directory, 'node_modules'));
   const firstPort = await findPortRange();
   const blocks = page.blocks
     .filter(({ kind }) => kind !== 'marked')
@@ -106,6 +110,7 @@ async function runScript(script: string, directory: string, firstPort: number): 
       NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/quorlite-docs'),
       QUORLITE_TEST_BUILT: process.env['QUORLITE_TEST_BUILT'],
       QUORLITE_ELECTION_TIMEOUT: `${ELECTION_MS}ms`,
+      npm_config_update_notifier: 'false',
       DOCS_FIRST_PORT: String(firstPort),
     },
   });
