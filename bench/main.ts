@@ -19,6 +19,7 @@ import {
 } from './report.ts';
 import { formatFiles } from './resqlite.ts';
 import { type Outcome, runBenchmark } from './run.ts';
+import { formatAgainst } from './transactions/against.ts';
 import { formatTransactions } from './transactions/comparison.ts';
 
 /** A run is assumed to hang if it takes longer than this for each round. */
@@ -82,6 +83,10 @@ function print(outcome: Outcome): void {
   if (plain.length > 0) console.log(`\nPlain SQLite, one caller:\n\n${formatPlain(plain)}`);
   if (library.length > 0) {
     console.log(`\nInserts from inside the leader's process:\n\n${formatLibrary(library)}`);
+  }
+  if (outcome.against.length > 0) {
+    const table = formatAgainst(outcome.against, outcome.earlier ?? '');
+    console.log(`\nTransactions inside the leader's process:\n\n${table}`);
   }
   if (transactions.length > 0) {
     console.log(`\nTransactions compared with dqlite:\n\n${formatTransactions(transactions)}`);

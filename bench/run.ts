@@ -28,6 +28,7 @@ import { startFloor } from './systems/floor.ts';
 import { type QuorliteSettings, startQuorlite } from './systems/quorlite.ts';
 import { nameOfRqlite, startRqlite } from './systems/rqlite.ts';
 import { makeCertificate } from './systems/tls.ts';
+import { type AgainstSamples, measureAgainst, noSamples } from './transactions/against.ts';
 import { TransactionComparison, type TransactionSamples } from './transactions/comparison.ts';
 import { isWrite, type Workload } from './workloads/workload.ts';
 
@@ -39,6 +40,8 @@ export interface Outcome {
   readonly earlier: string | null;
   readonly plain: readonly PlainSamples[];
   readonly library: readonly LibrarySamples[];
+  /** Transactions in the library, beside those of the commit of `--against`. */
+  readonly against: readonly AgainstSamples[];
   readonly transactions: readonly TransactionSamples[];
   readonly files: readonly FileSamples[];
   readonly sidecar: readonly SidecarFigure[];
@@ -90,6 +93,7 @@ export async function runBenchmark(
     earlier: earlier?.name ?? null,
     plain: first.plain,
     library,
+    against: options.systems.has('library') ? await compareWithEarlier(run) : [],
     transactions,
     files: files === null ? [] : await measureFiles(files, { ...run, ...options.timing }),
     sidecar: options.systems.has('sidecar')
@@ -182,17 +186,32 @@ function namesOf([, ...rivals]: readonly Contender[]): Pick<Stage, 'ours' | 'riv
 /** Compares inserts made inside the leader's process with inserts over HTTP. */
 async function compareLibrary(run: Run): Promise<readonly LibrarySamples[]> {
   await using applications = new Applications();
-  await applications.open(path.join(run.directory, 'inserts'));
+  await applications.open(path.join(run.directory, 'inserts'), ROOT);
   const library = new LibraryComparison(applications);
   await repeat(run, 'library', (timing) => library.measure(run.load, timing));
   return library.samples;
+}
+
+/** Compares interactive transactions in the library with those of the commit of `--against`. */
+async function compareWithEarlier(run: Run): Promise<readonly AgainstSamples[]> {
+  if (run.earlier === null) return [];
+  await using ours = new Applications();
+  await using earlier = new Applications();
+  await ours.open(path.join(run.directory, 'ours'), ROOT);
+  await earlier.open(path.join(run.directory, 'earlier'), run.earlier.root);
+  await measureAgainst(noSamples(), [ours, earlier], run.options.timing.settleMs);
+  const samples = noSamples();
+  await repeat(run, 'transactions', ({ measureMs }) =>
+    measureAgainst(samples, [ours, earlier], measureMs),
+  );
+  return samples;
 }
 
 /** Compares interactive transactions on quorlite and dqlite. */
 async function compareTransactions(run: Run): Promise<readonly TransactionSamples[]> {
   const { directory, options, signal } = run;
   await using applications = new Applications();
-  await applications.open(path.join(directory, 'transactions'));
+  await applications.open(path.join(directory, 'transactions'), ROOT);
   await using transactions = new TransactionComparison(applications);
   run.progress('warming up transactions');
   await transactions.open(directory, options.timing.settleMs, signal);

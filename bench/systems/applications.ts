@@ -30,8 +30,8 @@ export class Applications implements AsyncDisposable {
     return { host: HOST, port: this.#ports[this.#leader] ?? 0 };
   }
 
-  /** Opens the databases in `directory` and creates the tables. */
-  async open(directory: string): Promise<void> {
+  /** Opens the databases in `directory` and creates the tables. `root` has the build to use. */
+  async open(directory: string, root: string): Promise<void> {
     this.#ports = await findFreePorts(2 * NODES);
     const addresses = this.#ports.map((port) => `${HOST}:${port}`);
     const peers = addresses.slice(NODES);
@@ -40,7 +40,7 @@ export class Applications implements AsyncDisposable {
         const http = { listen: addresses[at] ?? '' };
         const node = { id: String(at), listen: peers[at] ?? '', peers, http };
         const options = { directory: path.join(directory, `library-${at}`), ...node };
-        return ask(application, { kind: 'open', options });
+        return ask(application, { kind: 'open', root, options });
       }),
     );
     const answer = await this.#ask({ kind: 'prepare' });

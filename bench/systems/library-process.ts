@@ -1,11 +1,15 @@
 /** An application process that embeds one node and calls it through the library API. */
-import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+
+import type { open, OpenOptions, Quorlite } from '../../src/index.ts';
 import { COUNTERS, READ_COUNTER, WRITE_COUNTER } from '../transactions/increment.ts';
 import { INSERT_PERSON, personOf, SCHEMA } from '../workloads/schema.ts';
 
 /** A request from the parent process. */
 export type LibraryQuestion =
-  | { readonly kind: 'open'; readonly options: OpenOptions }
+  /** `root` is the built copy of the repository to use. */
+  | { readonly kind: 'open'; readonly root: string; readonly options: OpenOptions }
   /** Creates the tables. Sent to only one node. */
   | { readonly kind: 'prepare' }
   | {
@@ -46,7 +50,10 @@ async function report(question: LibraryQuestion): Promise<void> {
 }
 
 async function answer(question: LibraryQuestion): Promise<LibraryAnswer> {
-  if (question.kind === 'open') db = await open(question.options);
+  if (question.kind === 'open') {
+    const { href } = pathToFileURL(path.join(question.root, 'dist/index.js'));
+    db = await ((await import(href)) as { open: typeof open }).open(question.options);
+  }
   if (db === null) throw new Error('The database is not open yet');
   if (question.kind === 'measure') {
     return { kind: 'measured', result: await measure(db, question) };

@@ -14,7 +14,7 @@ import type { Work } from '../../sqlite/request/command.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { controlsIn } from '../../sqlite/text/control.ts';
 import { mayCommitParts } from '../state/long-work.ts';
-import type { ExecutionOptions } from '../state/machine.ts';
+import type { ExecutionOptions } from '../state/machine-options.ts';
 import { ROLLBACK } from '../state/rollback.ts';
 import {
   ANSWER_MS,

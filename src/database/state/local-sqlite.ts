@@ -18,6 +18,7 @@ import { LazyRunner } from './lazy-runner.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
 import type { TimeLimitedBase } from './time-limited-base.ts';
+import { Trial } from './trial.ts';
 
 /** How long one request may block the event loop before it moves to a worker thread. */
 const REQUEST_MS = 10;
@@ -62,6 +63,25 @@ export interface LocalSqliteOptions {
   readonly sqlite: SharedSqlite;
 }
 
+/** How a request of an interactive transaction runs. */
+interface Step {
+  readonly from: Unfinished | null;
+  readonly settings: number;
+  /** Whether the previous request left the transaction open. */
+  readonly continues: boolean;
+  /** Whether the transaction may still be open on this thread afterwards. */
+  readonly mayStayOpen: boolean;
+}
+
+/** How a request runs once more. `clockMs` is the time that it used for 'now'. */
+type TrialStep = Pick<Step, 'settings' | 'continues'> & Pick<Stepped, 'clockMs'>;
+
+/** The outcome of a `Step`, and the time that it used for 'now'. */
+interface Stepped {
+  readonly outcome: Done | Unfinished;
+  readonly clockMs: number;
+}
+
 /**
  * Runs short requests in SQLite on the main thread. A request that takes too long or handles too
  * much data is interrupted, and can continue on a worker thread.
@@ -75,7 +95,10 @@ export class LocalSqlite {
   readonly #reader: PageReader;
   readonly #writing: LazyRunner;
   readonly #reading: LazyRunner;
+  readonly #makeTrial: () => Trial;
+  #trial: Trial | null = null;
   readonly #writeLimits: Limits;
+  readonly #openLimits: Limits;
   readonly #readLimits: Limits;
   /** Statements known to call user-defined functions. They go directly to a worker thread. */
   readonly #forThreads = new Set<string>();
@@ -108,7 +131,9 @@ export class LocalSqlite {
       recorder: () => null,
       version: () => this.#reader.version,
     });
+    this.#makeTrial = () => new Trial({ versions, base, sqlite, now });
     this.#writeLimits = limitsOf(base, WRITE_STEPS, WRITE_RESULT_BYTES_MAX);
+    this.#openLimits = { ...this.#writeLimits, isRepeatable: true };
     this.#readLimits = limitsOf(base, READ_STEPS, READ_RESULT_BYTES_MAX);
   }
 
@@ -119,6 +144,59 @@ export class LocalSqlite {
    * @throws on a severe failure. All changes that are not yet part of a log entry are then lost.
    */
   write(work: ConnectionWork, settings: number): Done | Unfinished | null {
+    this.#prepareWriter();
+    return this.#run(this.#writing, work, this.#writeLimits, settings);
+  }
+
+  /**
+   * Executes a request of an interactive transaction, with a clock that stands still. Returns null
+   * if it must run on a worker thread; call `discard` then.
+   */
+  transact(work: ConnectionWork, { from, settings, continues, mayStayOpen }: Step): Stepped | null {
+    if (!continues) this.#prepareWriter();
+    // The connection was closed for the sake of another, which rolled the transaction back.
+    else if (!this.#writing.isOpen) return null;
+    const limits = mayStayOpen ? this.#openLimits : this.#writeLimits;
+    const clockMs = this.#calendar();
+    try {
+      const outcome = this.#run(this.#writing, work, limits, settings, { from, clockMs });
+      return outcome && { outcome, clockMs };
+    } catch {
+      // Only this transaction is affected. The worker reports the failure if it occurs again.
+      return null;
+    }
+  }
+
+  /**
+   * Executes a request of an interactive transaction once more, on committed data and without
+   * effect. Returns its results, or null if it did not leave the transaction open there.
+   */
+  tryOut(work: ConnectionWork, { settings, continues, clockMs }: TrialStep): Uint8Array | null {
+    const trial = (this.#trial ??= this.#makeTrial());
+    if (!continues) trial.begin();
+    else if (!trial.isOpen) return null;
+    try {
+      const step = { from: null, clockMs };
+      const outcome = this.#run(trial.runner, work, this.#openLimits, settings, step);
+      return outcome?.kind === 'done' && outcome.isOpen ? outcome.results : null;
+    } catch {
+      // Without results from committed data, the client merely waits for the commit.
+      return null;
+    }
+  }
+
+  /** Ends the transaction of `tryOut`, if there is one. */
+  endTrial(): void {
+    this.#trial?.end(this.#openLimits);
+  }
+
+  /** Undoes all changes that are not yet part of a log entry. */
+  discard(): void {
+    this.dropChanges();
+    this.#versions.discard();
+  }
+
+  #prepareWriter(): void {
     const { maxBytes, changes } = this.#limits();
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
     this.#maxBytes = maxBytes;
@@ -126,7 +204,6 @@ export class LocalSqlite {
     // If `changes` is false, this write does not record which rows it changes. Several writes can
     // share one log entry, so keep `#hasUnrecorded` set while earlier writes wait to be logged.
     this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
-    return this.#run(this.#writing, work, this.#writeLimits, settings);
   }
 
   /** Returns the rows changed since the last call, or null if any write did not record its rows. */
@@ -179,11 +256,13 @@ export class LocalSqlite {
   reset(): void {
     this.#writing.close();
     this.#reading.close();
+    this.#trial?.runner.close();
   }
 
   close(): void {
     this.reset();
     this.#reader.close();
+    this.#trial?.close();
   }
 
   #run(
@@ -191,16 +270,17 @@ export class LocalSqlite {
     work: ConnectionWork,
     limits: Limits,
     settings: number,
+    step: { readonly from: Unfinished | null; readonly clockMs: number } | null = null,
   ): Done | Unfinished | null {
     const { length, 0: first } = work.statements;
     const text = length === 1 ? first?.sql : undefined;
     if (text !== undefined && this.#forThreads.has(text)) return null;
     const { functionCalls } = this.#sqlite;
     this.#base.setLimit(REQUEST_MS);
-    this.#sqlite.calendar = this.#calendar;
+    this.#sqlite.calendar = step === null ? this.#calendar : (): number => step.clockMs;
     try {
       if (!runner.isOpen && !this.#opens(runner)) return null;
-      const outcome = runner.run(work, limits, settings);
+      const outcome = runner.run(work, limits, settings, step?.from);
       if (text !== undefined && this.#sqlite.functionCalls > functionCalls) this.#remember(text);
       return outcome;
     } catch (error) {
@@ -240,6 +320,12 @@ export class LocalSqlite {
 
 function limitsOf(base: TimeLimitedBase, steps: number, resultBytesMax: number): Limits {
   const isSpent = (): boolean => base.isSpent;
-  const budget = { ms: REQUEST_MS, steps, valueBytesMax: VALUE_BYTES_MAX, resultBytesMax, isSpent };
+  const budget = {
+    ms: REQUEST_MS,
+    steps,
+    valueBytesMax: VALUE_BYTES_MAX,
+    resultBytesMax,
+    isSpent,
+  };
   return { ...DEFAULT_LIMITS, budget };
 }

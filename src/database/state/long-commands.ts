@@ -14,12 +14,15 @@ import {
   type LongWrite,
   type Written,
 } from './long-work.ts';
+import type { ShortTransaction } from './short-transaction.ts';
 
-/** A command that a worker thread has to finish. */
+/** A command that no other may overlap: a long write, or a part of an interactive transaction. */
 export interface LongCommand {
   readonly work: ConnectionWork;
   /** Where to resume the command, or null to run it from the start. */
   readonly from: Unfinished | null;
+  /** Whether to try the main thread first. */
+  readonly mayBeShort: boolean;
   readonly deadline: number;
   readonly key: RequestKey | null;
   /** The client waiting for the result. Used to detect that the client has disconnected. */
@@ -35,6 +38,7 @@ type WriteContext = Pick<LongWrite, 'settings' | 'clockMs'>;
 /** Options of `LongCommands`. */
 export interface LongCommandsOptions {
   readonly longWork: LongWork;
+  readonly short: ShortTransaction;
   readonly versions: PageVersions;
   readonly clock: Clock;
   readonly writeTimeoutMs: number;
@@ -44,8 +48,8 @@ export interface LongCommandsOptions {
 }
 
 /**
- * Runs the leader's long writes on a worker thread, one command at a time. While a transaction is
- * open, the thread waits for that transaction's next command.
+ * Runs the leader's long writes and interactive transactions, one command at a time. A transaction
+ * begins on the main thread, and stays on the worker thread once it has moved there.
  */
 export class LongCommands {
   readonly #options: LongCommandsOptions;
@@ -62,9 +66,9 @@ export class LongCommands {
     this.#options = options;
   }
 
-  /** Whether a command is running on the worker thread, or has left a transaction open there. */
+  /** Whether a command is running on the worker thread, or has left a transaction open. */
   get isOpen(): boolean {
-    return this.#pin !== null;
+    return this.#pin !== null || this.#options.short.isOpen;
   }
 
   /** Sets the command that the next call of `run` executes. */
@@ -73,16 +77,26 @@ export class LongCommands {
   }
 
   /**
-   * Makes the worker thread run the command that was set with `give`. Calls `done` with the result,
+   * Runs the command that was set with `give`. Calls `done` with the result, possibly at once,
    * unless `drop` abandons the command first.
    */
   run(context: WriteContext, done: (written: Written, command: LongCommand) => void): void {
     const command = must(this.#next, () => 'No command is waiting for a worker thread');
     this.#next = null;
-    const { clock, longWork, onFailure, versions, limits, writeTimeoutMs } = this.#options;
+    const { clock, longWork, short, onFailure, versions, limits, writeTimeoutMs } = this.#options;
     const { work, from, deadline } = command;
-    const { maxBytes, statementTimeoutMs, changes } = limits();
     const continues = this.isOpen;
+    const isShort = command.mayBeShort && this.#pin === null;
+    const here = isShort ? short.run(work, from, context.settings) : null;
+    if (here !== null) {
+      const { rest } = here;
+      if (rest !== null)
+        this.#next = { ...command, from: rest, mayBeShort: rest.cause === 'begins' };
+      done(here, command);
+      return;
+    }
+    const earlier = isShort || short.isOpen ? short.giveUp() : [];
+    const { maxBytes, statementTimeoutMs, changes } = limits();
     const pin = this.#pin ?? versions.pinNewest();
     this.#pin = pin;
     const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
@@ -96,6 +110,7 @@ export class LongCommands {
       version: pin.version,
       pageCount: pin.pageCount,
       continues,
+      earlier,
       term: this.#term,
       recordsRows: changes,
     };
@@ -103,7 +118,7 @@ export class LongCommands {
       if (job.term !== this.#term) return;
       const { rest, transaction } = written;
       if (transaction !== 'open') this.#releasePin();
-      if (rest !== null) this.#next = { ...command, from: rest };
+      if (rest !== null) this.#next = { ...command, from: rest, mayBeShort: false };
       done(written, command);
     };
     const end = longWork.write(job, timeoutMs, {
@@ -120,6 +135,7 @@ export class LongCommands {
   drop(): void {
     this.#term++;
     this.#next = null;
+    if (this.#options.short.isOpen) this.#options.short.giveUp();
     this.#releasePin();
   }
 

@@ -1,5 +1,6 @@
 import { gzipSync } from 'node:zlib';
 
+import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -15,6 +16,7 @@ import { DetachedWriter } from '../../sqlite/pages/detached-writer.ts';
 import { PageReader } from '../../sqlite/pages/page-reader.ts';
 import { DETACHED_SETTINGS, READER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import type { SharedPages } from '../../sqlite/pages/versions.ts';
+import { decodeWork } from '../../sqlite/request/decode.ts';
 import type { SendPiece } from '../../sqlite/result/rows-writer.ts';
 import type { Connection } from '../../sqlite/wasm/connection.ts';
 import type { FileSystem, Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
@@ -24,7 +26,7 @@ import type { TimeZone } from '../../sqlite/wasm/system.ts';
 import { VACUUMED, VacuumedFile, writeBackup } from './backup.ts';
 import { type PackedBody, packBody } from './entry.ts';
 import { type Connections, LazyRunner } from './lazy-runner.ts';
-import type { LongBackup, LongRead, LongWrite, Written } from './long-work.ts';
+import type { EarlierRequest, LongBackup, LongRead, LongWrite, Written } from './long-work.ts';
 import { sendPiece } from './piece-channel.ts';
 import { packSettings } from './settings.ts';
 import { sizeLimit } from './size-limit.ts';
@@ -53,6 +55,10 @@ const PRAGMAS = 'PRAGMA cache_size = -8000; PRAGMA temp_store = file;';
  * equal, this makes the statement timeout fire first. Its error message is more specific.
  */
 const SLACK_MS = 50;
+
+const NOT_REPEATED =
+  'The transaction was rolled back: it had to move to a worker thread, and an earlier statement ' +
+  'gave another result there. Run the transaction again';
 
 const READER = 'reader';
 const WRITER = 'writer';
@@ -103,6 +109,8 @@ export class LongRunner {
    * The earliest time that SQL date functions may use for 'now', so that it never runs backward.
    */
   #clockMs = 0;
+  /** Whether 'now' is exactly `#clockMs`, because a request is being repeated. */
+  #isClockStopped = false;
   /** The transaction that the last write left open. */
   #open: DetachedWriter | null = null;
 
@@ -116,7 +124,7 @@ export class LongRunner {
       module,
       heapBytesMax: HEAP_BYTES_MAX,
       files: this.#files,
-      clock: () => Math.max(this.#clockMs, clock.calendar()),
+      clock: () => Math.max(this.#clockMs, this.#isClockStopped ? 0 : clock.calendar()),
       timeZone: options.timeZone,
       functions,
       ...(random === undefined ? {} : { random }),
@@ -202,7 +210,7 @@ export class LongRunner {
    * entries are still being encoded.
    */
   write(job: LongWrite, timeoutMs: number, onExecuted = (): void => {}): Written {
-    const writer = job.continues ? this.#open : this.#begin(job);
+    const writer = job.continues && job.earlier.length === 0 ? this.#open : this.#begin(job);
     if (writer === null)
       throw new QuorliteError(
         'transaction-ended',
@@ -210,6 +218,7 @@ export class LongRunner {
       );
     this.#open = null;
     try {
+      for (const request of job.earlier) this.#repeat(request, job, timeoutMs);
       const outcome = this.#run(this.#writing, job, timeoutMs);
       const { results, settings } = outcome;
       const written = {
@@ -255,6 +264,22 @@ export class LongRunner {
     });
     this.#files.writer.begin();
     return this.#files.writer;
+  }
+
+  /** Runs a request of the transaction again. @throws unless the client would see no difference */
+  #repeat(request: EarlierRequest, job: LongWrite, timeoutMs: number): void {
+    const decoded = must(decodeWork(request.work), () => 'An earlier request is malformed');
+    const work = { ...decoded, mode: 'write', mayStayOpen: true } as const;
+    const again = { ...job, work, from: request.from, statementMs: timeoutMs };
+    [this.#clockMs, this.#isClockStopped] = [request.clockMs, true];
+    try {
+      const outcome = this.#run(this.#writing, again, timeoutMs, { isRepeatable: true });
+      const isOpen = outcome.kind === 'done' && outcome.isOpen;
+      if (!isOpen || Buffer.compare(outcome.results, request.results) !== 0)
+        throw new QuorliteError('transaction-ended', NOT_REPEATED);
+    } finally {
+      [this.#clockMs, this.#isClockStopped] = [Math.max(job.clockMs, request.clockMs), false];
+    }
   }
 
   /**

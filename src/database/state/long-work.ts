@@ -44,8 +44,20 @@ export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
   readonly maxBytes: number;
   /** Whether this write continues the transaction that the previous write left open. */
   readonly continues: boolean;
+  /** If the transaction was open on the main thread so far, its requests. They run again first. */
+  readonly earlier: readonly EarlierRequest[];
   /** Whether to record the changed rows. */
   readonly recordsRows: boolean;
+}
+
+/** A request that the main thread has answered, in a transaction that is still open. */
+export interface EarlierRequest {
+  /** The output of `encodeWork`. */
+  readonly work: Uint8Array;
+  readonly from: Unfinished | null;
+  /** The time that SQL date functions used for 'now'. */
+  readonly clockMs: number;
+  readonly results: Uint8Array;
 }
 
 /** A backup job for a worker thread. The main thread keeps the snapshot `at` alive meanwhile. */
@@ -62,14 +74,19 @@ export interface Written {
   readonly results: Uint8Array;
   /** The new PRAGMA values, encoded by `packSettings`, or null if the request changed none. */
   readonly settings: number | null;
-  /** The page changes, split into one item per log entry. Empty if nothing changed. */
-  readonly bodies: readonly PackedBody[];
+  /**
+   * The page changes, split into one item per log entry. Empty if nothing changed. Null if the main
+   * thread ran the write, and so holds its changes.
+   */
+  readonly bodies: readonly PackedBody[] | null;
   /** The changed rows, in order, or null if they were not recorded. */
   readonly rows: readonly PackedBody[] | null;
   /** Where to resume the request after applying these changes, or null if it is finished. */
   readonly rest: Unfinished | null;
-  /** Whether a transaction is still open. If so, its changes stay on the worker thread for now. */
+  /** Whether a transaction is still open. If so, its changes stay on its thread for now. */
   readonly transaction: TransactionState;
+  /** See `Finished.isSettled`. */
+  readonly isSettled?: boolean;
 }
 
 /** Runs long jobs on worker threads, or on the main thread in the simulator. */

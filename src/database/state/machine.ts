@@ -1,23 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
-import type { Caller } from '../../base/pure/caller.ts';
-import type { Clock } from '../../base/pure/clock.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import type { Logger } from '../../base/pure/logger.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
 import type { Finished, Machine, SnapshotOutcome } from '../../replication/replica/machine.ts';
 import type { ConnectionWork } from '../../sqlite/execute/work.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
 import { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
-import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { KeptChanges } from '../changes/kept-changes.ts';
 import { type BegunBackup, Copies } from './copies.ts';
@@ -33,45 +28,16 @@ import {
   mayCommitParts,
   type Written,
 } from './long-work.ts';
+import type { DatabaseMachineOptions, ExecutionOptions } from './machine-options.ts';
 import { factsOf, stateOf } from './metadata.ts';
 import { moved } from './moved.ts';
 import { Queries, type Query } from './queries.ts';
 import { Replies } from './replies.ts';
 import { type Fields, Sequence, type State } from './sequence.ts';
 import { closedBy, packSettings, withCloser } from './settings.ts';
-import type { SharedSqlite, SqliteFacts } from './shared-sqlite.ts';
+import type { SqliteFacts } from './shared-sqlite.ts';
+import { ShortTransaction } from './short-transaction.ts';
 import { TimeLimitedBase } from './time-limited-base.ts';
-
-/** Options of `DatabaseMachine`. */
-export interface DatabaseMachineOptions {
-  /** The database file, which must already be open. `DatabaseMachine.close` closes it. */
-  readonly main: MainFile;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly sqlite: SharedSqlite;
-  /** A temporary file for page versions that do not fit in memory. */
-  readonly spillPath: string;
-  /** The memory limit for cached and changed database pages. */
-  readonly memoryBytes: number;
-  readonly spillBytesMax: number;
-  /** Time limit of one write request; other writes wait while it runs. */
-  readonly writeTimeoutMs: number;
-  /** Returns the limits in force, given those in the database's header. */
-  readonly limits: (stored: DatabaseLimits | null) => DatabaseLimits;
-  readonly makeLongWork: (versions: PageVersions) => LongWork;
-}
-
-/** Options for executing one command. */
-export interface ExecutionOptions {
-  /** Whether the command may leave a transaction open. */
-  readonly mayStayOpen: boolean;
-  /** The idempotency key. If null, every retry is executed again. */
-  readonly key: RequestKey | null;
-  /** The client. If it disconnects before the response, its open transaction is rolled back. */
-  readonly caller?: Caller | undefined;
-  /** See `Header.epoch`. Default: 0. */
-  readonly epoch?: number | undefined;
-}
 
 const DEFAULT_TERMS: ExecutionOptions = { mayStayOpen: false, key: null };
 
@@ -130,13 +96,6 @@ export class DatabaseMachine implements Machine {
       fail: (error) => this.#fail(error),
       isDamage: (error) => this.#isDamage(error),
     });
-    this.#long = new LongCommands({
-      ...options,
-      limits,
-      longWork: this.#longWork,
-      versions: this.#versions,
-      onFailure: (error) => void this.#isDamage(error),
-    });
     this.#sqlite = new LocalSqlite({
       versions: this.#versions,
       base,
@@ -144,6 +103,16 @@ export class DatabaseMachine implements Machine {
       now,
       limits,
       sqlite,
+    });
+    const behind = (): number | null =>
+      this.#sequence.hasUncommitted ? this.#sequence.complete.settings : null;
+    this.#long = new LongCommands({
+      ...options,
+      limits,
+      short: new ShortTransaction({ sqlite: this.#sqlite, now, behind }),
+      longWork: this.#longWork,
+      versions: this.#versions,
+      onFailure: (error) => void this.#isDamage(error),
     });
     this.#queries = new Queries({
       sqlite: this.#sqlite,
@@ -202,7 +171,7 @@ export class DatabaseMachine implements Machine {
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || (mayStayOpen && leavesOpen({ work: request, continues }))) {
-      this.#long.give({ work: request, from: null, deadline, key, caller });
+      this.#long.give({ work: request, from: null, mayBeShort: !isWhole, deadline, key, caller });
       return null;
     }
     try {
@@ -213,7 +182,8 @@ export class DatabaseMachine implements Machine {
         if (key !== null) this.#replies.add(key, outcome.results);
         return outcome.results;
       }
-      this.#long.give({ work: request, from: outcome, deadline, key, caller });
+      const mayBeShort = outcome?.cause === 'begins';
+      this.#long.give({ work: request, from: outcome, mayBeShort, deadline, key, caller });
       return null;
     } catch (error) {
       // This is fatal, because the failure also undid earlier commands that were not yet logged.
@@ -299,12 +269,12 @@ export class DatabaseMachine implements Machine {
   finish(done: (outcome: Finished) => void): void {
     const { clockMs } = this.#sequence.tip;
     this.#long.run({ settings: this.#settings, clockMs }, (written, { key }) => {
-      const { results, rest, settings, transaction } = written;
+      const { results, rest, settings, transaction, isSettled } = written;
       if (settings !== null) this.#settings = settings;
       const result = rest === null ? results : null;
       // Record that the request ran, so that a retry does not repeat its writes.
       if (key !== null && transaction === 'none') this.#replies.add(key, result);
-      done({ entries: this.#makeAll(written), result, transaction });
+      done({ entries: this.#makeAll(written), result, transaction, isSettled });
     });
   }
 
@@ -455,8 +425,12 @@ export class DatabaseMachine implements Machine {
     return this.#sequence.make(body, { ...fields, clockMs, settings, replies, newHeader });
   }
 
-  /** Yields the log entries for a command that a worker thread has executed. */
-  *#makeAll(written: Pick<Written, 'bodies' | 'rows'>): Iterable<Uint8Array> {
+  /** Yields the log entries for a command that `finish` has executed. */
+  *#makeAll(written: Written): Iterable<Uint8Array> {
+    if (written.bodies === null) {
+      if (written.transaction !== 'open' && this.hasChanges) yield this.seal();
+      return;
+    }
     // Reverse the lists, so that `pop` returns their items in the original order.
     const bodies = written.bodies.toReversed();
     const pieces = written.rows?.toReversed() ?? [];

@@ -94,6 +94,10 @@ export class Sequence {
     return this.#tip;
   }
 
+  get hasUncommitted(): boolean {
+    return this.#own.length > 0;
+  }
+
   /** Whether the newest entry is in the middle of a transaction. */
   get isOpen(): boolean {
     return !this.#tip.ends;

@@ -62,7 +62,7 @@ function onExecuted(): void {
 function transferable(result: Uint8Array | Written): ArrayBuffer[] {
   const parts =
     'bodies' in result
-      ? [...result.bodies, ...(result.rows ?? [])].map(({ bytes }) => bytes)
+      ? [...(result.bodies ?? []), ...(result.rows ?? [])].map(({ bytes }) => bytes)
       : [result];
   // Transferring a buffer makes it unusable on this thread, so skip those that other code may use:
   // slices of Node's buffer pool, and the shared empty array `NO_BYTES`.

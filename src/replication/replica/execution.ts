@@ -300,7 +300,7 @@ export class Execution {
    * Called once the worker thread's changes are in the log. A null `result` means that the command
    * has more to do, so the worker thread resumes it. Otherwise the command is complete.
    */
-  #end({ result, transaction: state }: Finished): void {
+  #end({ result, transaction: state, isSettled = false }: Finished): void {
     const long = this.#long;
     assert(long !== null, () => 'A worker thread returned a result that no command is waiting for');
     const { transaction, done } = long;
@@ -312,8 +312,9 @@ export class Execution {
     this.#long = null;
     if (state === 'open') this.#open = transaction ?? null;
     // The command may have read uncommitted changes, so hold its result back until every entry now
-    // in the log is committed.
-    const { currentTerm, last: index } = this.#core;
+    // in the log is committed. The head of a chain also relies on that to prove that it still leads.
+    const { currentTerm, last, protocol } = this.#core;
+    const index = isSettled && protocol === 'raft' ? this.#machine.applied : last;
     if (index <= this.#machine.applied) {
       done({ kind: 'applied', index, result });
       return;

@@ -34,8 +34,8 @@ export interface Machine {
   added(index: Index, data: Uint8Array): void;
 
   /**
-   * Completes the current command on a worker thread. Called when the command could not finish on
-   * the main thread (`Pending.run` returned null).
+   * Completes the current command, on a worker thread if necessary. Called when the command could
+   * not finish within its batch (`Pending.run` returned null).
    *
    * No other command runs until `done` is called with the resulting log entries. These entries
    * take effect together, when the last one is applied. If this node loses leadership
@@ -82,6 +82,8 @@ export interface Finished {
    */
   readonly result: Uint8Array | null;
   readonly transaction: TransactionState;
+  /** Whether the transaction is open, and its results would be the same on committed data. */
+  readonly isSettled?: boolean | undefined;
 }
 
 /**

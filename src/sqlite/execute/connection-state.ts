@@ -13,7 +13,7 @@ import { renewSchemaVersion } from './schema-check.ts';
 import { textFrom } from './schema.ts';
 import { Statements } from './statements.ts';
 import { Watch } from './watch.ts';
-import type { Budget, Limits, Settings } from './work.ts';
+import type { Limits, Settings } from './work.ts';
 
 /** SQLITE_LIMIT_LENGTH, the ID of SQLite's limit on the size of a text, blob or row. */
 const LIMIT_LENGTH = 0;
@@ -25,6 +25,7 @@ interface Use {
   readonly isWrite: boolean;
   /** Whether it runs on the main thread. */
   readonly isMain: boolean;
+  readonly isRepeatable: boolean;
 }
 
 /**
@@ -81,7 +82,7 @@ export class ConnectionState {
    * Takes on the state of `session`. The counters stay as they are for a write without a session,
    * as in rqlite. Switches need a worker thread, and are left out with `isMain`.
    */
-  adopt(session: SessionState | null, { isWrite, isMain }: Use): void {
+  adopt(session: SessionState | null, { isWrite, isMain, isRepeatable }: Use): void {
     // A client can forge its state, so it must not hold what a restricted client may not set.
     const own = session === null || this.guard.rights === null ? session : restricted(session);
     const hadSession = this.#session !== null;
@@ -89,7 +90,7 @@ export class ConnectionState {
     if (this.connection.inTransaction || this.isAborted) return;
     this.#applySettings(isWrite);
     if (own !== null) this.restoreCounters(own.counters);
-    else if (this.guard.rights !== null || (!isWrite && hadSession))
+    else if (this.guard.rights !== null || isRepeatable || (!isWrite && hadSession))
       this.restoreCounters(NO_CHANGES);
     if (own !== null && own.switches.length > 0 && !isMain) this.restorePragmas(own.switches);
   }
@@ -135,13 +136,13 @@ export class ConnectionState {
   }
 
   /** Starts a request, with optional resource limits (`budget`) and table permissions. */
-  enter(budget: Budget | null, rights: TableRights | null): void {
+  enter({ budget, isRepeatable = false }: Limits, rights: TableRights | null): void {
     this.watch.reset(budget);
     this.guard.rights = rights;
     // By default, SQLite prepares some statements again for each new parameter value. Turn that off
     // for a request with resource limits or restricted table access. In such a request, the
     // authorizer rejects any statement that SQLite prepares again by itself.
-    this.connection.hasFixedPlans = budget !== null || rights !== null;
+    this.connection.hasFixedPlans = isRepeatable || budget !== null || rights !== null;
     this.limitValues(budget?.valueBytesMax ?? this.valueBytesMax);
   }
 

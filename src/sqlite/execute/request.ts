@@ -61,7 +61,7 @@ export class Request {
   /** Whether the request is wrapped in one transaction, for atomicity or for a consistent read. */
   readonly #isAtomic: boolean;
   /** The position in the request where execution began, or resumed, on this connection. */
-  readonly #start: Place;
+  readonly #start: ResumePoint;
   /** The index of the current SQL text in the request. */
   #text = 0;
   /** The character offset of the next statement in the current SQL text. */
@@ -78,6 +78,9 @@ export class Request {
    */
   #opened: { readonly text: number; readonly length: number } | null;
   #isStopped = false;
+  /** Whether another connection would give the same results for the statements so far. */
+  #isRepeatable: boolean;
+  #cause: Unfinished['cause'] = 'budget';
 
   constructor(
     session: ConnectionState,
@@ -93,14 +96,16 @@ export class Request {
     this.#executor = new Executor(session, work, limits, this.#writer);
     this.#outcomes = new Outcomes(from?.unsuccessful ?? []);
     this.#timings = format.timings;
+    this.#isRepeatable = !format.timings;
     this.#isAtomic = work.mode === 'write' ? work.transaction : work.statements.length > 1;
     const isOpen = session.connection.inTransaction || session.isAborted;
     this.#opened = isOpen ? EARLIER : null;
     if (from !== null && from.settings !== null) session.settings = from.settings;
-    const use = { isWrite: work.mode === 'write', isMain: limits.budget !== null };
+    const { budget, isRepeatable = false } = limits;
+    const use = { isWrite: work.mode === 'write', isMain: budget !== null, isRepeatable };
     session.adopt(from?.session ?? work.session ?? null, use);
     if (from !== null) this.#resume(from);
-    this.#start = this.#here().place;
+    this.#start = this.#here();
   }
 
   run(): Done | Unfinished {
@@ -136,10 +141,8 @@ export class Request {
   }
 
   #giveUp(): Unfinished {
-    const { length, numbers, place, pragmas } = must(
-      this.#resumePoint,
-      () => 'Cannot suspend the request: no position was saved from which to resume it',
-    );
+    const cause = this.#resumePoint === null ? 'inside' : this.#cause;
+    const { length, numbers, place, pragmas } = this.#resumePoint ?? this.#start;
     this.#session.rollback();
     this.#session.restorePragmas(pragmas);
     this.#writer.rewind(length);
@@ -149,7 +152,7 @@ export class Request {
     const own = this.#session.session;
     const switches = this.#limits.budget === null ? pragmas : (own?.switches ?? []);
     const session = own && { ...own, switches, counters: numbers };
-    return { kind: 'unfinished', place, results, numbers, session, unsuccessful, settings };
+    return { kind: 'unfinished', cause, place, results, numbers, session, unsuccessful, settings };
   }
 
   #here(): ResumePoint {
@@ -163,7 +166,8 @@ export class Request {
 
   #runAll(): void {
     const { statements } = this.#work;
-    if (this.#limits.budget !== null && (this.#session.session?.switches.length ?? 0) > 0) {
+    const hasSwitches = (this.#session.session?.switches.length ?? 0) > 0;
+    if (this.#limits.budget !== null && hasSwitches && this.#opened === null) {
       this.#resumePoint = this.#here();
       throw new OverBudget();
     }
@@ -269,6 +273,7 @@ export class Request {
   #execute(compiled: Compiled, given: Statement): void {
     const { statements, watch } = this.#session;
     const { budget } = this.#limits;
+    this.#isRepeatable &&= compiled.isRepeatable;
     try {
       if (budget !== null && this.#from > 0) watch.countStatement(budget);
       this.#used = this.#executor.execute(compiled, given, this.#used);
@@ -331,14 +336,14 @@ export class Request {
   #endOpen({ length, text }: { readonly length: number; readonly text: number }): void {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
-      // The transaction can stay open only if both of these conditions hold:
-      // - This is a worker thread (`budget` is null).
-      // - Execution started or resumed at the BEGIN, so no earlier write still awaits replication.
-      // Otherwise, throwing `OverBudget` rolls the transaction back. A worker thread then resumes
-      // the request at the BEGIN.
-      const place = this.#resumePoint?.place ?? this.#start;
-      const isFirst = place.text === this.#start.text && place.from === this.#start.from;
-      if (budget !== null || !isFirst) throw new OverBudget();
+      // A transaction can stay open only if execution started or resumed at its BEGIN, so that no
+      // earlier write awaits replication. Otherwise it is rolled back, and the request pauses there.
+      const start = this.#start.place;
+      const place = this.#resumePoint?.place ?? start;
+      const isFirst = place.text === start.text && place.from === start.from;
+      const mayStay = isFirst && (budget === null || this.#limits.isRepeatable === true);
+      if (!mayStay) this.#cause = 'begins';
+      if (!mayStay || (budget !== null && !this.#isRepeatable)) throw new OverBudget();
       return;
     }
     this.#opened = null;

@@ -96,10 +96,10 @@ export class Runner {
     }
   }
 
-  #enter({ budget }: Limits, rights: TableRights | undefined): void {
+  #enter(limits: Limits, rights: TableRights | undefined): void {
     const version = this.#versionOf();
     if (version !== this.#version) this.#session.statements.recheckSchema();
     this.#version = version;
-    this.#session.enter(budget, rights ?? null);
+    this.#session.enter(limits, rights ?? null);
   }
 }

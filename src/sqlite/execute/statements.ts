@@ -22,6 +22,9 @@ const BYTES_MAX = 8_388_608;
  */
 export const SHORT_TEXT_LENGTH = 20_000;
 
+/** The built-in functions whose results cannot be repeated. */
+const RANDOM: ReadonlySet<string> = new Set(['random', 'randomblob']);
+
 /** One prepared statement from a client's SQL text. */
 export interface Compiled extends Readonly<Observed> {
   readonly statement: Statement;
@@ -34,6 +37,8 @@ export interface Compiled extends Readonly<Observed> {
    * the statement must always run on a worker thread.
    */
   readonly valueBytesMax: number;
+  /** Whether it does the same on every connection that has the same data and clock. */
+  readonly isRepeatable: boolean;
   /** Memory that the statement takes in the cache; 0 if it is not cached. */
   readonly bytes: number;
   /** For libSQL's ALTER COLUMN: what to do instead of running `statement`. */
@@ -173,12 +178,14 @@ export class Statements {
     const isKept =
       isAlone && isPlain && sql.length <= HASHED_LENGTH_MAX && this.#guard.rights === null;
     const isChange = control !== null || pragma?.kind === 'setting' || pragma?.kind === 'upkeep';
+    const { program } = statement;
     return {
       ...done,
       statement,
       end: isAlone ? sql.length : end,
       isRead: statement.isExplain || (statement.isReadOnly && !isChange),
-      valueBytesMax: safeValueBytes(statement.program),
+      valueBytesMax: safeValueBytes(program),
+      isRepeatable: pragma === null && !program.functions.some((name) => RANDOM.has(name)),
       bytes: isKept ? statement.heapBytes + 2 * sql.length : 0,
     };
   }

@@ -28,6 +28,12 @@ export interface Limits {
    * whole result is buffered.
    */
   readonly send: SendPiece | null;
+  /**
+   * Whether the results must not depend on the connection. It then chooses query plans as with a
+   * `budget`, and forgets the counters of other clients. Only such a request can leave a transaction
+   * open within a `budget`.
+   */
+  readonly isRepeatable?: boolean;
 }
 
 /**
@@ -99,6 +105,11 @@ export interface Place {
  */
 export interface Unfinished {
   readonly kind: 'unfinished';
+  /**
+   * Why it paused. `inside`: it exceeded its budget in the transaction of an earlier request. That
+   * transaction is rolled back, and its requests must be repeated first.
+   */
+  readonly cause: 'budget' | 'begins' | 'inside';
   readonly place: Place;
   /**
    * The encoded results so far. They have their own buffer, which can be sent to another thread.

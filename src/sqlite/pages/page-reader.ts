@@ -77,8 +77,8 @@ export class PageReader implements State {
   }
 
   /** Opens the database file for a read-only connection. Each transaction sees one snapshot. */
-  open(heap: Heap): ReaderFile {
-    return new ReaderFile(heap, this);
+  open(heap: Heap, mayChangeCache = false): ReaderFile {
+    return new ReaderFile(heap, this, mayChangeCache);
   }
 
   close(): void {

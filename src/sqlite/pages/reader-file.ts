@@ -23,9 +23,12 @@ export interface PageSource extends State {
 export class ReaderFile implements VirtualFile {
   readonly #heap: Heap;
   readonly #reader: PageSource;
+  readonly #mayChangeCache: boolean;
   #isLocked = false;
 
-  constructor(heap: Heap, reader: PageSource) {
+  /** With `mayChangeCache`, the connection can run writes, but cannot commit them. */
+  constructor(heap: Heap, reader: PageSource, mayChangeCache: boolean) {
+    this.#mayChangeCache = mayChangeCache;
     this.#heap = heap;
     this.#reader = reader;
   }
@@ -46,7 +49,7 @@ export class ReaderFile implements VirtualFile {
   }
 
   lock(level: number): boolean {
-    if (level > LOCK.shared) return false;
+    if (level > LOCK.shared && !this.#mayChangeCache) return false;
     if (!this.#isLocked) this.#reader.begin();
     this.#isLocked = true;
     return true;

@@ -1,0 +1,40 @@
+import type { Caller } from '../../base/pure/caller.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { MainFile } from '../../sqlite/pages/main-file.ts';
+import type { PageVersions } from '../../sqlite/pages/versions.ts';
+import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
+import type { RequestKey } from '../../sqlite/request/request-key.ts';
+import type { LongWork } from './long-work.ts';
+import type { SharedSqlite } from './shared-sqlite.ts';
+
+/** Options of `DatabaseMachine`. */
+export interface DatabaseMachineOptions {
+  /** The database file, which must already be open. `DatabaseMachine.close` closes it. */
+  readonly main: MainFile;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly sqlite: SharedSqlite;
+  /** A temporary file for page versions that do not fit in memory. */
+  readonly spillPath: string;
+  /** The memory limit for cached and changed database pages. */
+  readonly memoryBytes: number;
+  readonly spillBytesMax: number;
+  /** Time limit of one write request; other writes wait while it runs. */
+  readonly writeTimeoutMs: number;
+  /** Returns the limits in force, given those in the database's header. */
+  readonly limits: (stored: DatabaseLimits | null) => DatabaseLimits;
+  readonly makeLongWork: (versions: PageVersions) => LongWork;
+}
+
+/** Options for executing one command. */
+export interface ExecutionOptions {
+  /** Whether the command may leave a transaction open. */
+  readonly mayStayOpen: boolean;
+  /** The idempotency key. If null, every retry is executed again. */
+  readonly key: RequestKey | null;
+  /** The client. If it disconnects before the response, its open transaction is rolled back. */
+  readonly caller?: Caller | undefined;
+  /** See `Header.epoch`. Default: 0. */
+  readonly epoch?: number | undefined;
+}
