@@ -10,6 +10,7 @@ const GATE = 'database/requests/database-gate.ts';
 const MACHINE = 'database/state/machine.ts';
 const RECONCILER = 'cluster/catalog/reconciler.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
+const SHORT = 'database/state/short-transaction.ts';
 const STATE = 'sqlite/execute/connection-state.ts';
 const SQL = 'cluster/catalog/transitions.ts';
 
@@ -82,6 +83,15 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   'session: shares cached statements': [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
   'session: a forwarded request has none': [['sqlite/request/decode.ts', '    ...session,\n', '']],
+  'transaction: shows uncommitted rows': [
+    [SHORT, 'same !== null && Buffer.compare(same, results) === 0', 'isOpen'],
+  ],
+  'transaction: moves without its requests': [
+    [SHORT, 'return earlier;', 'return earlier.slice(0, 1);'],
+  ],
+  'transaction: is repeated at another time': [
+    ['database/state/long-runner.ts', '[request.clockMs, true]', '[request.clockMs, false]'],
+  ],
   'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
   'cursor: skips an entry': [
     [

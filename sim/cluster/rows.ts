@@ -18,6 +18,9 @@ const CREATE = 'CREATE TABLE IF NOT EXISTS row (id, previous)';
 const SELECT = 'SELECT id FROM row';
 const INSERT = 'INSERT INTO row VALUES (?, (SELECT id FROM row ORDER BY rowid DESC LIMIT 1))';
 
+/** A statement that moves its transaction to a worker thread. */
+export const TO_WORKER = 'SELECT length(zeroblob(100000) || 1)';
+
 /** A row as a consumer gets it. */
 export interface Row {
   readonly id: number;
@@ -31,6 +34,7 @@ export async function append(db: Quorlite, id: number, isInteractive: boolean): 
     await db.transaction(async (tx) => {
       await tx.execute(CREATE);
       await tx.execute(INSERT, [id]);
+      if (id % 2 === 1) await tx.execute(TO_WORKER);
     });
 }
 

@@ -4,6 +4,7 @@ import { banNondeterminism } from '../globals.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Cluster } from './cluster.ts';
 import { Faults } from './faults.ts';
+import { Ledger, LEDGER_TABLE } from './ledger.ts';
 import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
 import { Names } from './names.ts';
@@ -67,6 +68,7 @@ async function story(cluster: Cluster): Promise<void> {
     new Swaps(cluster),
     new Limits(cluster),
     ...['session1', 'session2'].map((client) => new Session(cluster, client)),
+    new Ledger(cluster),
     new UserChanges(cluster),
   ];
   const working = Promise.all(workloads.map((workload) => workload.run()));
@@ -96,5 +98,7 @@ async function setUp(cluster: Cluster): Promise<void> {
   await insist(first, 'add root', ({ db }) => db.users.add('*', { perms: ['all'] }));
   for (const name of [...RECORDED.slice(1), LIMITED, SHARED])
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
-  await insist(first, 'create tables', ({ db }) => db.database(SHARED).execute(SESSION_TABLES));
+  await insist(first, 'create tables', ({ db }) =>
+    db.database(SHARED).execute(`${SESSION_TABLES}; ${LEDGER_TABLE}`),
+  );
 }

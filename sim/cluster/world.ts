@@ -21,6 +21,7 @@ export type Invariant =
   | 'files'
   | 'header'
   | 'limits'
+  | 'ledger'
   | 'names'
   | 'recorded'
   | 'running'

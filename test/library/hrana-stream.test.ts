@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 
-import type { ReadRequest } from '../../src/database/requests/request.ts';
+import { NO_BOUNDS, type ReadRequest } from '../../src/database/requests/request.ts';
 import { Stream, type StreamOptions } from '../../src/server/hrana/stream.ts';
-import { Client } from '../../src/sqlite/execute/client.suite.ts';
-import { DEFAULT_LIMITS } from '../../src/sqlite/execute/work.ts';
 import type { Condition } from '../../src/sqlite/request/command.ts';
+import { TestCluster } from '../cluster/nodes.ts';
 
 type Step = readonly [sql: string, condition?: Condition];
 
@@ -13,38 +12,42 @@ const BEGIN: Step = ['BEGIN READONLY'];
 const COMMIT: Step = ['COMMIT', { kind: 'ok', step: 1 }];
 const ROLLBACK: Step = ['ROLLBACK', { kind: 'not', condition: { kind: 'autocommit' } }];
 
-const client = new Client();
+const cluster = await TestCluster.start(1);
+after(() => cluster[Symbol.asyncDispose]());
 
 /**
  * Runs a batch. Returns two words: the outcome of the last step, and the state of the snapshot that
  * a read-only transaction holds between requests (`none`, `kept` or `released`).
  */
 function run(...steps: readonly Step[]): Promise<string> {
-  return runIn(null, steps);
+  return runAfter([], steps);
 }
 
-async function runIn(
-  transaction: StreamOptions['transaction'],
-  steps: readonly Step[],
-): Promise<string> {
-  let snapshot = 'none';
-  const query = ({ work, mayStayOpen = false }: ReadRequest): Promise<object> => {
-    if (mayStayOpen) snapshot = 'kept';
-    const { results } = client.runner.run({ ...work, mode: 'read' }, DEFAULT_LIMITS);
-    return Promise.resolve({ body: results, transaction: mayStayOpen ? 'token' : null });
+async function runAfter(first: readonly Step[], steps: readonly Step[]): Promise<string> {
+  const { database } = cluster.node(0);
+  let wasKept = false;
+  const query = (request: ReadRequest): Promise<object> => {
+    wasKept ||= request.mayStayOpen === true;
+    return database.query(request);
   };
   const stream = new Stream({
-    database: { query, abandon: () => (snapshot = 'released') },
+    database: { query, abandon: (name: string) => database.abandon(name) },
     access: () => ({ permits: () => true, rightsOn: () => undefined }),
     inFlight: { run: (call: () => unknown) => call() },
-    transaction,
+    transaction: null,
+    read: { ...NO_BOUNDS, level: 'linearizable', timeoutMs: 30_000, forward: true },
   } as unknown as StreamOptions);
-  const statements = steps.map(([sql, condition]) => {
-    const plain = { sql, positional: [], named: [] };
-    return condition === undefined ? plain : { ...plain, condition };
-  });
-  const results = await stream.run({ statements, wantsRows: true }, { mayStayOpen: true });
-  assert.equal(stream.transaction !== null, snapshot === 'kept');
+  const ask = (batch: readonly Step[]) => {
+    const statements = batch.map(([sql, condition]) => {
+      const plain = { sql, positional: [], named: [] };
+      return condition === undefined ? plain : { ...plain, condition };
+    });
+    return stream.run({ statements, wantsRows: true }, { mayStayOpen: true });
+  };
+  if (first.length > 0) await ask(first);
+  const results = await ask(steps);
+  const snapshot = stream.transaction === null ? (wasKept ? 'released' : 'none') : 'kept';
+  stream.close();
   return [results.at(-1)?.kind, snapshot].join(' ');
 }
 
@@ -61,16 +64,20 @@ test('a read-only transaction that is certain to end keeps no snapshot', async (
   assert.equal(await run(BEGIN, ['SELECT 1'], COMMIT, BEGIN, rollback), 'skipped kept');
 });
 
-test('an autocommit test in a read may depend on only a few conditional statements', async () => {
-  const commits = Array.from({ length: 9 }, () => COMMIT);
-  await assert.rejects(run(BEGIN, ['bad'], ...commits, ROLLBACK), { code: 'TOO_LARGE' });
+test('an autocommit test in a read may follow any number of conditional statements', async () => {
+  const commits = Array.from({ length: 20 }, () => COMMIT);
+  assert.equal(await run(BEGIN, ['bad'], ...commits, ROLLBACK), 'result released');
+});
+
+test('neither a comment nor CASE … END misleads a read-only transaction', async () => {
+  assert.equal(await runAfter([BEGIN], [['/* done */ COMMIT -- really']]), 'result released');
+  assert.equal(await runAfter([BEGIN], [['SELECT CASE WHEN 1 THEN 2 END']]), 'result kept');
 });
 
 test('a statement after COMMIT never reads the snapshot of an earlier request', async () => {
-  const open = { name: 'token', isReadOnly: true };
   const select: Step = ['SELECT 1'];
-  await assert.rejects(runIn(open, [['COMMIT'], select]), /in a separate batch/);
-  await assert.rejects(runIn(open, [select, select, COMMIT, BEGIN]), /in a separate batch/);
-  assert.equal(await runIn(open, [select, ['bad'], COMMIT, select]), 'result kept');
-  assert.equal(await runIn(open, [select, select, COMMIT, ROLLBACK]), 'skipped released');
+  assert.equal(await runAfter([BEGIN], [['COMMIT'], select]), 'error released');
+  assert.equal(await runAfter([BEGIN], [select, select, COMMIT, BEGIN]), 'error released');
+  assert.equal(await runAfter([BEGIN], [select, ['bad'], COMMIT, select]), 'result kept');
+  assert.equal(await runAfter([BEGIN], [select, select, COMMIT, ROLLBACK]), 'skipped released');
 });

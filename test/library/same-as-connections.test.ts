@@ -103,18 +103,16 @@ function answerOf(connection: DatabaseSync, sql: string): string {
 }
 
 function portSession(port: ReturnType<typeof partsOf>['port']): Session {
-  const session = new SessionPort(port, LIBSQL_SESSION);
-  let transaction: string | null = null;
+  const session = SessionPort.begin(port, LIBSQL_SESSION);
   return async (sql) => {
     const statements = [{ sql, positional: [], named: [] }];
     const request = sqlRequestOf(statements, { level: 'linearizable' }, DEFAULTS);
-    const response = await (transaction !== null || sql.startsWith('BEGIN')
-      ? session.execute({ ...request, transaction, mayStayOpen: true })
+    const response = await (session.session.transaction !== null || sql.startsWith('BEGIN')
+      ? session.execute({ ...request, mayStayOpen: true })
       : session.query(request));
     const [outcome] = response.outcomes;
-    transaction = response.transaction;
     const answer = outcome?.kind === 'done' ? outcome.values.map(String).join() : outcome?.message;
-    return [answer ?? '', transaction !== null];
+    return [answer ?? '', response.transaction !== null];
   };
 }
 

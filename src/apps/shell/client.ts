@@ -1,7 +1,7 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { BEGIN, COMMIT, untilError } from '../../sdk/api/open-transaction.ts';
 import { DEFAULTS, sqlRequestOf } from '../../sdk/api/options.ts';
-import type { Outcome, SqlPort, SqlRequest } from '../../sdk/api/port.ts';
+import type { Outcome, SqlRequest } from '../../sdk/api/port.ts';
 import { SessionPort } from '../../sdk/api/session-port.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
 import { SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
@@ -24,7 +24,7 @@ export class Client implements Connection, AsyncDisposable {
     this.database = database;
     this.port = port;
     this.#cluster = port;
-    this.#session = new SessionPort(port, SQLITE_SESSION);
+    this.#session = SessionPort.begin(port, SQLITE_SESSION);
   }
 
   /** Switches to another database. @throws {QuorliteError} `unknown-database` */
@@ -33,7 +33,7 @@ export class Client implements Connection, AsyncDisposable {
     await port.query(sqlRequestOf([{ sql: 'SELECT 1', positional: [], named: [] }], {}, DEFAULTS));
     this.database = database;
     this.port = port;
-    this.#session = new SessionPort(port, SQLITE_SESSION);
+    this.#session = SessionPort.begin(port, SQLITE_SESSION);
   }
 
   async run(
@@ -70,7 +70,10 @@ export class Client implements Connection, AsyncDisposable {
  * commit. An ordinary write request cannot be cancelled, because the node completes it even if the
  * client disconnects.
  */
-async function runCancellable(port: SqlPort, question: SqlRequest): Promise<readonly Outcome[]> {
+async function runCancellable(
+  port: SessionPort,
+  question: SqlRequest,
+): Promise<readonly Outcome[]> {
   for (let tries = 1; ; tries++) {
     try {
       return await runOpen(port, question);
@@ -81,24 +84,23 @@ async function runCancellable(port: SqlPort, question: SqlRequest): Promise<read
   }
 }
 
-async function runOpen(port: SqlPort, question: SqlRequest): Promise<readonly Outcome[]> {
+async function runOpen(port: SessionPort, question: SqlRequest): Promise<readonly Outcome[]> {
   const { isAtomic, signal } = question;
   const steps = untilError([BEGIN, ...question.statements]);
   const open = { ...question, isAtomic: false };
   const begun = await port.execute({ ...open, statements: steps, mayStayOpen: true });
-  const { transaction } = begun;
   const failed = begun.outcomes.findIndex(({ kind }) => kind === 'error');
   const outcomes = begun.outcomes.slice(failed === 0 ? 0 : 1, failed < 0 ? undefined : failed + 1);
   // A statement may have ended the transaction, for example with `ON CONFLICT ROLLBACK`.
-  if (transaction === null) return outcomes;
+  if (port.session.transaction === null) return outcomes;
   if (signal?.aborted === true || (failed >= 0 && isAtomic)) {
-    port.abandon(transaction);
+    port.session.rollBack();
     signal?.throwIfAborted();
     return outcomes;
   }
   // Commit even if the statement failed, because `INSERT OR FAIL` must keep the rows that it
   // inserted before the error. The commit has no abort signal, so Ctrl-C cannot interrupt it.
-  const end = { ...open, statements: [COMMIT], transaction, signal: null };
+  const end = { ...open, statements: [COMMIT], signal: null };
   const [committed] = (await port.execute(end)).outcomes;
   return committed?.kind === 'error' ? [committed] : outcomes;
 }

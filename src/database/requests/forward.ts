@@ -37,7 +37,7 @@ import { readKey, type RequestKey, writeKey } from '../../sqlite/request/request
 /** The newest version of the forwarded request format that this node understands. */
 const VERSION = 3;
 
-/** The newest version of release 0.2. It has no epoch. */
+/** The newest version of release 0.2. It has no epoch, and no reads with BEGIN. */
 const VERSION_TRANSACTIONS = 2;
 
 /** The oldest format version. Requests use it when possible, so that old nodes accept them. */
@@ -120,7 +120,7 @@ export function encodeForwardedRead(read: ForwardedRead): Uint8Array {
 
 /** Returns the oldest format version that can express a request. */
 function versionOf(request: Omit<ForwardedWrite, 'key'>, hasOptions: boolean): number {
-  if ((request.epoch ?? 0) > 0) return VERSION;
+  if ((request.epoch ?? 0) > 0 || request.work.isInside !== undefined) return VERSION;
   return hasOptions || isTransactional(request) ? VERSION_TRANSACTIONS : VERSION_LEAST;
 }
 

@@ -12,6 +12,7 @@ import type { Settle } from '../../base/pure/settle.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
+import { OPEN_MARK } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { moved } from '../state/moved.ts';
 import type { KeptState } from '../state/queries.ts';
@@ -341,11 +342,13 @@ export class ReadService {
       }
       if (answer.error !== null) {
         const error = decodeError(answer.error, 'no-leader');
-        if (error.code === 'not-leader') {
+        const hasData = transaction === null && !replica.isWitness && !replica.isOutside;
+        if (error.code === 'not-leader')
           this.#wait(request, until.deadline, until.leaderDeadline, open);
-        } else {
-          open.reject(error);
-        }
+        // A leader of an earlier release can still confirm that this node's data is current.
+        else if (error.code === 'wrong-version' && hasData)
+          this.#linearizable(request, until.deadline, open);
+        else open.reject(error);
         return;
       }
       const reply = decodeForwardedReply(answer.body, forwarded);
@@ -408,9 +411,12 @@ export class ReadService {
     open.endWait = engine.query(
       { work, statementTimeoutMs, timeoutMs, channel, at: held?.state.kept ?? null },
       {
-        resolve: (body) => {
+        resolve: (results) => {
           durations.observe(clock.now() - since);
-          const staysOpen = held !== null && mayStayOpen;
+          const isMarked = work.isInside !== undefined && results[0] === OPEN_MARK;
+          const body = isMarked ? results.subarray(1) : results;
+          const staysOpen =
+            held !== null && mayStayOpen && (isMarked || work.isInside === undefined);
           if (!staysOpen) this.#endTransaction(held);
           const transaction = staysOpen ? this.#kept.keep(held) : null;
           open.resolve({ body, index, transaction, servedBy: null });

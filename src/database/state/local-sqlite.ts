@@ -145,7 +145,7 @@ export class LocalSqlite {
    */
   write(work: ConnectionWork, settings: number): Done | Unfinished | null {
     this.#prepareWriter();
-    return this.#run(this.#writing, work, this.#writeLimits, settings);
+    return this.#run(this.#writing, work, this.#writeLimits, { settings });
   }
 
   /**
@@ -159,7 +159,7 @@ export class LocalSqlite {
     const limits = mayStayOpen ? this.#openLimits : this.#writeLimits;
     const clockMs = this.#calendar();
     try {
-      const outcome = this.#run(this.#writing, work, limits, settings, { from, clockMs });
+      const outcome = this.#run(this.#writing, work, limits, { settings, from, clockMs });
       return outcome && { outcome, clockMs };
     } catch {
       // Only this transaction is affected. The worker reports the failure if it occurs again.
@@ -172,12 +172,12 @@ export class LocalSqlite {
    * effect. Returns its results, or null if it did not leave the transaction open there.
    */
   tryOut(work: ConnectionWork, { settings, continues, clockMs }: TrialStep): Uint8Array | null {
-    const trial = (this.#trial ??= this.#makeTrial());
+    this.#trial ??= this.#makeTrial();
+    const trial = this.#trial;
     if (!continues) trial.begin();
     else if (!trial.isOpen) return null;
     try {
-      const step = { from: null, clockMs };
-      const outcome = this.#run(trial.runner, work, this.#openLimits, settings, step);
+      const outcome = this.#run(trial.runner, work, this.#openLimits, { settings, clockMs });
       return outcome?.kind === 'done' && outcome.isOpen ? outcome.results : null;
     } catch {
       // Without results from committed data, the client merely waits for the commit.
@@ -222,7 +222,7 @@ export class LocalSqlite {
   read(work: ConnectionWork, settings: number, at: State | null): Done | Unfinished | null {
     this.#reader.begin(at ?? undefined);
     try {
-      return this.#run(this.#reading, work, this.#readLimits, settings);
+      return this.#run(this.#reading, work, this.#readLimits, { settings });
     } finally {
       this.#reader.end();
     }
@@ -269,18 +269,17 @@ export class LocalSqlite {
     runner: LazyRunner,
     work: ConnectionWork,
     limits: Limits,
-    settings: number,
-    step: { readonly from: Unfinished | null; readonly clockMs: number } | null = null,
+    { settings, from = null, clockMs }: Pick<Step, 'settings'> & Partial<Step & Stepped>,
   ): Done | Unfinished | null {
     const { length, 0: first } = work.statements;
     const text = length === 1 ? first?.sql : undefined;
     if (text !== undefined && this.#forThreads.has(text)) return null;
     const { functionCalls } = this.#sqlite;
     this.#base.setLimit(REQUEST_MS);
-    this.#sqlite.calendar = step === null ? this.#calendar : (): number => step.clockMs;
+    this.#sqlite.calendar = clockMs === undefined ? this.#calendar : (): number => clockMs;
     try {
       if (!runner.isOpen && !this.#opens(runner)) return null;
-      const outcome = runner.run(work, limits, settings, step?.from);
+      const outcome = runner.run(work, limits, settings, from);
       if (text !== undefined && this.#sqlite.functionCalls > functionCalls) this.#remember(text);
       return outcome;
     } catch (error) {

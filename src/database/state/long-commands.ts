@@ -89,9 +89,7 @@ export class LongCommands {
     const isShort = command.mayBeShort && this.#pin === null;
     const here = isShort ? short.run(work, from, context.settings) : null;
     if (here !== null) {
-      const { rest } = here;
-      if (rest !== null)
-        this.#next = { ...command, from: rest, mayBeShort: rest.cause === 'begins' };
+      if (here.rest !== null) this.#next = { ...command, from: here.rest };
       done(here, command);
       return;
     }

@@ -270,7 +270,7 @@ test('a transaction does not see uncommitted changes that a leader change discar
 
 test('a worker failure aborts its open transaction', () => {
   const group = madeGroup();
-  goOn(group, ['BEGIN']);
+  goOn(group, ['BEGIN', LONG]);
   const { machine, work } = group.leader;
   machine.execute(workOf(['INSERT INTO t (b) VALUES (1)']), clock.now() + 5000, STAYS_OPEN);
   machine.finish(({ entries, result, transaction }) => {

@@ -182,7 +182,7 @@ export class DatabaseMachine implements Machine {
         if (key !== null) this.#replies.add(key, outcome.results);
         return outcome.results;
       }
-      const mayBeShort = outcome?.cause === 'begins';
+      const mayBeShort = outcome?.isAtBegin === true;
       this.#long.give({ work: request, from: outcome, mayBeShort, deadline, key, caller });
       return null;
     } catch (error) {

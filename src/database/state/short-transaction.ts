@@ -4,8 +4,8 @@
  * give the results that the client has seen. Otherwise the transaction fails.
  *
  * A transaction runs on top of earlier writes that may not be committed yet, and its client must
- * not learn anything from those. Its results therefore wait for their commit, unless a second run on
- * committed data gives the same ones.
+ * not learn anything from those. Its results therefore wait for their commit, unless a second run
+ * on committed data gives the same ones.
  */
 
 import type { ConnectionWork, Unfinished } from '../../sqlite/execute/work.ts';
@@ -57,7 +57,7 @@ export class ShortTransaction {
     if (step === null) return null;
     const { outcome, clockMs } = step;
     const { results } = outcome;
-    if (outcome.kind === 'unfinished' && outcome.cause === 'inside') return null;
+    if (outcome.kind === 'unfinished' && !outcome.isAtBegin) return null;
     const isOpen = outcome.kind === 'done' && outcome.isOpen;
     // The results of a resumed request include those of statements that have committed.
     const committed = isOpen && from === null ? behind() : null;

@@ -312,7 +312,7 @@ export class Execution {
     this.#long = null;
     if (state === 'open') this.#open = transaction ?? null;
     // The command may have read uncommitted changes, so hold its result back until every entry now
-    // in the log is committed. The head of a chain also relies on that to prove that it still leads.
+    // in the log is committed. That also proves to the head of a chain that it still leads.
     const { currentTerm, last, protocol } = this.#core;
     const index = isSettled && protocol === 'raft' ? this.#machine.applied : last;
     if (index <= this.#machine.applied) {

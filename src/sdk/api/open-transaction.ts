@@ -1,18 +1,18 @@
+import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { wasRejected } from '../../database/session/session.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { controlsIn } from '../../sqlite/text/control.ts';
 import { type Defaults, sqlRequestOf, type QueryOptions } from './options.ts';
-import type { SqlPort, SqlRequest, SqlResponse } from './port.ts';
+import type { SqlRequest, SqlResponse } from './port.ts';
 import { doneOf } from './result.ts';
+import type { SessionPort } from './session-port.ts';
 import { Sql } from './sql.ts';
 
 /** Begins a write transaction. */
 export const BEGIN: Statement = new Sql('BEGIN IMMEDIATE');
 /** Commits a transaction. */
 export const COMMIT: Statement = new Sql('COMMIT');
-
-/** Errors that reject a request before it runs, and so leave the transaction unchanged. */
-const REJECTED_BEFORE_RUNNING: ReadonlySet<string> = new Set(['invalid-request', 'too-large']);
 
 /** Errors after which a COMMIT in the request may have succeeded. */
 const MAY_HAVE_RUN: ReadonlySet<string> = new Set(['unknown-outcome', 'already-done']);
@@ -26,16 +26,16 @@ export class OpenTransaction {
   /** The error that aborted the transaction, or null. An aborted transaction is safe to retry. */
   lost: QuorliteError | null = null;
   readonly isReadOnly: boolean;
-  readonly #port: SqlPort;
+  readonly #port: SessionPort;
   readonly #defaults: Defaults;
-  #state: 'new' | 'open' | 'ended' = 'new';
-  #token: string | null = null;
+  #isNew = true;
   /** The error of a request that may have committed the transaction, or null. */
   #commitError: QuorliteError | null = null;
   /** Resolves when the latest request has settled. Never rejects. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(port: SqlPort, defaults: Defaults, isReadOnly: boolean) {
+  /** The transaction needs the session of `port` for itself. */
+  constructor(port: SessionPort, defaults: Defaults, isReadOnly: boolean) {
     this.#port = port;
     this.#defaults = defaults;
     this.isReadOnly = isReadOnly;
@@ -43,7 +43,7 @@ export class OpenTransaction {
 
   /** Whether the transaction has ended and accepts no more statements. */
   get hasEnded(): boolean {
-    return this.#state === 'ended';
+    return !this.#isNew && this.#port.session.transaction === null;
   }
 
   /**
@@ -73,25 +73,24 @@ export class OpenTransaction {
     await this.#last;
     if (this.lost !== null) throw this.lost;
     if (this.#commitError !== null) throw this.#commitError;
-    // There is no token if the transaction never began or a statement has already ended it.
-    if (this.#token === null || this.isReadOnly) this.abandon();
+    // None is open if the transaction never began or a statement has already ended it.
+    if (this.#port.session.transaction === null || this.isReadOnly) this.abandon();
     else doneOf((await this.#send(this.#question([COMMIT], {}, false))).outcomes);
   }
 
   /** Rolls the transaction back without waiting for the result. */
   abandon(): void {
-    if (this.#token !== null) this.#port.abandon(this.#token);
-    this.#token = null;
-    this.#state = 'ended';
+    this.#port.session.rollBack();
+    this.#isNew = false;
   }
 
   async #run(statements: readonly Statement[], options: QueryOptions): Promise<SqlResponse> {
     if (this.lost !== null) throw this.lost;
-    if (this.#state === 'ended') {
+    if (this.hasEnded) {
       const text = 'Cannot run the statement: an earlier statement has ended the transaction';
       throw new QuorliteError('transaction-ended', text);
     }
-    const begins = this.#state === 'new' && !this.isReadOnly;
+    const begins = this.#isNew && !this.isReadOnly;
     const steps = untilError(begins ? [BEGIN, ...statements] : statements);
     const answer = await this.#send(this.#question(steps, options, true));
     return { ...answer, outcomes: doneOf(answer.outcomes, begins ? 1 : 0) };
@@ -105,7 +104,7 @@ export class OpenTransaction {
     const question = sqlRequestOf(statements, options, this.#defaults);
     // Ignore the caller's abort signal. The response to this request carries the transaction token,
     // which the next request needs.
-    return { ...question, signal: null, transaction: this.#token, mayStayOpen };
+    return { ...question, signal: null, mayStayOpen };
   }
 
   async #send(question: SqlRequest): Promise<SqlResponse> {
@@ -113,18 +112,18 @@ export class OpenTransaction {
       const answer = await (this.isReadOnly
         ? this.#port.query(question)
         : this.#port.execute(question));
-      this.#token = answer.transaction;
-      this.#state = answer.transaction === null ? 'ended' : 'open';
+      this.#isNew = false;
       return answer;
     } catch (cause) {
       const error = QuorliteError.from(cause, 'transaction-ended');
-      if (REJECTED_BEFORE_RUNNING.has(error.code)) throw error;
+      if (wasRejected(error)) throw error;
       this.abandon();
       if (MAY_HAVE_RUN.has(error.code) && question.statements.some(hasCommit)) {
         this.#commitError = error;
         throw error;
       }
-      this.lost = ended(error.message, error);
+      const { message } = isOutcomeUnknown(error.cause) ? (error.cause as Error) : error;
+      this.lost = ended(message, error);
       throw this.lost;
     }
   }

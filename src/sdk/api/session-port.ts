@@ -1,14 +1,25 @@
-import { DEFER_KEYS, mergeSession, type SessionState } from '../../sqlite/request/session-state.ts';
+import { Session } from '../../database/session/session.ts';
+import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { SqlPort, SqlRequest, SqlResponse } from './port.ts';
 
-/** Sends requests as those of one session, which has its own PRAGMAs and counters. */
-export class SessionPort implements SqlPort {
+/** Sends the requests of one session to a port. */
+export class SessionPort {
+  readonly session: Session;
   readonly #port: SqlPort;
-  #state: SessionState;
 
-  constructor(port: SqlPort, state: SessionState) {
+  constructor(port: SqlPort, session: Session) {
     this.#port = port;
-    this.#state = state;
+    this.session = session;
+  }
+
+  /** Begins a session. Without `state`, it has no PRAGMAs and counters of its own. */
+  static begin(port: SqlPort, state?: SessionState): SessionPort {
+    return new SessionPort(port, new Session({ state, abandon: (token) => port.abandon(token) }));
+  }
+
+  /** See `Session.branch`. */
+  branch(): SessionPort {
+    return new SessionPort(this.#port, this.session.branch());
   }
 
   execute(question: SqlRequest): Promise<SqlResponse> {
@@ -19,16 +30,8 @@ export class SessionPort implements SqlPort {
     return this.#ask('query', question);
   }
 
-  abandon(transaction: string): void {
-    const switches = this.#state.switches.filter((name) => name !== DEFER_KEYS);
-    this.#state = { ...this.#state, switches };
-    this.#port.abandon(transaction);
-  }
-
-  async #ask(how: 'execute' | 'query', question: SqlRequest): Promise<SqlResponse> {
-    const before = this.#state;
-    const response = await this.#port[how]({ ...question, session: before });
-    this.#state = mergeSession(this.#state, { before, after: response.session ?? before });
-    return response;
+  #ask(how: 'execute' | 'query', question: SqlRequest): Promise<SqlResponse> {
+    const request = { statements: question.statements, isRead: how === 'query' };
+    return this.session.ask(request, (carried) => this.#port[how]({ ...question, ...carried }));
   }
 }

@@ -5,6 +5,7 @@ import type { Defaults } from './options.ts';
 import type { Port } from './port.ts';
 import { type QueryCall, parseQueryCall, type QueryArguments, Queries } from './queries.ts';
 import { type Result, resultsOf } from './result.ts';
+import { SessionPort } from './session-port.ts';
 import { Sql } from './sql.ts';
 
 /** Options for a transaction. */
@@ -68,7 +69,7 @@ export async function runTransaction<T>(
   const { readOnly = false, retries = 0, signal = null } = options;
   for (let retriesLeft = retries; ; retriesLeft--) {
     signal?.throwIfAborted();
-    const open = new OpenTransaction(port, defaults, readOnly);
+    const open = new OpenTransaction(SessionPort.begin(port), defaults, readOnly);
     const scope = new Scope(open, 0, signal);
     try {
       const value = await scope.run(run);

@@ -48,7 +48,7 @@ export class LibsqlClient extends LibsqlQueries {
 
   /** For internal use. Applications create a client with `toLibsql`. */
   constructor(parts: Parts, intMode: IntMode) {
-    const session = new SessionPort(parts.port, LIBSQL_SESSION);
+    const session = SessionPort.begin(parts.port, LIBSQL_SESSION);
     super(async (statements, isAtomic) => {
       const question = sqlRequestOf(statements, {}, parts.defaults);
       const { outcomes } = await session.query({ ...question, isAtomic });
@@ -96,7 +96,7 @@ export class LibsqlClient extends LibsqlQueries {
 
   /** Creates a transaction. Unless its mode is `read`, it blocks other writers until it ends. */
   transaction(mode: TransactionMode = 'write'): Promise<LibsqlTransaction> {
-    const open = new OpenTransaction(this.#session, this.#parts.defaults, mode === 'read');
+    const open = new OpenTransaction(this.#session.branch(), this.#parts.defaults, mode === 'read');
     return Promise.resolve(new LibsqlTransaction(open, this.#intMode));
   }
 

@@ -5,6 +5,7 @@ import type { ServiceName } from '../../base/net/proto.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { queryInPieces } from '../../database/requests/pieces.ts';
 import type { ReadRequest, Reply } from '../../database/requests/request.ts';
+import { SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
 import { PieceReader } from '../../sqlite/result/typed-reader.ts';
 import { checkReadsAll, Subscriber } from '../changes/subscriber.ts';
 import { checkPermissions } from '../gate.ts';
@@ -115,7 +116,7 @@ async function* transaction(
     for await (const request of requests) {
       const statement = statementOf(request.statement);
       if (stream === undefined) {
-        stream = streamOf(opened, request.acknowledge);
+        stream = streamOf({ ...opened, session: SQLITE_SESSION }, request.acknowledge);
         const sql = request.read_only ? 'BEGIN READONLY' : 'BEGIN IMMEDIATE';
         succeeded(await runOn(stream, [{ sql, positional: [], named: [] }], open));
       }

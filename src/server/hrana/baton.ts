@@ -6,6 +6,7 @@
  * guess that name, so they cannot forge a baton for the transaction.
  */
 
+import type { SessionTransaction } from '../../database/session/session.ts';
 import {
   LIBSQL_SESSION,
   parseSession,
@@ -16,11 +17,10 @@ import type { Context } from './answer.ts';
 import { malformed } from './error.ts';
 import { arrayOf, idOf, type JsonObject, objectOf, textOf } from './json.ts';
 import { StoredTexts } from './stored-texts.ts';
-import type { OpenTransaction } from './stream.ts';
 
 /** What a stream begins with. */
 export interface Carried {
-  readonly transaction: OpenTransaction | null;
+  readonly transaction: SessionTransaction | null;
   readonly texts: StoredTexts;
   readonly session: SessionState | undefined;
   /**

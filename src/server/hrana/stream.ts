@@ -1,37 +1,21 @@
-import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { ReadRequest, Reply } from '../../database/requests/request.ts';
+import { type Carried, Session, type SessionTransaction } from '../../database/session/session.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
 import { type HranaResult, readHranaResults } from '../../sqlite/result/hrana-results.ts';
-import { mayBegin } from '../../sqlite/text/control.ts';
+import { insideOf, mayBegin, mayEnd } from '../../sqlite/text/control.ts';
 import { checkPermissions } from '../gate.ts';
 import { levelOf, type Parameters, parseLevel } from '../http/parameters.ts';
 import { requestKey } from '../idempotency.ts';
 import type { InFlight } from '../in-flight.ts';
 import type { Batch } from './batch.ts';
 import { HranaError } from './error.ts';
-import {
-  asRead,
-  beginsReadOnly,
-  checkNothingFollowsEnd,
-  commitNothing,
-  endsInAutocommit,
-  insideOf,
-  withoutConcurrent,
-} from './transactions.ts';
+import { beginsReadOnly, toSqlite } from './transactions.ts';
 import { withoutRows } from './without-rows.ts';
-
-/** The transaction of a stream. */
-export interface OpenTransaction {
-  /** The random token by which the database identifies the transaction. */
-  readonly name: string;
-  readonly isReadOnly: boolean;
-}
 
 /** The dependencies and initial state of a stream. */
 export interface StreamOptions {
@@ -42,7 +26,7 @@ export interface StreamOptions {
   readonly access: () => Access | Promise<Access>;
   readonly inFlight: InFlight;
   /** The open transaction to continue, or null. */
-  readonly transaction: OpenTransaction | null;
+  readonly transaction: SessionTransaction | null;
   /** The state of the stream's session. Absent if each request stands alone. */
   readonly session?: SessionState | undefined;
   /** The `Idempotency-Key` for the stream's writes, or null. */
@@ -83,8 +67,7 @@ interface AuthorizedBatch extends Batch {
 /** A sequence of requests from one client, which can share a transaction. */
 export class Stream {
   readonly #options: StreamOptions;
-  #transaction: OpenTransaction | null;
-  #session: SessionState | undefined;
+  readonly #session: Session;
   #isClosed = false;
   #mayHaveWritten = false;
   /** Zero-based number of the current request. */
@@ -93,18 +76,18 @@ export class Stream {
 
   constructor(options: StreamOptions) {
     this.#options = options;
-    this.#transaction = options.transaction;
-    this.#session = options.session;
+    const { database, session: state, transaction } = options;
+    this.#session = new Session({ state, transaction, abandon: (name) => database.abandon(name) });
   }
 
   /** The PRAGMAs and counters of the stream's session, if it has one. */
   get session(): SessionState | undefined {
-    return this.#session;
+    return this.#session.state;
   }
 
   /** The open transaction, or null in autocommit mode. */
-  get transaction(): OpenTransaction | null {
-    return this.#transaction;
+  get transaction(): SessionTransaction | null {
+    return this.#session.transaction;
   }
 
   /** The log index of the last reply, and the node that served it. */
@@ -139,16 +122,17 @@ export class Stream {
   /** Runs a batch as `run` does, but returns the database's reply without decoding it. */
   async ask(batch: Batch, options: RunOptions): Promise<Reply> {
     if (this.#isClosed) throw new HranaError('STREAM_CLOSED', 'The stream is closed');
-    const statements = batch.statements.map(withoutConcurrent);
+    const statements = batch.statements.map(toSqlite);
+    const wasOpen = this.transaction !== null;
     this.#number++;
     try {
-      const { access: ask, name } = this.#options;
+      const { access: ask, name, inFlight } = this.#options;
       const access = await ask();
       // If the user may not write, run every batch as a read. A statement that writes then fails,
       // but BEGIN and COMMIT still work.
       const mayWrite = access.permits('execute', name);
       const isRead =
-        !mayWrite || this.#isRead(statements, options, access.rightsOn(name, 'execute'));
+        !mayWrite || this.#isRead(batch.statements, options, access.rightsOn(name, 'execute'));
       checkPermissions(access, [isRead ? 'query' : 'execute'], name);
       const rights = access.rightsOn(name, isRead ? 'query' : 'execute');
       const authorized = {
@@ -156,23 +140,22 @@ export class Stream {
         statements,
         ...(rights === undefined ? undefined : { rights }),
       };
-      return await this.#options.inFlight.run(() =>
-        isRead ? this.#query(authorized, options) : this.#execute(authorized, options),
-      );
+      const send = (carried: Carried): Promise<Reply> =>
+        isRead
+          ? this.#query(authorized, options, carried)
+          : this.#execute(authorized, options, carried);
+      const reply = await inFlight.run(() => this.#session.ask({ statements, isRead }, send));
+      this.#seen = { index: reply.index, servedBy: reply.servedBy };
+      return reply;
     } catch (cause) {
-      const isOpen = this.#transaction !== null;
-      if (isOpen || statements.some(mayBegin)) this.close();
-      const isUnknown = isOutcomeUnknown(cause);
-      if (!isUnknown || !commitNothing(statements, isOpen)) throw cause;
-      const text = 'The transaction was rolled back because the leader was lost';
-      throw new QuorliteError('transaction-ended', text, { cause });
+      if (wasOpen || statements.some(mayBegin)) this.close();
+      throw cause;
     }
   }
 
   /** Closes the stream and rolls back its open transaction. */
   close(): void {
-    if (this.#transaction !== null) this.#options.database.abandon(this.#transaction.name);
-    this.#transaction = null;
+    this.#session.rollBack();
     this.#isClosed = true;
   }
 
@@ -181,68 +164,54 @@ export class Stream {
     { kind }: RunOptions,
     rights: TableRights | undefined,
   ): boolean {
-    if (this.#transaction !== null) return this.#transaction.isReadOnly;
+    if (this.transaction !== null) return this.transaction.isReadOnly;
     if (kind === 'describe' || statements.some(beginsReadOnly)) return true;
     const inside = insideOf(statements);
     return inside !== null && this.#options.database.onlyReads(inside, rights);
   }
 
-  async #query(batch: AuthorizedBatch, options: RunOptions): Promise<Reply> {
-    const wasOpen = this.#transaction !== null;
-    const { statements, mayBeOpen } =
-      options.kind === 'describe'
-        ? { ...batch, mayBeOpen: wasOpen }
-        : asRead(batch.statements, wasOpen);
-    const reply = await this.#options.database.query({
+  #query(batch: AuthorizedBatch, options: RunOptions, carried: Carried): Promise<Reply> {
+    const { statements } = batch;
+    const isInside = carried.transaction !== null;
+    const work = { ...workOf(batch, options), session: carried.session };
+    const isPlain =
+      options.kind === 'describe' ||
+      (!isInside && !statements.some((one) => mayBegin(one) || mayEnd(one)));
+    // Snapshots are limited in number, so ask for one only if it may be needed afterwards.
+    const mayBeOpen = isInside || (!isPlain && insideOf(statements) === null);
+    return this.#options.database.query({
       ...this.#options.read,
-      ...this.#transactionFields(mayBeOpen && options.mayStayOpen),
-      work: { ...workOf({ ...batch, statements }, options), session: this.#session },
+      ...transactionFields(carried, mayBeOpen && options.mayStayOpen),
+      work: isPlain ? work : { ...work, isInside },
     });
-    this.#keep(reply, true);
-    if (wasOpen) checkNothingFollowsEnd(batch.statements, reply.body);
-    // Only the results show whether a conditional BEGIN, COMMIT or ROLLBACK has run.
-    if (
-      reply.transaction !== null &&
-      statements.some(({ condition }) => condition !== undefined) &&
-      endsInAutocommit(batch.statements, readHranaResults(reply.body), wasOpen)
-    ) {
-      this.#options.database.abandon(reply.transaction);
-      this.#transaction = null;
-    }
-    return reply;
   }
 
-  async #execute(batch: AuthorizedBatch, options: RunOptions): Promise<Reply> {
+  async #execute(batch: AuthorizedBatch, options: RunOptions, carried: Carried): Promise<Reply> {
     const { database, read, key, transaction } = this.#options;
     const work = workOf(batch, options);
     const part = { number: this.#number, transaction: transaction?.name ?? '' };
     const reply = await database.execute({
-      ...this.#transactionFields(options.mayStayOpen),
+      ...transactionFields(carried, options.mayStayOpen),
       ...(key === null ? undefined : { key: requestKey(key, work, part) }),
-      work: { ...work, session: this.#session },
+      work: { ...work, session: carried.session },
       timeoutMs: read.timeoutMs,
       forward: read.forward,
       acknowledge: read.acknowledge,
       caller: read.caller,
     });
     this.#mayHaveWritten = true;
-    this.#keep(reply, false);
     return reply;
   }
+}
 
-  #transactionFields(mayStayOpen: boolean): Pick<ReadRequest, 'transaction' | 'mayStayOpen'> {
-    const transaction = this.#transaction?.name;
-    return {
-      ...(transaction === undefined ? undefined : { transaction }),
-      ...(mayStayOpen ? { mayStayOpen } : undefined),
-    };
-  }
-
-  #keep({ transaction: name, index, servedBy, session }: Reply, isReadOnly: boolean): void {
-    this.#session = session ?? this.#session;
-    this.#seen = { index, servedBy };
-    this.#transaction = name === null ? null : { name, isReadOnly };
-  }
+function transactionFields(
+  { transaction }: Carried,
+  mayStayOpen: boolean,
+): Pick<ReadRequest, 'transaction' | 'mayStayOpen'> {
+  return {
+    ...(transaction === null ? undefined : { transaction }),
+    ...(mayStayOpen ? { mayStayOpen } : undefined),
+  };
 }
 
 function workOf(

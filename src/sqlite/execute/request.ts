@@ -9,12 +9,13 @@
  */
 
 import { must } from '../../base/pure/assert.ts';
+import { ByteWriter } from '../../base/pure/bytes.ts';
 import type { Statement } from '../request/command.ts';
-import { type Counters, NO_CHANGES, withSession } from '../request/session-state.ts';
+import { type Counters, NO_CHANGES, OPEN_MARK, withSession } from '../request/session-state.ts';
 import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
 import type { RowsWriter, StatementFailure } from '../result/rows-writer.ts';
-import { SqliteError } from '../wasm/errors.ts';
+import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { ConnectionState } from './connection-state.ts';
 import { Executor } from './executor.ts';
 import { describeFailure } from './failure.ts';
@@ -39,6 +40,10 @@ const WAS_OPEN: StatementFailure = {
   message: 'rolled back: the transaction was left open at the end of the request',
   code: null,
 };
+
+const AFTER_END =
+  'Cannot run more statements in the batch that ends a read-only transaction. ' +
+  'Send them in a separate batch';
 
 /** A point outside any transaction from which the request can resume. */
 interface ResumePoint {
@@ -80,7 +85,7 @@ export class Request {
   #isStopped = false;
   /** Whether another connection would give the same results for the statements so far. */
   #isRepeatable: boolean;
-  #cause: Unfinished['cause'] = 'budget';
+  #isAtBegin = false;
 
   constructor(
     session: ConnectionState,
@@ -97,8 +102,11 @@ export class Request {
     this.#outcomes = new Outcomes(from?.unsuccessful ?? []);
     this.#timings = format.timings;
     this.#isRepeatable = !format.timings;
-    this.#isAtomic = work.mode === 'write' ? work.transaction : work.statements.length > 1;
-    const isOpen = session.connection.inTransaction || session.isAborted;
+    this.#isAtomic =
+      work.mode === 'write'
+        ? work.transaction
+        : work.statements.length > 1 || work.isInside !== undefined;
+    const isOpen = session.connection.inTransaction || session.isAborted || work.isInside === true;
     this.#opened = isOpen ? EARLIER : null;
     if (from !== null && from.settings !== null) session.settings = from.settings;
     const { budget, isRepeatable = false } = limits;
@@ -117,8 +125,11 @@ export class Request {
       return this.#giveUp();
     }
     const results = this.#withSession(this.#writer.finish());
-    const isOpen = this.#opened !== null;
-    return { kind: 'done', results, settings: this.#executor.settings, isOpen };
+    const [isOpen, { settings }] = [this.#opened !== null, this.#executor];
+    if (!isOpen || this.#work.mode === 'write') return { kind: 'done', results, settings, isOpen };
+    // The snapshot is what stays open, and this connection has no part in that.
+    const marked = new ByteWriter(results.length + 1).u8(OPEN_MARK).raw(results).view();
+    return { kind: 'done', results: marked, settings, isOpen: false };
   }
 
   #resume({ numbers, place, results, settings }: Unfinished): void {
@@ -141,7 +152,7 @@ export class Request {
   }
 
   #giveUp(): Unfinished {
-    const cause = this.#resumePoint === null ? 'inside' : this.#cause;
+    const isAtBegin = this.#isAtBegin;
     const { length, numbers, place, pragmas } = this.#resumePoint ?? this.#start;
     this.#session.rollback();
     this.#session.restorePragmas(pragmas);
@@ -152,7 +163,16 @@ export class Request {
     const own = this.#session.session;
     const switches = this.#limits.budget === null ? pragmas : (own?.switches ?? []);
     const session = own && { ...own, switches, counters: numbers };
-    return { kind: 'unfinished', cause, place, results, numbers, session, unsuccessful, settings };
+    return {
+      kind: 'unfinished',
+      isAtBegin,
+      place,
+      results,
+      numbers,
+      session,
+      unsuccessful,
+      settings,
+    };
   }
 
   #here(): ResumePoint {
@@ -167,7 +187,12 @@ export class Request {
   #runAll(): void {
     const { statements } = this.#work;
     const hasSwitches = (this.#session.session?.switches.length ?? 0) > 0;
-    if (this.#limits.budget !== null && hasSwitches && this.#opened === null) {
+    if (
+      this.#limits.budget !== null &&
+      hasSwitches &&
+      !this.#session.connection.inTransaction &&
+      !this.#session.isAborted
+    ) {
       this.#resumePoint = this.#here();
       throw new OverBudget();
     }
@@ -217,7 +242,9 @@ export class Request {
       while (next !== null) {
         compiled = next;
         this.#writer.rewind(this.#length);
-        if (compiled.dropsTable && this.#session.sparesChildRows) this.#dropAlone(compiled, given);
+        if (this.#work.isInside !== undefined) this.#runInRead(compiled, given);
+        else if (compiled.dropsTable && this.#session.sparesChildRows)
+          this.#dropAlone(compiled, given);
         else this.#runStatement(compiled, given);
         next = this.#from < sql.length ? this.#next(sql) : null;
       }
@@ -243,6 +270,21 @@ export class Request {
     } finally {
       watch.leave();
     }
+  }
+
+  /** Runs a statement of a read in which BEGIN, COMMIT and ROLLBACK only note the client's wish. */
+  #runInRead(compiled: Compiled, given: Statement): void {
+    const { control, end } = compiled;
+    const isControl = control !== null && control !== 'SAVEPOINT';
+    // The whole request reads the snapshot of the transaction, which is outdated after its end.
+    const isLate = this.#work.isInside === true && this.#opened === null;
+    if (!isControl && !isLate) return this.#runStatement(compiled, given);
+    this.#session.statements.release(compiled);
+    if (isLate && (!isControl || control === 'BEGIN'))
+      throw new SqliteError(RESULT.error, AFTER_END);
+    this.#opened = control === 'BEGIN' ? EARLIER : null;
+    this.#from = end;
+    this.#executor.writeNone(NO_CHANGES);
   }
 
   /** Prepares a DROP TABLE again without foreign key actions, and runs it. */
@@ -319,7 +361,7 @@ export class Request {
 
   #end(): void {
     const { connection } = this.#session;
-    if (this.#opened !== null) this.#endOpen(this.#opened);
+    if (this.#opened !== null && this.#work.mode === 'write') this.#endOpen(this.#opened);
     if (!this.#isAtomic || !connection.inTransaction) return;
     try {
       if (!this.#isStopped) this.#session.commit(this.#limits);
@@ -337,12 +379,12 @@ export class Request {
     const { budget } = this.#limits;
     if (this.#work.mayStayOpen === true) {
       // A transaction can stay open only if execution started or resumed at its BEGIN, so that no
-      // earlier write awaits replication. Otherwise it is rolled back, and the request pauses there.
+      // earlier write awaits replication. Otherwise it is rolled back, and the request pauses.
       const start = this.#start.place;
       const place = this.#resumePoint?.place ?? start;
       const isFirst = place.text === start.text && place.from === start.from;
       const mayStay = isFirst && (budget === null || this.#limits.isRepeatable === true);
-      if (!mayStay) this.#cause = 'begins';
+      this.#isAtBegin = !mayStay && this.#resumePoint !== null;
       if (!mayStay || (budget !== null && !this.#isRepeatable)) throw new OverBudget();
       return;
     }

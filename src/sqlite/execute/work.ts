@@ -30,8 +30,8 @@ export interface Limits {
   readonly send: SendPiece | null;
   /**
    * Whether the results must not depend on the connection. It then chooses query plans as with a
-   * `budget`, and forgets the counters of other clients. Only such a request can leave a transaction
-   * open within a `budget`.
+   * `budget`, and forgets the counters of other clients. Only such a request can leave a
+   * transaction open within a `budget`.
    */
   readonly isRepeatable?: boolean;
 }
@@ -101,15 +101,13 @@ export interface Place {
  * also pauses before it begins a transaction that it will leave open.
  *
  * The statements before `place` are committed, and the rest have had no effect. Any thread can
- * resume the request at `place`.
+ * resume the request at `place`. If it paused in the transaction of an earlier request, that
+ * transaction is rolled back, and must be repeated first.
  */
 export interface Unfinished {
   readonly kind: 'unfinished';
-  /**
-   * Why it paused. `inside`: it exceeded its budget in the transaction of an earlier request. That
-   * transaction is rolled back, and its requests must be repeated first.
-   */
-  readonly cause: 'budget' | 'begins' | 'inside';
+  /** Whether it paused only because a transaction begins at `place` and stays open. */
+  readonly isAtBegin: boolean;
   readonly place: Place;
   /**
    * The encoded results so far. They have their own buffer, which can be sent to another thread.

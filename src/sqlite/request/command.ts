@@ -34,6 +34,11 @@ export interface Work {
   readonly rows: boolean;
   /** If true, the statements are only prepared and described, not executed. */
   readonly describes?: boolean;
+  /**
+   * For a read that may have BEGIN, COMMIT and ROLLBACK: whether a transaction is open before it.
+   * Those statements then decide whether its snapshot is kept.
+   */
+  readonly isInside?: boolean;
   /** The format of the results (client protocol and output options), packed into a number. */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */

@@ -31,6 +31,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
     format,
     ...rights,
     ...session,
+    ...(flags & FLAG.controls ? { isInside: (flags & FLAG.inside) !== 0 } : undefined),
   };
   return (flags & FLAG.describes) === 0 ? work : { ...work, describes: true };
 }

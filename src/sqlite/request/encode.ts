@@ -29,9 +29,11 @@ export function encodeWork(work: Work): Uint8Array {
   shared.u8(version).varint(HEADER_BYTES + state.length);
   const flags = (transaction ? FLAG.transaction : 0) | (rows ? FLAG.rows : 0);
   const more = (describes ? FLAG.describes : 0) | (session === undefined ? 0 : FLAG.session);
+  const { isInside } = work;
+  const controls = isInside === undefined ? 0 : FLAG.controls | (isInside ? FLAG.inside : 0);
   shared
     .u32(format)
-    .u8(flags | more)
+    .u8(flags | more | controls)
     .raw(state);
   writeStatements(shared, statements);
   if (version >= WORK_VERSION_CONDITIONS) {

@@ -6,7 +6,8 @@
  *       u32  format               result format (sqlite/result/format.ts)
  *       u8   flags                1 run as one transaction, 2 return rows,
  *                                 4 describe the statements without running them (since version 2),
- *                                 8 a session follows
+ *                                 8 a session follows, 16 a read may begin and end a transaction,
+ *                                 32 it starts inside one
  *       the state of the session  see session-state.ts
  *     varint number of SQL texts, each: varint length, UTF-8 bytes
  *     varint number of statements, each:
@@ -37,7 +38,14 @@ export const WORK_VERSION_CONDITIONS = 2;
 export const HEADER_BYTES = 5;
 
 /** Bits of the flags byte. */
-export const FLAG = { transaction: 1, rows: 2, describes: 4, session: 8 } as const;
+export const FLAG = {
+  transaction: 1,
+  rows: 2,
+  describes: 4,
+  session: 8,
+  controls: 16,
+  inside: 32,
+} as const;
 
 /** The type tag that begins each encoded condition. */
 export const CONDITION = { ok: 0, error: 1, not: 2, and: 3, or: 4, autocommit: 5 } as const;

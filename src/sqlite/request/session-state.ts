@@ -64,6 +64,9 @@ const FLAG = { libsql: 1, foreignKeys: 2, recursiveTriggers: 8, switches: 32 } a
 /** Begins results that carry a session's new state. No result format begins with this byte. */
 const STATE_MARK = 0xff;
 
+/** Begins the results of a read with `Work.isInside` that leaves a transaction open. */
+export const OPEN_MARK = 0xfe;
+
 /** Appends the encoded form of `state` to `writer`. */
 export function writeSession(writer: ByteWriter, state: SessionState): ByteWriter {
   const { lastInsertRowid, changes, totalChanges } = state.counters;
