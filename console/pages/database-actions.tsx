@@ -89,13 +89,14 @@ export function Load({ name, onDone, onClose }: ActionProps): JSX.Element {
     const text = await upload('/db/load', call, (bytes) => setShare(bytes / body.size)).finally(
       () => setShare(null),
     );
-    const error = (JSON.parse(text) as { results: { error?: string }[] }).results[0]?.error;
-    if (error !== undefined)
-      throw new ApiError(
-        'sql',
-        `${error}. Earlier statements of the script may have been applied.`,
-      );
-    onDone(`Loaded ${body.name} into ${name}.`);
+    const { results, warnings = [] } = JSON.parse(text) as {
+      results: { error?: string; line?: number }[];
+      warnings?: string[];
+    };
+    const { error, line } = results[0] ?? {};
+    const place = line === undefined ? '' : `Line ${line}: `;
+    if (error !== undefined) throw new ApiError('sql', `${place}${error}. Nothing was changed.`);
+    onDone(`${[`Loaded ${body.name} into ${name}`, ...warnings].join('. ')}.`);
   };
   return (
     <Dialog

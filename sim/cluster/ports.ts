@@ -1,8 +1,10 @@
 /** The simulated ports of one process. */
 
+import { QuorliteError } from '../../src/base/pure/errors.ts';
 import type { AssemblyPorts } from '../../src/cluster/catalog/node-options.ts';
 import type { Message } from '../../src/cluster/sinks/envelopes.ts';
 import type { Target } from '../../src/cluster/sinks/target.ts';
+import { runFileJob } from '../../src/database/load/file-job.ts';
 import { LongRunner } from '../../src/database/state/long-runner.ts';
 import type { SqlPort } from '../../src/database/state/open.ts';
 import { loadModule } from '../../src/sqlite/wasm/module.ts';
@@ -24,6 +26,9 @@ export interface Place {
   readonly clock: MachineClock;
   readonly receiver: Receiver;
 }
+
+/** A script of this size runs on a copy of a smaller database. */
+export const COPIED_SCRIPT_BYTES = 65_536;
 
 /** Returns the ports for a new process. */
 export function portsOf(world: World, place: Place): AssemblyPorts {
@@ -64,6 +69,22 @@ function sqlOf(world: World, lifetime: Lifetime): SqlPort {
       workers.versions = versions;
       return workers;
     },
+    copiedScriptBytes: COPIED_SCRIPT_BYTES,
+    files: ({ disk, clock }) => ({
+      run: (job, settle) => {
+        later(() => {
+          try {
+            settle.resolve(
+              runFileJob(job, { module: loadModule(), disk, clock, directory, random }),
+            );
+          } catch (error) {
+            settle.reject(QuorliteError.from(error, 'disk'));
+          }
+        });
+        return () => {};
+      },
+      close: () => Promise.resolve(),
+    }),
   };
 }
 

@@ -2,7 +2,7 @@ import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/regis
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { Database } from '../database/requests/database.ts';
 import { type Cluster, memberOf } from '../sdk/api/cluster.ts';
-import { type Databases, piecesOf } from '../sdk/api/databases.ts';
+import { type Databases, piecesOf, reportWarnings } from '../sdk/api/databases.ts';
 import type { Users } from '../sdk/api/users.ts';
 
 /** Timeout for cluster management requests. */
@@ -37,8 +37,9 @@ export function databasesOf(databases: NodeDatabases): Databases {
     fork: async (name, to) => {
       await databases.fork(name, to);
     },
-    load: async (name, source, options) => {
-      await databases.load(name, piecesOf(source), undefined, options?.force);
+    load: async (name, source, options = {}) => {
+      const given = { isForced: options.force, convertsFts: options.convertFts };
+      reportWarnings(options, (await databases.load(name, piecesOf(source), given)).warnings);
     },
     drop: (name, options) => databases.drop(name, CLUSTER_MS, options?.force),
   };

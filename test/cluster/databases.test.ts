@@ -197,16 +197,12 @@ test('databases: an invalid file is rejected and leaves nothing behind', async (
   const damaged = Buffer.from(whole).fill(0xff, 4096, 4196);
   const text = whole.toString('latin1');
   const badSchema = Buffer.from(text.replace('INDEX i ON t(x)', 'INDEX i ON u(x)'), 'latin1');
-  const small = makeFile((db) => db.exec('PRAGMA page_size=1024; CREATE TABLE t(x)'));
-  const wide = makeFile((db) => db.exec("PRAGMA encoding='UTF-16'; CREATE TABLE t(x)"));
   for (const [file, message] of [
-    [wide, /its text is UTF-16, but must be UTF-8/],
-    [Buffer.from('no database'), /it is not a SQLite database, or it is encrypted/],
-    [Buffer.alloc(8192, 7), /it is not a SQLite database, or it is encrypted/],
+    [Buffer.from('no database'), /line 1: near "no": syntax error/],
+    [Buffer.alloc(8192, 7), /it is not a SQLite database/],
     [damaged, /it is damaged \(/],
     [badSchema, /it is damaged \(malformed database schema/],
     [whole.subarray(0, 8192), /it is truncated\. It has 8192 bytes instead of 12288/],
-    [small, /its page size is 1024 bytes, but must be 4096\. .*VACUUM/],
   ] as const) {
     const loading = databases.load('main', Readable.from([file]));
     await assert.rejects(loading, { code: 'invalid-request', message });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { databasesOf } from '../../src/server/http/fake-database.suite.ts';
 import { PLAIN_OPTIONS } from '../../src/server/http/server.suite.ts';
 import { HttpServer } from '../../src/server/server.ts';
 import { TestCluster } from './nodes.ts';
@@ -39,8 +38,13 @@ const EXCHANGES: readonly (readonly [string, string | null, string])[] = [
   ['/db/load', 'CREATE TABLE dumped (x);', '{"results":[{}]}'],
   [
     '/db/load',
+    'INSERT INTO dumped(rowid) VALUES (9007199254740993); DELETE FROM dumped',
+    '{"results":[{"last_insert_id":9007199254740993,"rows_affected":1}]}',
+  ],
+  [
+    '/db/load',
     'CREATE TABLE half (x); INSERT INTO nowhere VALUES (1); SELECT 1;',
-    '{"results":[{"error":"no such table: nowhere"}]}',
+    '{"results":[{"error":"no such table: nowhere","line":1}]}',
   ],
   [
     '/db/query?q=SELECT%20name%20FROM%20sqlite_schema',
@@ -77,8 +81,8 @@ const EXCHANGES: readonly (readonly [string, string | null, string])[] = [
 
 test('http: a real node returns results in the documented formats', async (t) => {
   await using cluster = await TestCluster.start(1);
-  const { database } = cluster.node(0);
-  const server = new HttpServer({ ...PLAIN_OPTIONS, databases: databasesOf(database) });
+  const { databases } = cluster.node(0);
+  const server = new HttpServer({ ...PLAIN_OPTIONS, databases });
   await server.listen('127.0.0.1:0');
   t.after(() => server.stop(0));
   const base = server.address;

@@ -237,7 +237,7 @@ test('a stopped chain is dropped or replaced only by force', async () => {
   await assert.rejects(databases.drop('lost', MS), { message: /option "force"/ });
   await databases.drop('lost', MS, true);
   await databases.configure('lost2', { chain: { order: ['n1'] } }, MS);
-  await databases.load('lost2', file, undefined, true);
+  await databases.load('lost2', file, { isForced: true });
   assert.deepEqual(await rows(await other.find('lost2'), 'SELECT count(*) FROM t'), [[0]]);
   await assert.rejects(other.find('lost'), { code: 'unknown-database' });
 });

@@ -163,7 +163,7 @@ test('load reports an error in a file and applies none of the file', async () =>
   const path = await file('wrong.sql', 'CREATE TABLE half (x);\nINSERT INTO nowhere VALUES (1);');
   const { code, stderr } = await command(['load', path]);
   assert.equal(code, 1);
-  assert.match(stderr, /^quorlite: Cannot load the script: no such table: nowhere\n$/);
+  assert.match(stderr, /^quorlite: Cannot load the script: line 2: no such table: nowhere\n$/);
   assert.doesNotMatch((await shell(['--command', '.tables'])).stdout, /half/);
   const missing = await command(['load', join(directory, 'missing.db')]);
   assert.match(missing.stderr, /^quorlite: Cannot read .*missing\.db: ENOENT/);
@@ -171,15 +171,9 @@ test('load reports an error in a file and applies none of the file', async () =>
 
 test('load fails if the file or the standard input is empty', async () => {
   const path = await file('empty.db', '');
-  const failed = { code: 1, stdout: '' };
-  assert.deepEqual(await command(['load', path]), {
-    ...failed,
-    stderr: `quorlite: Cannot load ${path}: the file is empty\n`,
-  });
-  assert.deepEqual(await command(['load']), {
-    ...failed,
-    stderr: 'quorlite: Cannot load the standard input: the file is empty\n',
-  });
+  const stderr = 'quorlite: Cannot load the script: the file is empty, or has no statements\n';
+  assert.deepEqual(await command(['load', path]), { code: 1, stdout: '', stderr });
+  assert.deepEqual(await command(['load']), { code: 1, stdout: '', stderr });
 });
 
 test('the shell switches databases and loads files into the current one', async () => {

@@ -98,7 +98,7 @@ test('rqlite-js loads backups and SQL', { skip }, async () => {
     JSON.parse(await text(await backups.load(...given)));
   assert.deepEqual(await load('DROP TABLE saved;'), { results: [{}] });
   const error = 'no such table: saved';
-  assert.deepEqual(await load('DELETE FROM saved; SELECT 1;'), { results: [{ error }] });
+  assert.deepEqual(await load('DELETE FROM saved; SELECT 1;'), { results: [{ error, line: 1 }] });
   assert.deepEqual(await load(file, 'dump'), { results: [] });
   assert.deepEqual(await cluster.node(0).query`SELECT x FROM saved`, [{ x: 7 }]);
 });

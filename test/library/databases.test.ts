@@ -149,7 +149,7 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     const missing = { code: 'disk', message: /^Cannot read the data to load: ENOENT/ };
     await assert.rejects(db.databases.load('main', join(folder, 'missing.db')), missing);
     const broken = async function* (): AsyncGenerator<Uint8Array> {
-      yield new Uint8Array(100_000);
+      yield Buffer.from('SELECT 1;'.repeat(10_000));
       throw new Error('the source broke off');
     };
     const reason = { code: 'disk', message: /: the source broke off$/ };

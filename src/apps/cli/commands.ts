@@ -150,7 +150,8 @@ function addClients(program: Command, onExit: (code: number) => void): void {
       summary: 'Load a SQLite file, or a file of SQL, into a database.',
       notes:
         'A SQLite file is first uploaded in full and checked. It then replaces the database.\n' +
-        'SQL, such as a dump, runs as one transaction: any error rolls all of it back.\n',
+        'SQL, such as a dump, runs as one transaction: any error rolls all of it back.\n' +
+        'Both can be compressed with gzip or zstd.\n',
       argument: {
         name: '[file]',
         about: 'input file, or - for stdin (default if stdin is piped)',

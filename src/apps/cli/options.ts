@@ -94,6 +94,7 @@ export interface LoadOptions extends AccessOptions {
   readonly url: string | null;
   readonly db: string;
   readonly create: boolean;
+  readonly convertFts: boolean;
 }
 
 /** Options of `quorlite database`. */
@@ -215,6 +216,7 @@ export const loadOptions: OptionTable<LoadOptions> = {
   url,
   db,
   create: option(flag(), { about: 'create the database if it does not exist', default: 'false' }),
+  convertFts: option(flag(), { about: 'turn FTS3 and FTS4 tables into FTS5', default: 'false' }),
   ...accessOptions,
 };
 

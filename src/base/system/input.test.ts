@@ -17,7 +17,7 @@ function cut(bytes: Buffer, size: number): Pieces {
 const read = (bytes: Buffer, size: number): Promise<Buffer> =>
   buffer(decompressed(cut(bytes, size)));
 const textOf = async (bytes: Buffer, size: number): Promise<string> =>
-  (await Array.fromAsync(decoded(cut(bytes, size)))).join('');
+  (await Readable.from(decoded(cut(bytes, size))).toArray()).join('');
 
 const CONTENT = Buffer.from(Array.from({ length: 60_000 }, (_, at) => at * at).join(','));
 const checked = (bytes: Buffer): Buffer =>

@@ -40,7 +40,7 @@ export class Archive {
       restore === null
         ? null
         : {
-            write: (path) => fetchBackup(restore, path, this.#stopping.signal),
+            read: () => fetchBackup(restore, this.#stopping.signal),
             isOptional: restore.continueOnFailure,
           };
   }

@@ -1,9 +1,10 @@
 import { createReadStream, existsSync } from 'node:fs';
-import { open, readdir, rm } from 'node:fs/promises';
+import { access, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 
 import { saveFile, UNFINISHED } from '../../base/system/save-file.ts';
+import { readUserFile } from '../../sqlite/load/user-file.ts';
 import { belongsTo } from './object-name.ts';
 import type { DirectoryPlace } from './plan.ts';
 import type { Target } from './target.ts';
@@ -21,8 +22,8 @@ export class DirectoryTarget implements Target {
 
   async get(name: string): Promise<Readable | null> {
     try {
-      const file = await open(this.#pathOf(name));
-      return file.createReadStream();
+      await access(this.#pathOf(name));
+      return Readable.from(readUserFile(this.#pathOf(name)), { objectMode: false });
     } catch (error) {
       if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
       throw error;

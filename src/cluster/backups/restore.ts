@@ -1,27 +1,20 @@
-import { once } from 'node:events';
-import { pipeline } from 'node:stream/promises';
-import { createGunzip } from 'node:zlib';
+import { addAbortSignal } from 'node:stream';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { LargeFile } from '../../base/system/large-file.ts';
 import { recordName } from './object-name.ts';
 import { openTarget } from './open-target.ts';
 import type { RestorePlan } from './plan.ts';
 import { readRecord } from './record.ts';
 
-/** The magic number of gzip; see RFC 1952, section 2.3.1. */
-const GZIP = Buffer.from([0x1f, 0x8b]);
-
 /**
- * Downloads the newest backup stored under `plan.name`, and writes it to `path` as a SQLite file.
+ * Downloads the newest backup stored under `plan.name`.
  *
  * @throws {QuorliteError} `configuration` if the download fails or times out
  */
-export async function fetchBackup(
+export async function* fetchBackup(
   plan: RestorePlan,
-  path: string,
   stopping: AbortSignal,
-): Promise<void> {
+): AsyncGenerator<Uint8Array> {
   const target = openTarget(plan);
   const signal = AbortSignal.any([stopping, AbortSignal.timeout(plan.timeoutMs)]);
   try {
@@ -31,12 +24,7 @@ export async function fetchBackup(
     if (record === 'malformed') throw new Error(`${recordName(plan.name)} is malformed`);
     const stored = await target.get(record?.object ?? plan.name, signal);
     if (stored === null) throw new Error('there is no such backup');
-    await once(stored, 'readable', { signal });
-    const first = stored.read() as Buffer | null;
-    if (first !== null) stored.unshift(first);
-    const isCompressed = first?.subarray(0, GZIP.length).equals(GZIP) === true;
-    const steps = isCompressed ? [createGunzip()] : [];
-    await pipeline([stored, ...steps, new LargeFile(path)], { signal });
+    yield* addAbortSignal(signal, stored);
   } catch (error) {
     throw new QuorliteError(
       'configuration',

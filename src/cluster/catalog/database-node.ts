@@ -1,11 +1,12 @@
-import { writePieces } from '../../base/disk/write-pieces.ts';
 import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
+import { WaitingCaller } from '../../base/pure/caller.ts';
 import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { Changes } from '../../database/changes/changes.ts';
+import { Upload, type UploadParts } from '../../database/load/upload.ts';
 import { Headers } from '../../database/requests/headers.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { isSingleSelect, NO_DATA } from '../../database/requests/no-data.ts';
@@ -18,7 +19,7 @@ import { rpcOver } from '../../database/requests/rpc-over-calls.ts';
 import { Verification } from '../../database/requests/verify.ts';
 import { WriteService } from '../../database/requests/write.ts';
 import { ENTRY_FORMAT } from '../../database/state/entry.ts';
-import { type Import, importFile } from '../../database/state/import.ts';
+import { newMark } from '../../database/state/import.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
 import { openDatabase, THREADED_SQL } from '../../database/state/open.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
@@ -68,6 +69,9 @@ export interface DatabaseNodeEvents {
  * catalog layer maps names to these ids.
  */
 export class DatabaseNode {
+  readonly uploads: UploadParts;
+  /** See `SqlPort.copiedScriptBytes`. */
+  readonly copiedScriptBytes: number;
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
@@ -78,12 +82,17 @@ export class DatabaseNode {
   constructor(
     options: NodeOptions,
     node: OpenedNode,
-    { machines, slots }: Pick<ReportParts, 'machines' | 'slots'>,
+    { machines, slots, sqlite }: Pick<ReportParts, 'machines' | 'slots'> & { sqlite: SharedSqlite },
   ) {
     this.#options = options;
     this.#node = node;
     this.#machines = machines;
     this.#slots = slots;
+    const { disk, clock, random, storage } = node;
+    const place = { disk, clock, directory: storage.directory.snapshotsPath };
+    const [sql, functions] = [options.ports?.sql ?? THREADED_SQL, sqlite.functions?.url ?? null];
+    this.uploads = { ...place, random, work: sql.files({ ...place, slots, functions }) };
+    this.copiedScriptBytes = sql.copiedScriptBytes;
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
     });
@@ -143,6 +152,7 @@ export class DatabaseNode {
           if (held !== undefined) held.inside = null;
         },
         onStopped: (error) => {
+          void late.node?.uploads.work.close();
           events.onStopped(error);
         },
       },
@@ -309,35 +319,13 @@ export class DatabaseNode {
     return this.#node.host.found(group, write);
   }
 
-  /**
-   * Converts the SQLite file `from` into the snapshot file `to`. The snapshot is labelled as the
-   * database's state at log index `state.index`.
-   */
-  import(from: string, to: string, state: Pick<Import, 'index' | 'settings'>): Promise<Index> {
-    const { clock, disk } = this.#node;
-    return new Promise((resolve, reject) => {
-      const file = disk.open(from, 'existing');
-      const bytes = file.size();
-      file.close();
-      this.checkFreeSpace(bytes);
-      importFile(
-        { disk, clock, from, to, ...state, cancellation: { cancelled: false } },
-        (error) => {
-          if (error === null) resolve(state.index);
-          else reject(error);
-        },
-      );
-    });
-  }
-
-  async #importInitial({ write }: InitialFile, path: string): Promise<Index> {
-    const file = `${this.uploadPath}/initial.tmp`;
-    try {
-      await write(file);
-      return await this.import(file, path, { index: 1, settings: 0 });
-    } finally {
-      this.discard(file);
-    }
+  async #importInitial({ read }: InitialFile, path: string): Promise<Index> {
+    const options = { maxBytes: 0, convertsFts: false, caller: new WaitingCaller() };
+    using upload = new Upload(this.uploads, options);
+    await upload.receive(read());
+    for (const warning of await upload.stage()) this.#options.logger.warn?.(warning);
+    await upload.publish(path, newMark(this.#node.clock, { index: 1, settings: 0 }));
+    return 1;
   }
 
   /**
@@ -380,20 +368,9 @@ export class DatabaseNode {
     return this.#node.host.self.role === 'witness';
   }
 
-  /** The directory for temporary upload files. Leftover files are deleted at startup. */
-  get uploadPath(): string {
-    return this.#node.storage.directory.snapshotsPath;
-  }
-
-  /** Writes an upload to a new temporary file. Call `discard` afterwards, also if this fails. */
-  receive(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    return writePieces(this.#node, path, pieces);
-  }
-
-  /** Deletes a temporary file if it exists. */
-  discard(path: string): void {
-    const { disk } = this.#node;
-    if (disk.exists(path)) disk.remove(path);
+  /** Whether every database records its changes, whatever its settings say. */
+  get keepsChanges(): boolean {
+    return this.#options.keepsChanges;
   }
 
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
@@ -432,8 +409,9 @@ export class DatabaseNode {
   }
 
   /** Stops the node, first transferring leadership if it is a leader. */
-  stop(): Promise<void> {
-    return this.#node.stop();
+  async stop(): Promise<void> {
+    await this.#node.stop();
+    await this.uploads.work.close();
   }
 
   /** Creates the `ReplicatedDatabase` for a loaded group. */

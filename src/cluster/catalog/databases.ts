@@ -1,9 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import type { Caller } from '../../base/pure/caller.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { hexadecimal } from '../../base/pure/prng.ts';
 import { DatabaseGate, lostName, type Names } from '../../database/requests/database-gate.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
@@ -11,7 +9,6 @@ import type { ReplicatedDatabase } from '../../database/requests/replicated-data
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { moved } from '../../database/state/moved.ts';
-import { bytesAllowed } from '../../database/state/size-limit.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import {
   checkSettings,
@@ -25,12 +22,14 @@ import { Agent, type Named } from './agent.ts';
 import { storeForeignKeys } from './ask.ts';
 import { checkMinimum, checkNames, viewOf } from './chains.ts';
 import type { DatabaseNode } from './database-node.ts';
+import { Load } from './loads.ts';
 import { checkName, MAIN } from './names.ts';
 import { Operations } from './operations.ts';
 import type { Parts } from './parts.ts';
 import { Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, recordOf, settingsOf } from './records.ts';
-import type { DatabaseInfo, DatabaseRegistry, SinkPosition } from './registry.ts';
+import type { DatabaseInfo, DatabaseRegistry, LoadOptions, SinkPosition } from './registry.ts';
+import { INDEX_GAP } from './staging.ts';
 import { CatalogTable } from './table.ts';
 import { configure, create, saveSinkPosition } from './transitions.ts';
 import { Upkeep } from './upkeep.ts';
@@ -40,12 +39,6 @@ const FIND_MS = 5000;
 
 /** Interval between checks whether `main` is usable, while `holdUntil` delays it. */
 const HOLD_MS = 5;
-
-/**
- * When a database is replaced, the new log starts this far above the old one. A client may still
- * have an index of the old log. A read must not wait for it, and a stream must not resume there.
- */
-const INDEX_GAP = 1_000_000_000;
 
 type Ports = Pick<Parts, 'clock' | 'random' | 'logger'>;
 
@@ -264,31 +257,23 @@ export class NodeDatabases implements DatabaseRegistry {
   async load(
     name: string,
     pieces: AsyncIterable<Uint8Array>,
-    caller?: Caller,
-    force = false,
-  ): Promise<DatabaseInfo> {
+    options: LoadOptions = {},
+  ): ReturnType<DatabaseRegistry['load']> {
     checkName(name);
-    const { node, agent, operations, random } = this.#withData;
-    const upload = `${node.uploadPath}/upload-${hexadecimal(random, 16)}.tmp`;
-    try {
-      const maxBytes = agent.named.get(name)?.record.settings.maxBytes ?? 0;
-      await node.receive(upload, within(pieces, bytesAllowed(maxBytes), node));
-      const made = await operations.run([name], force, async () => {
-        const named = agent.named.get(name);
-        const old = named?.record ?? null;
-        const isForced = named !== undefined && (await operations.mustForce(named, force));
-        const state =
-          named === undefined ? { index: 1, settings: 0 } : await after(named, isForced);
-        const write: WriteCopy = (path) => node.import(upload, path, state);
-        const copy = { like: old?.id ?? null, patch: {}, write, caller };
-        return { kind: 'load', old, name, isForced, copy };
-      });
-      return this.#describe(name, made);
-    } catch (error) {
-      throw QuorliteError.from(error, 'disk');
-    } finally {
-      node.discard(upload);
-    }
+    using load = new Load(this.#withData, name, options);
+    await load.receive(pieces).catch(asFailure);
+    const { made, warnings } = await load.replace().catch(asFailure);
+    return { ...this.#describe(name, made), ...(warnings.length === 0 ? {} : { warnings }) };
+  }
+
+  async add(
+    ...[name, pieces, options]: Parameters<DatabaseRegistry['add']>
+  ): ReturnType<DatabaseRegistry['add']> {
+    using load = new Load(this.#entered, name, options);
+    if (!(await load.receive(pieces).catch(asFailure)))
+      return { script: null, warnings: (await load.replace().catch(asFailure)).warnings };
+    const script = await load.add(this.#gateOf(name), options.timeoutMs);
+    return { script, warnings: 'warnings' in script ? script.warnings : [] };
   }
 
   async #create(
@@ -413,32 +398,8 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 }
 
-/** Returns the log index and the PRAGMA values with which a file replaces a database. */
-function after(
-  { held, record }: Named,
-  isForced: boolean,
-): Promise<{ index: number; settings: number }> {
-  return held.use(async (database) => {
-    if (!isForced) await database.caughtUp(FIND_MS);
-    const last = Math.max(database.status().lastIndex, record.begins);
-    return { index: last + INDEX_GAP, settings: database.pragmas };
-  });
-}
-
-/** Passes chunks through, and throws if they exceed `maxBytes` or would fill the disk. */
-async function* within(
-  pieces: AsyncIterable<Uint8Array>,
-  maxBytes: number,
-  node: DatabaseNode,
-): AsyncGenerator<Uint8Array> {
-  let bytes = 0;
-  for await (const piece of pieces) {
-    bytes += piece.length;
-    if (bytes > maxBytes)
-      throw new QuorliteError('too-large', `the database exceeds the limit of ${maxBytes} bytes`);
-    node.checkFreeSpace(piece.length);
-    yield piece;
-  }
+function asFailure(error: unknown): never {
+  throw QuorliteError.from(error, 'disk');
 }
 
 function keepMain(name: string, what: string): void {

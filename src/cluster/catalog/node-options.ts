@@ -90,9 +90,9 @@ export interface AssemblyPorts extends SystemPorts {
 
 /** Initial content for a new cluster's main database. Only the bootstrapping node loads it. */
 export interface InitialFile {
-  /** Writes a SQLite file to `path`. */
-  readonly write: (path: string) => Promise<void>;
-  /** Whether to start with an empty database if `write` fails. Otherwise the node stops. */
+  /** Yields a file of any kind that can be loaded. */
+  readonly read: () => AsyncIterable<Uint8Array>;
+  /** Whether to start with an empty database if the load fails. Otherwise the node stops. */
   readonly isOptional: boolean;
 }
 

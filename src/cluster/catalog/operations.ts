@@ -8,7 +8,7 @@ import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
 import { olderMembers, type Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, isAligned, recordOf } from './records.ts';
 import { aborted, type Content, stage } from './staging.ts';
-import { abort, begin, type Beginning, decide, force, UPGRADE } from './transitions.ts';
+import { abort, begin, type Beginning, decide, force, seal, UPGRADE } from './transitions.ts';
 
 /** A request for an operation. */
 export interface Request extends Omit<Beginning, 'token' | 'copy'> {
@@ -155,6 +155,15 @@ export class Operations {
     if (request.kind === 'convert' && !(await agent.until(isSealed, HEADER_MS)))
       throw new QuorliteError('timeout', 'Cannot change the protocol: the database stays busy');
     const begins = await stage(this.#parts, id, content);
+    if (content.confirm !== undefined) {
+      // The first call spares clients a pause. The second counts: no write can follow the seal.
+      await content.confirm();
+      await table.change(seal(token), STEP_MS).catch(withoutEffect);
+      await agent.catchUp(STEP_MS);
+      if (!(await agent.until(isSealed, HEADER_MS)))
+        throw new QuorliteError('timeout', 'Cannot load the script: the database stays busy');
+      await content.confirm();
+    }
     for (;;) {
       const phase = (await table.change(decide(token, begins), STEP_MS)).rows[0]?.['phase'];
       if (phase === 'decided') return;

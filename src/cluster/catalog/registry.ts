@@ -3,6 +3,7 @@ import type { ChainView } from '../../base/pure/chain-policy.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 
 /** The description of a database that is returned to clients. */
 export interface DatabaseInfo {
@@ -12,6 +13,16 @@ export interface DatabaseInfo {
   readonly settings: DatabaseSettings;
   /** The chain's nodes, if the database uses chain replication. */
   readonly chain?: ChainView;
+}
+
+/** Options of a load. */
+export interface LoadOptions {
+  /** If this client disconnects, the load is given up. */
+  readonly caller?: Caller | undefined;
+  /** Whether to replace a database even if it has no leader. */
+  readonly isForced?: boolean | undefined;
+  /** Whether FTS3 and FTS4 tables become FTS5 tables. */
+  readonly convertsFts?: boolean | undefined;
 }
 
 /** A new position for a sink, and the conditions for saving it. */
@@ -52,16 +63,21 @@ export interface DatabaseRegistry {
   /** Creates the database `to` as an independent copy of `name`. */
   fork(name: string, to: string): Promise<DatabaseInfo>;
   /**
-   * Creates or replaces the database `name` from a SQLite file. The old content stays in use until
-   * the whole file is received and checked.
+   * Creates or replaces the database `name` from a SQLite file or a script. The old content stays
+   * in use until the whole file is received and checked.
    * @throws {QuorliteError} `invalid-request` if the file is invalid or damaged; `disk-full`
    */
   load(
     name: string,
     pieces: AsyncIterable<Uint8Array>,
-    caller?: Caller,
-    isForced?: boolean,
-  ): Promise<DatabaseInfo>;
+    options?: LoadOptions,
+  ): Promise<DatabaseInfo & { readonly warnings?: readonly string[] }>;
+  /** Like `load`, but a script adds to the database. `script` is null for a SQLite file. */
+  add(
+    name: string,
+    pieces: AsyncIterable<Uint8Array>,
+    options: LoadOptions & { readonly timeoutMs: number },
+  ): Promise<{ readonly script: ScriptOutcome | null; readonly warnings: readonly string[] }>;
   /** Returns this node's metrics, or null if it is not in a cluster. */
   report(): NodeReport | null;
   /** Deletes a database and all its data. With `isForced`, that needs no leader of the database. */

@@ -7,11 +7,16 @@ import { sleep } from '../../base/system/waiting.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { askAll } from './ask.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import type { OperationKind } from './records.ts';
 
-/** Timeout for checking a new database and replicating it to the other nodes. */
+/**
+ * When a database is replaced, the new log starts this far above the old one. A client may still
+ * have an index of the old log. A read must not wait for it, and a stream must not resume there.
+ */
+export const INDEX_GAP = 1_000_000_000;
+
+/** Timeout for replicating a new database to the other nodes. */
 const CHECK_MS = 3_600_000;
 
 /** The same for a conversion. It is short because the database is unavailable in the meantime. */
@@ -30,13 +35,15 @@ const OTHERS_MS = 5000;
 export interface Content {
   readonly kind: OperationKind;
   readonly write: WriteCopy;
+  /** For a copy of a database that is still in use: throws if that has changed since. */
+  readonly confirm?: () => Promise<void>;
   /** Signals that the client disconnected, which aborts the operation. */
   readonly caller?: Caller | undefined;
 }
 
 /**
- * Starts group `id` from `content`, and resolves when a majority has it. A loaded file is checked
- * too. Returns the log index of the copy.
+ * Starts group `id` from `content`, and resolves when a majority has it. Returns the log index of
+ * the copy.
  */
 export async function stage(parts: Parts, id: GroupId, content: Content): Promise<Index> {
   const { node, agent } = parts;
@@ -53,8 +60,7 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   current();
   try {
     await node.found(id, async (path) => (begins = await write(path)));
-    const checked = kind === 'load' ? check(current()) : null;
-    await Promise.all([checked, whenReplicated(parts, id, kind === 'convert', current)]);
+    await whenReplicated(parts, id, kind === 'convert', current);
   } finally {
     // If the operation was aborted, that is the cause of any failure.
     current();
@@ -97,26 +103,4 @@ async function whenReplicated(
       throw new QuorliteError('timeout', `${text}. Check their logs and their disk space`);
     }
   }
-}
-
-/** Matches a value that does not fit its column. ALTER COLUMN leaves those, so they must load. */
-const MISFIT = /^(?:\S+ value in |CHECK constraint failed in )/;
-
-/** After this many findings, the check has stopped early, and may have missed damage. */
-const FINDINGS_MAX = 500_000;
-
-/** Runs an integrity check. @throws {QuorliteError} `invalid-request` if it finds damage */
-async function check(held: HeldDatabase): Promise<void> {
-  const asked = held.use((database) =>
-    askAll(database, `PRAGMA integrity_check(${FINDINGS_MAX})`, CHECK_MS),
-  );
-  const findings = await asked.catch((error: unknown) => {
-    // Some damage, such as a malformed schema, makes SQLite fail before the check starts.
-    if (error instanceof QuorliteError && error.code === 'disk') return [error.message];
-    throw error;
-  });
-  const tooMany = findings.length < FINDINGS_MAX ? 'ok' : `${findings[0]}, and too many others`;
-  const said = findings.find((finding) => !MISFIT.test(finding)) ?? tooMany;
-  if (said === 'ok') return;
-  throw new QuorliteError('invalid-request', `Cannot load the file: it is damaged (${said})`);
 }

@@ -154,6 +154,13 @@ export function begin({ token, kind, old, name, isForced, copy }: Beginning): Ch
   ];
 }
 
+/** Makes the database that an operation will replace reject requests. An abort undoes that. */
+export function seal(token: string): Change[] {
+  const sql = `UPDATE databases SET revision = revision + 1, sealed = 1
+    WHERE id = (SELECT old FROM operations WHERE token = ?1 AND phase = 'staging')`;
+  return [[sql, token]];
+}
+
 /** Decides an operation whose copy is ready, unless its name is in use. Returns its phase. */
 export function decide(token: string, begins: Index): Change[] {
   const own = "FROM operations WHERE token = ?1 AND phase = 'decided'";

@@ -16,6 +16,7 @@ export type DatabaseEngine = Pick<
   | 'setHeader'
   | 'pragmas'
   | 'changedIndex'
+  | 'lastWrite'
   | 'closedBy'
   | 'setClosedBy'
   | 'digestAt'
@@ -36,6 +37,7 @@ export const NO_DATA: DatabaseEngine = {
   header: null,
   pragmas: 0,
   changedIndex: 0,
+  lastWrite: 0,
   closedBy: 0,
   changes: null,
   // A witness has no schema with which to analyze statements. Treat them all as writes, so that

@@ -91,7 +91,7 @@ export interface DatabaseParts {
   readonly leaderWaitMs: number;
   readonly trailingBytes: number;
   readonly backup: BackUp;
-  readonly machine: Pick<DatabaseEngine, 'copy' | 'header' | 'pragmas'>;
+  readonly machine: Pick<DatabaseEngine, 'copy' | 'header' | 'pragmas' | 'lastWrite'>;
   readonly headers: Headers;
   readonly onlyReads: Database['onlyReads'];
   readonly connected: () => readonly PeerView[];
@@ -117,6 +117,11 @@ export class ReplicatedDatabase implements Database {
   /** The PRAGMA values that all connections share, encoded by `packSettings`. */
   get pragmas(): number {
     return this.#parts.machine.pragmas;
+  }
+
+  /** No later entry that this node has applied has changed the data. */
+  get lastWrite(): Index {
+    return this.#parts.machine.lastWrite;
   }
 
   /** `epoch` identifies the name under which the client knows the database (`Header.epoch`). */

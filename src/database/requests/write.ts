@@ -148,7 +148,8 @@ export class WriteService {
         } else if (command.refusal !== null) settle.reject(command.refusal);
         else if (outcome.kind === 'applied') {
           const isOver = transaction === null || transaction.state === 'none';
-          const token = isOver ? null : this.#keep(this.#open.begin(transaction));
+          const { isScript } = write.work;
+          const token = isOver ? null : this.#keep(this.#open.begin(transaction, isScript));
           settle.resolve(replyOf(outcome, token));
         } else {
           if (transaction !== null) this.#rollBack(transaction);

@@ -131,6 +131,11 @@ export class DatabaseMachine implements Machine {
     return this.#versions.committed;
   }
 
+  /** See `PageVersions.lastWrite`. */
+  get lastWrite(): Index {
+    return this.#versions.lastWrite;
+  }
+
   get digest(): string {
     return this.#sequence.digestAt(this.#applied) ?? '';
   }
@@ -171,7 +176,8 @@ export class DatabaseMachine implements Machine {
     const isWhole = key !== null && mayCommitParts(work);
     const continues = this.#long.isOpen;
     if (continues || isWhole || (mayStayOpen && leavesOpen({ work: request, continues }))) {
-      this.#long.give({ work: request, from: null, mayBeShort: !isWhole, deadline, key, caller });
+      const mayBeShort = !isWhole && work.isScript !== true;
+      this.#long.give({ work: request, from: null, mayBeShort, deadline, key, caller });
       return null;
     }
     try {

@@ -4,6 +4,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { TimeZone } from '../../sqlite/wasm/system.ts';
+import { type FileWork, type FileWorkParts, threadedFileWork } from '../load/file-work.ts';
 import type { LongWork } from './long-work.ts';
 import type { DatabaseMachineOptions } from './machine-options.ts';
 import { DatabaseMachine } from './machine.ts';
@@ -39,6 +40,9 @@ export interface SqlPort {
   /** Returns the temporary file for the page versions of the database in `directory`. */
   spillPath(directory: string): string;
   workers(parts: WorkerParts): LongWork;
+  files(parts: FileWorkParts): FileWork;
+  /** A smaller script is never run on a copy of its database. */
+  readonly copiedScriptBytes: number;
 }
 
 /** Runs long statements on worker threads. */
@@ -47,6 +51,8 @@ export const THREADED_SQL: SqlPort = {
   pageMemoryBytes: 67_108_864,
   spillPath: (directory) => `${directory}/versions.tmp`,
   workers: (parts) => new ThreadedWork({ ...parts, main: parts.main.share }),
+  files: threadedFileWork,
+  copiedScriptBytes: 16_777_216,
 };
 
 /** Options of `openDatabase`. */

@@ -1,18 +1,15 @@
 import assert from 'node:assert/strict';
-import { mkdtempDisposableSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { NodeDisk } from '../../base/disk/node-disk.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { ask, makeSqlite } from '../../sqlite/pages/connect.suite.ts';
 import { PAGES_MAX } from '../../sqlite/pages/page-index.ts';
 import { WRITER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import { PageVersions } from '../../sqlite/pages/versions.ts';
-import { clock, madeGroup } from './group.suite.ts';
-import { importFile } from './import.ts';
+import { madeGroup } from './group.suite.ts';
 import { sizeLimit } from './size-limit.ts';
 
 /** The first page of a database that has `pageCount` pages and no tables. */
@@ -49,23 +46,4 @@ test('PRAGMA max_page_count reports the limit, and cannot raise it', () => {
   const [result] = group.write(['PRAGMA max_page_count'], { rows: true });
   assert.deepEqual((result as { values: unknown }).values, [[PAGES_MAX]]);
   assert.equal(group.leader.value('PRAGMA max_page_count'), PAGES_MAX);
-});
-
-test('importFile() refuses a database above 64 GiB before it copies a page', async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-size-'));
-  const [from, to] = [join(folder.path, 'sparse.db'), join(folder.path, 'missing/snapshot')];
-  writeFileSync(from, firstPage(PAGES_MAX + 1));
-  truncateSync(from, (PAGES_MAX + 1) * PAGE_BYTES);
-  // If the file is accepted, the missing folder keeps the test from writing 64 GiB.
-  const options = {
-    disk: new NodeDisk(),
-    clock,
-    index: 1,
-    settings: 0,
-    cancellation: { cancelled: false },
-  };
-  const error = await new Promise((resolve) => importFile({ ...options, from, to }, resolve));
-  assert.ok(error instanceof QuorliteError);
-  assert.equal(error.code, 'too-large');
-  assert.match(String(error), /has 68719480832 bytes, and a database can have at most 64 GiB/);
 });

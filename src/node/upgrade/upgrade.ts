@@ -18,6 +18,7 @@ import { SystemClock } from '../../base/system/system.ts';
 import type { DatabaseNode } from '../../cluster/catalog/database-node.ts';
 import type { NodeDatabases } from '../../cluster/catalog/databases.ts';
 import type { NodeOptions } from '../../cluster/catalog/node-options.ts';
+import { importFile, newMark } from '../../database/state/import.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
 import { isUpToDate } from '../../replication/raft/election.ts';
 import type { Position } from '../../replication/raft/entry.ts';
@@ -163,13 +164,17 @@ export class Upgrade {
       throw new Error('no running node is known to have all acknowledged writes');
     }
     const candidate = `${this.#path}/${WORK}/${CANDIDATE}`;
+    const { disk, clock } = node.uploads;
     const isSource = known.get(SOURCE) === node.incarnation;
     if (isSource && database.kind === 'done' && last !== null && !node.had(FIRST_GROUP)) {
       // The log continues after the old one, so the indexes that clients see keep increasing.
       const state = { index: last.index, settings: database.settings };
-      await node.found(FIRST_GROUP, (to) => node.import(candidate, to, state));
+      await node.found(FIRST_GROUP, async (to) => {
+        await importFile({ disk, clock, from: candidate, to, mark: newMark(clock, state) });
+        return state.index;
+      });
     }
-    node.discard(candidate);
+    if (disk.exists(candidate)) disk.remove(candidate);
   }
 }
 

@@ -1,7 +1,6 @@
-import { createReadStream } from 'node:fs';
-
 import type { ChainView } from '../../base/pure/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { readUserFile } from '../../sqlite/load/user-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 
 /** A database of the cluster. */
@@ -14,7 +13,7 @@ export interface DatabaseInfo {
   readonly chain?: ChainView;
 }
 
-/** Where a SQLite file comes from: its path, or its bytes. */
+/** Where a SQLite file or an SQL script comes from: its path, or its bytes. */
 export type DatabaseSource = string | AsyncIterable<Uint8Array>;
 
 /**
@@ -78,17 +77,17 @@ export interface Databases {
   fork(name: string, to: string): Promise<void>;
 
   /**
-   * Replaces or creates a database from a SQLite file. Requests see the old content until the whole
-   * file has been received and verified.
+   * Replaces or creates a database from a SQLite file or an SQL dump, which may be compressed.
+   * Requests see the old content until the whole file has been received and verified.
    *
-   * @throws {QuorliteError} `invalid-request` if the file is corrupt or not a SQLite database;
+   * @throws {QuorliteError} `invalid-request` if the file is corrupt, or a statement fails;
    *   `disk` if it cannot be read
    *
    * @example
    * await db.backup(`${folder}/monday.db`);
    * await db.databases.load('monday', `${folder}/monday.db`);
    */
-  load(name: string, source: DatabaseSource, options?: ForceOptions): Promise<void>;
+  load(name: string, source: DatabaseSource, options?: LoadOptions): Promise<void>;
 
   /**
    * Deletes a database and all of its data.
@@ -110,11 +109,27 @@ export interface ForceOptions {
   readonly force?: boolean;
 }
 
+/** Options of `Databases.load`. */
+export interface LoadOptions extends ForceOptions {
+  /** Turns FTS3 and FTS4 tables, which quorlite cannot use, into FTS5 tables. */
+  readonly convertFts?: boolean;
+  /** Is told about each part of the file that quorlite cannot use. Default: a process warning. */
+  readonly onWarning?: (message: string) => void;
+}
+
+/** Passes the warnings of a load to its caller. */
+export function reportWarnings(options: LoadOptions, warnings: readonly string[] = []): void {
+  for (const warning of warnings)
+    if (options.onWarning === undefined) process.emitWarning(warning, 'QuorliteWarning');
+    else options.onWarning(warning);
+}
+
 /** Reads `source` in chunks. @throws {QuorliteError} `disk` if reading fails */
 export async function* piecesOf(source: DatabaseSource): AsyncGenerator<Uint8Array> {
   try {
-    yield* typeof source === 'string' ? createReadStream(source) : source;
+    yield* typeof source === 'string' ? readUserFile(source) : source;
   } catch (cause) {
+    if (cause instanceof QuorliteError && typeof source === 'string') throw cause;
     const text = `Cannot read the data to load: ${messageOf(cause)}`;
     throw new QuorliteError('disk', text, { cause });
   }

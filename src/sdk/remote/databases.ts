@@ -1,6 +1,12 @@
 import { randomUUID } from 'node:crypto';
 
-import { type DatabaseInfo, type Databases, piecesOf } from '../api/databases.ts';
+import {
+  type DatabaseInfo,
+  type Databases,
+  type LoadOptions,
+  piecesOf,
+  reportWarnings,
+} from '../api/databases.ts';
 import type { Send, Task } from './sender.ts';
 
 const CHANGE_MS = 30_000;
@@ -42,25 +48,38 @@ export function databasesOf(send: Send): Databases {
       change('POST', name, `/rename?to=${encodeURIComponent(to)}`, { copies: true }),
     fork: (name, to) =>
       change('POST', name, `/fork?to=${encodeURIComponent(to)}`, { copies: true }),
-    load: async (name, source, { force = false } = {}) => {
-      const target = `/databases/${encodeURIComponent(name)}/load${force ? '?force' : ''}`;
-      await upload(send, target, piecesOf(source));
+    load: async (name, source, options = {}) => {
+      await upload(send, `/databases/${encodeURIComponent(name)}/load`, piecesOf(source), options);
     },
     drop: (name, { force = false } = {}) => change('DELETE', name, force ? '?force' : ''),
   };
 }
 
+/** Options of `upload`. */
+export interface UploadOptions extends LoadOptions {
+  readonly signal?: AbortSignal | null;
+}
+
+/** The answer to an upload. */
+interface Loaded {
+  readonly results?: readonly { readonly error?: string; readonly line?: number }[];
+  readonly warnings?: readonly string[];
+}
+
 /**
- * Streams data to a node and returns the response body. The node changes nothing until it has
+ * Streams a file to a node, and reports the warnings. The node changes nothing until it has
  * received all data.
  *
  * @throws whatever reading `pieces` throws, or {QuorliteError} if the request fails
  */
 export async function upload(
   send: Send,
-  target: string,
+  path: string,
   pieces: AsyncIterable<Uint8Array>,
-): Promise<string> {
+  options: UploadOptions,
+): Promise<Loaded> {
+  const flags = [options.force && 'force', options.convertFts && 'convert_fts'].filter(Boolean);
+  const target = flags.length === 0 ? path : `${path}?${flags.join('&')}`;
   const broken = new AbortController();
   const body = async function* (): AsyncGenerator<Uint8Array> {
     try {
@@ -71,6 +90,9 @@ export async function upload(
     }
   };
   const task = { method: 'POST', target, body: body(), key: randomUUID() } as const;
-  const asked = { ...task, signal: broken.signal, ...COPY_LIMITS };
-  return (await send(asked)).text;
+  const signal = AbortSignal.any([broken.signal, options.signal ?? broken.signal]);
+  const asked = { ...task, signal, ...COPY_LIMITS };
+  const loaded = JSON.parse((await send(asked)).text || '{}') as Loaded;
+  reportWarnings(options, loaded.warnings);
+  return loaded;
 }

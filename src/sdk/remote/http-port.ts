@@ -7,6 +7,7 @@ import { parsePosition, positionId } from '../../base/pure/stream-position.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
 import type { ChangesPart } from '../../database/changes/cursor.ts';
 import { readRecords } from '../../database/changes/record.ts';
+import type { ScriptFailure } from '../../sqlite/request/script-part.ts';
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
 import type { Databases } from '../api/databases.ts';
@@ -15,7 +16,7 @@ import { DEFAULTS, sqlRequestOf } from '../api/options.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
 import { Administration } from './administration.ts';
-import { databasesOf, upload } from './databases.ts';
+import { databasesOf, upload, type UploadOptions } from './databases.ts';
 import type { ExchangeOutcome } from './exchange.ts';
 import { CursorReader, readPipeline } from './hrana-answer.ts';
 import { closeOf, cursorOf, pipelineOf } from './hrana-request.ts';
@@ -99,17 +100,25 @@ export class HttpPort implements Port, AsyncDisposable {
    *
    * @throws {QuorliteError} if loading fails. The code is `sql` if a statement in the script fails.
    */
-  async load(pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    const { results } = JSON.parse(await upload(this.#send, '/db/load', pieces)) as {
-      readonly results: readonly { readonly error?: string }[];
-    };
-    const error = results[0]?.error;
-    if (error !== undefined) throw new QuorliteError('sql', `Cannot load the script: ${error}`);
+  async load(pieces: AsyncIterable<Uint8Array>, options: UploadOptions = {}): Promise<void> {
+    const failure = await this.tryLoad(pieces, options);
+    if (failure === null) return;
+    const place = failure.line === undefined ? '' : `line ${failure.line}: `;
+    throw new QuorliteError('sql', `Cannot load the script: ${place}${failure.error}`);
   }
 
-  /** Replaces the database of a single-node cluster with a SQLite file. */
-  async boot(pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    await upload(this.#send, '/boot', pieces);
+  /** Like `load`, but returns the failure of a script. */
+  async tryLoad(
+    pieces: AsyncIterable<Uint8Array>,
+    options: UploadOptions,
+  ): Promise<ScriptFailure | null> {
+    const [result] = (await upload(this.#send, '/db/load', pieces, options)).results ?? [];
+    return result?.error === undefined ? null : { ...result, error: result.error };
+  }
+
+  /** Replaces the database with a SQLite file or a dump. */
+  async boot(pieces: AsyncIterable<Uint8Array>, options: UploadOptions = {}): Promise<void> {
+    await upload(this.#send, '/boot', pieces, options);
   }
 
   execute(question: SqlRequest): Promise<SqlResponse> {

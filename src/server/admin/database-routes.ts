@@ -4,6 +4,7 @@ import { checkSettings } from '../../sqlite/request/database-settings.ts';
 import { parseObject } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
+import { loadOptionsOf } from '../rqlite/load-routes.ts';
 
 /** `/databases` (quorlite extension): manages the databases of the cluster. */
 export function databaseRoutes(
@@ -38,7 +39,7 @@ export function databaseRoutes(
   };
   const change: Handler = async (exchange) => {
     const { response, parameters, target } = exchange;
-    const { to, timeoutMs, pretty, force } = parameters;
+    const { to, timeoutMs, pretty } = parameters;
     const [, name = '', action] = /^([^/]*)\/(\w+)$/.exec(nameIn(exchange)) ?? [];
     switch (action) {
       case 'rename':
@@ -59,7 +60,7 @@ export function databaseRoutes(
         return;
       }
       case 'load': {
-        const loaded = await databases.load(name, uploadOf(exchange), response, force);
+        const loaded = await databases.load(name, uploadOf(exchange), loadOptionsOf(exchange));
         answers.json(response, loaded, pretty);
         return;
       }

@@ -201,5 +201,9 @@ export function databasesOf(main: Database): DatabaseRegistry {
     drop: refuse,
     fork: refuse,
     load: refuse,
+    add: async (_name, pieces) => {
+      for await (const piece of pieces) void piece;
+      return refuse();
+    },
   };
 }

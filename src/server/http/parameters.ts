@@ -28,6 +28,7 @@ export interface Parameters {
   readonly noLeader: boolean;
   /** Drops or replaces a database even if it has no leader. */
   readonly force: boolean;
+  readonly convertFts: boolean;
   readonly nonVoters: boolean;
   readonly sync: boolean;
   /** quorlite extension for `/verify`: if true, each node checks its whole database on disk. */
@@ -210,6 +211,7 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
     raftIndex: values.has('raft_index'),
     noLeader: values.has('noleader'),
     force: values.has('force'),
+    convertFts: values.has('convert_fts'),
     nonVoters: values.has('nonvoters'),
     sync: values.has('sync'),
     full: values.has('full'),

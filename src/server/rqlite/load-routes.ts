@@ -1,34 +1,29 @@
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry, LoadOptions } from '../../cluster/catalog/registry.ts';
+import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import { type Admitted, type Handler, type Route, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import { runScript } from './run-script.ts';
-
-/** The first bytes of every SQLite database file. */
-const MAGIC = Buffer.from('SQLite format 3\0');
 
 /**
  * `POST /db/load` and `POST /boot`. Both replace the database with an uploaded SQLite file.
- * `/db/load` also accepts a SQL script, which it runs on the existing database.
+ * `/db/load` runs an SQL script on the existing database, and `/boot` on an empty one.
  */
 export function loadRoutes(
   databases: DatabaseRegistry,
   answers: Answers,
 ): Readonly<Record<string, Route>> {
   const load: Handler = async (exchange) => {
-    const { response, parameters, database } = exchange;
-    const { head, pieces } = await begin(exchange);
-    if (head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      await databases.load(exchange.name, pieces, response, parameters.force);
-      answers.json(response, { results: [] }, parameters.pretty);
-      return;
-    }
-    const result = await runScript(database, pieces, parameters.timeoutMs);
-    answers.json(response, { results: [result] }, parameters.pretty);
+    const { name, response, parameters } = exchange;
+    const options = { ...loadOptionsOf(exchange), timeoutMs: parameters.timeoutMs };
+    const { script, warnings } = await databases.add(name, uploadOf(exchange), options);
+    const results = script === null ? [] : [resultOf(script)];
+    const more = warnings.length === 0 ? {} : { warnings };
+    answers.json(response, { results, ...more }, parameters.pretty);
   };
   const boot: Handler = async (exchange) => {
     const { name, response, parameters } = exchange;
-    await databases.load(name, uploadOf(exchange), response, parameters.force);
-    answers.empty(exchange.response, 200);
+    const { warnings } = await databases.load(name, uploadOf(exchange), loadOptionsOf(exchange));
+    if (warnings === undefined) answers.empty(response, 200);
+    else answers.json(response, { warnings }, parameters.pretty);
   };
   const route = (handler: Handler): Route => {
     return { permissions: ['load'], methods: { POST: handler }, hasLongBody: true };
@@ -36,23 +31,16 @@ export function loadRoutes(
   return { '/db/load*': route(load), '/boot': route(boot) };
 }
 
-/** Peeks at the body. Returns its first bytes and an iterable over the whole body. */
-async function begin(exchange: Admitted): Promise<{
-  readonly head: Buffer;
-  readonly pieces: AsyncIterable<Uint8Array>;
-}> {
-  const iterator = uploadOf(exchange);
-  let head = Buffer.alloc(0);
-  while (head.length < MAGIC.length) {
-    const next = await iterator.next();
-    if (next.done === true) break;
-    head = Buffer.concat([head, next.value]);
-  }
-  const rest = async function* (): AsyncGenerator<Uint8Array> {
-    yield head;
-    for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) {
-      yield next.value;
-    }
-  };
-  return { head, pieces: rest() };
+/** Returns the options that a request for a load has given. */
+export function loadOptionsOf({ response, parameters }: Admitted): LoadOptions {
+  return { caller: response, isForced: parameters.force, convertsFts: parameters.convertFts };
+}
+
+function resultOf(outcome: ScriptOutcome): object {
+  if ('error' in outcome) return outcome;
+  const { lastInsertRowid, rowsAffected } = outcome;
+  if (rowsAffected === 0) return {};
+  // A number would lose digits.
+  const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => object };
+  return { last_insert_id: rawJSON(lastInsertRowid), rows_affected: rowsAffected };
 }

@@ -6,13 +6,12 @@
 
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { type ColumnChange, withDefinition } from '../text/alter-column.ts';
-import { namesIn } from '../text/names.ts';
+import { literal, namesIn, quoted } from '../text/names.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
+import { atomically, startOver, writeSchema } from './edit-schema.ts';
 import { textFrom } from './schema.ts';
 import type { Watch } from './watch.ts';
-
-const SAVEPOINT = 'quorlite_alter_column';
 
 /**
  * Returns a statement that renames the column to its own name. Preparing it checks the table, the
@@ -28,17 +27,7 @@ export function standInOf({ table, column }: ColumnChange): string {
  * @throws {SqliteError} if the definition is invalid, or changes how the table is stored
  */
 export function alterColumn(connection: Connection, watch: Watch, change: ColumnChange): void {
-  // SQLite could report an interrupt for these statements after they have taken effect.
-  const control = (sql: string): void => watch.exempt(() => connection.exec(sql));
-  control(`SAVEPOINT ${SAVEPOINT}`);
-  try {
-    replaceDefinition(connection, change);
-    control(`RELEASE ${SAVEPOINT}`);
-  } catch (error) {
-    // After an interrupt, SQLite has rolled back the whole transaction.
-    if (connection.inTransaction) control(`ROLLBACK TO ${SAVEPOINT}; RELEASE ${SAVEPOINT}`);
-    throw error;
-  }
+  atomically(connection, watch, () => replaceDefinition(connection, change));
 }
 
 function replaceDefinition(connection: Connection, change: ColumnChange): void {
@@ -58,7 +47,7 @@ function replaceDefinition(connection: Connection, change: ColumnChange): void {
   const layout = layoutOf(connection, table, 'main');
   connection.exec(after.replace(/^CREATE/i, 'CREATE TEMP'));
   const isSame = layoutOf(connection, table, 'temp') === layout;
-  connection.exec(`ROLLBACK TO ${SAVEPOINT}`);
+  startOver(connection);
   if (!isSame || autoincrements(before) !== autoincrements(after))
     throw new SqliteError(
       RESULT.error,
@@ -66,15 +55,11 @@ function replaceDefinition(connection: Connection, change: ColumnChange): void {
         'GENERATED must stay as they are. Rename the column, or rebuild the table',
     );
 
-  connection.isDefensive = false;
-  try {
-    connection.exec(`PRAGMA writable_schema = ON;
-      UPDATE main.sqlite_schema SET sql = ${literal(after)} WHERE ${row};
-      UPDATE main.sqlite_schema SET sql = sql WHERE 0 -- so that changes() is 0`);
-  } finally {
-    connection.isDefensive = true;
-    connection.exec('PRAGMA writable_schema = OFF');
-  }
+  writeSchema(
+    connection,
+    `UPDATE main.sqlite_schema SET sql = ${literal(after)} WHERE ${row};
+    UPDATE main.sqlite_schema SET sql = sql WHERE 0 -- so that changes() is 0`,
+  );
   connection.exec(standInOf({ ...change, column }));
   // A new collation, type or default can change the keys of an index.
   connection.exec(`REINDEX main.${quoted(change.table)}`);
@@ -98,12 +83,4 @@ function autoincrements(create: string): boolean {
   return [...namesIn(create)].some(
     ({ text, quote }) => quote === '' && /^autoincrement$/i.test(text),
   );
-}
-
-function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
-}
-
-function literal(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`;
 }

@@ -7,12 +7,15 @@
  * in the dump.
  */
 
+import { isUtf8 } from 'node:buffer';
+
 import { BUILT_IN } from '../../base/pure/built-in.ts';
-import { decodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { columnsOf } from '../load/rebuild.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
+import { literal, quoted } from '../text/names.ts';
 import type { Connection } from '../wasm/connection.ts';
 import type { Statement } from '../wasm/statement.ts';
 
@@ -48,9 +51,7 @@ const UNKNOWN = `
   SELECT value FROM ${BUILT_IN}.json_each(?1)
   WHERE value COLLATE NOCASE NOT IN (SELECT tbl_name FROM sqlite_schema)`;
 
-/** Selects the quoted column names of a table, without generated and hidden columns. */
-const COLUMNS = `
-  SELECT group_concat(format('"%w"', name)) FROM ${BUILT_IN}.pragma_table_info(?1)`;
+const VIRTUAL = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0 LIMIT 1";
 
 /**
  * The internal SQLite tables that are dumped, each with the SQL that must run before its rows are
@@ -67,7 +68,8 @@ const INTERNAL: ReadonlyMap<string, string> = new Map([
  * @throws {QuorliteError} `invalid-request` if one of `tables` does not exist
  */
 export function dump(connection: Connection, tables: readonly string[], send: SendPiece): void {
-  new Dump(connection, send).write(JSON.stringify(tables));
+  // All text has one character for each byte, so that a definition keeps those that are not UTF-8.
+  connection.withBytes(() => new Dump(connection, send).write(JSON.stringify(tables)));
 }
 
 class Dump {
@@ -76,6 +78,8 @@ class Dump {
   /** Buffered output, as Latin-1: one character per byte. */
   #piece = '';
   #hasVirtual = false;
+  /** Whether rowids matter, because a virtual table may refer to them. */
+  #keepsRowids = false;
 
   constructor(connection: Connection, send: SendPiece) {
     this.#connection = connection;
@@ -83,19 +87,20 @@ class Dump {
   }
 
   write(tables: string): void {
-    for (const [name] of this.#select(UNKNOWN, tables))
-      throw new QuorliteError('invalid-request', `no such table: ${name}`);
-    this.#text('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n');
+    for (const [name = ''] of this.#select(UNKNOWN, tables))
+      throw new QuorliteError('invalid-request', `no such table: ${fromBytes(name)}`);
+    this.#keepsRowids = this.#select(VIRTUAL).length > 0;
+    this.#write('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n');
     for (const name of ['application_id', 'user_version'])
       for (const [value] of this.#select(`PRAGMA ${name}`))
-        if (value !== '0') this.#text(`PRAGMA ${name}=${value};\n`);
+        if (value !== '0') this.#write(`PRAGMA ${name}=${value};\n`);
     for (const [type = '', name = '', sql = ''] of this.#select(OBJECTS, tables)) {
       if (type === 'table') this.#table(name, sql);
-      else this.#text(statement(sql));
+      else this.#write(statement(sql));
     }
     // RESET makes SQLite reload the schema.
-    if (this.#hasVirtual) this.#text('PRAGMA writable_schema=RESET;\n');
-    this.#text('COMMIT;\n');
+    if (this.#hasVirtual) this.#write('PRAGMA writable_schema=RESET;\n');
+    this.#write('COMMIT;\n');
     this.#flush();
   }
 
@@ -106,25 +111,30 @@ class Dump {
       this.#virtualTable(name, sql);
       return;
     }
-    if (internal === undefined) this.#text(statement(sql));
+    if (internal === undefined) this.#write(statement(sql));
     this.#rows(name, internal ?? '');
   }
 
   #virtualTable(name: string, sql: string): void {
-    if (!this.#hasVirtual) this.#text('PRAGMA writable_schema=ON;\n');
+    if (!this.#hasVirtual) this.#write('PRAGMA writable_schema=ON;\n');
     this.#hasVirtual = true;
-    const values = ['table', name, name, sql].map((text) => `'${text.replaceAll("'", "''")}'`);
-    this.#text(
+    const values = ['table', name, name, sql].map(literal);
+    this.#write(
       `INSERT INTO sqlite_schema(type,name,tbl_name,sql,rootpage) VALUES(${values.join(',')},0);\n`,
     );
   }
 
   /** Writes the rows of `table`. If it has any, the SQL in `before` is written first. */
   #rows(table: string, before: string): void {
-    const name = `"${table.replaceAll('"', '""')}"`;
-    const [[columns] = []] = this.#select(COLUMNS, table);
-    const insert = asCharacters(`INSERT INTO ${name} VALUES(`);
-    let start = asCharacters(before) + insert;
+    const name = quoted(table);
+    const { rowid, columns: own } = columnsOf(this.#connection, table);
+    const hasGaps = `SELECT count(*) FROM ${name}
+      HAVING min(${rowid}) <> 1 OR max(${rowid}) <> count(*)`;
+    const isNeeded = this.#keepsRowids && rowid !== null && !table.startsWith('sqlite_');
+    const withRowid = isNeeded && this.#select(hasGaps).length > 0;
+    const columns = [...(withRowid ? [rowid] : []), ...own].join();
+    const insert = `INSERT INTO ${name}${withRowid ? `(${columns})` : ''} VALUES(`;
+    let start = before + insert;
     // Without NOT INDEXED, SQLite might scan an index and return the rows out of table order.
     const { statement } = this.#connection.prepare(`SELECT ${columns} FROM ${name} NOT INDEXED`);
     while (statement?.step() === true) {
@@ -160,10 +170,11 @@ class Dump {
 
   /**
    * Writes a text value as an SQL literal. Text that contains NUL or CR is written in hex, because
-   * SQLite stops parsing at a NUL, and its shell drops a CR at the end of a line.
+   * SQLite stops parsing at a NUL, and its shell drops a CR at the end of a line. So is text that
+   * is not UTF-8, which an editor would change.
    */
   #textValue(bytes: Buffer): void {
-    if (bytes.includes(NUL) || bytes.includes(CARRIAGE_RETURN)) {
+    if (bytes.includes(NUL) || bytes.includes(CARRIAGE_RETURN) || !isUtf8(bytes)) {
       this.#piece += 'CAST(';
       this.#blob(bytes);
       this.#piece += ' AS TEXT)';
@@ -180,10 +191,6 @@ class Dump {
     for (let at = 0; at < bytes.length; at += PART_BYTES)
       this.#write(bytes.toString('hex', at, at + PART_BYTES));
     this.#piece += "'";
-  }
-
-  #text(text: string): void {
-    this.#write(asCharacters(text));
   }
 
   #write(characters: string): void {
@@ -203,7 +210,7 @@ class Dump {
     statement?.bind(statement.parameterNames.length === 0 ? [] : values);
     while (statement?.step() === true) {
       const { columnCount: length } = statement;
-      rows.push(Array.from({ length }, (_, at) => decodeText(bytesOf(statement, at))));
+      rows.push(Array.from({ length }, (_, at) => statement.text(at, 'latin1')));
     }
     statement?.finalize();
     return rows;
@@ -224,7 +231,7 @@ function integerText(row: Statement, column: number): string {
 /** Formats a REAL so that SQLite parses it as the same number, and not as an INTEGER. */
 function realText(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? '1e999' : '-1e999';
-  const text = String(value);
+  const text = Object.is(value, -0) ? '-0' : String(value);
   return /[.e]/.test(text) ? text : `${text}.0`;
 }
 
@@ -234,6 +241,6 @@ function bytesOf(row: Statement, column: number): Buffer {
   return Buffer.from(row.bytes.buffer, row.start, row.length);
 }
 
-function asCharacters(text: string): string {
-  return Buffer.from(text, 'utf8').toString('latin1');
+function fromBytes(characters: string): string {
+  return Buffer.from(characters, 'latin1').toString();
 }

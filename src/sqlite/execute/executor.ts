@@ -3,7 +3,6 @@ import type { Counters } from '../request/session-state.ts';
 import type { ChangesResult, ResultColumn, RowsWriter } from '../result/rows-writer.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement as PreparedStatement } from '../wasm/statement.ts';
-import { alterColumn } from './alter-column.ts';
 import type { ConnectionState } from './connection-state.ts';
 import { bindingOf } from './parameters.ts';
 import type { PragmaUse } from './pragmas.ts';
@@ -49,7 +48,7 @@ export class Executor {
    * @throws {OverBudget} if the request must move from the main thread to a worker thread
    */
   execute(compiled: Compiled, given: Statement, used: number): number {
-    const { columnChange, isRead, pragma, statement } = compiled;
+    const { instead, isRead, pragma, statement } = compiled;
     const { connection, guard, watch } = this.#session;
     if (this.#work.describes === true) {
       this.#describe(statement);
@@ -67,14 +66,14 @@ export class Executor {
     if (compiled.schemaChange !== null) recorder?.recheckSchema();
     recorder?.begin();
     guard.schemaChange = compiled.schemaChange;
-    watch.enter(this.#limits, isRead, columnChange === undefined ? statement : null);
+    watch.enter(this.#limits, isRead, instead === undefined ? statement : null);
     try {
       statement.bind(binding.values);
       if (pragma !== null && this.#pragma(pragma)) this.writeNone(this.#session.numbers);
       else if (this.#givesRows(compiled)) this.#writeRows(compiled);
       else {
-        if (columnChange === undefined) while (statement.step());
-        else guard.asOwner(() => alterColumn(connection, watch, columnChange));
+        if (instead === undefined) while (statement.step());
+        else guard.asOwner(instead.run);
         this.writeNone(isRead ? this.#session.numbers : this.#session.countChanges());
       }
       // When the time budget runs out, page reads are aborted, and most statements then fail. But
@@ -87,7 +86,7 @@ export class Executor {
       watch.leave();
       if (guard.schemaChange !== null) this.#session.statements.recheckSchema();
     }
-    recorder?.done(columnChange ?? statement, compiled, guard.schemaChange);
+    recorder?.done(instead ?? statement, compiled, guard.schemaChange);
     return binding.used;
   }
 

@@ -1,4 +1,6 @@
+import { Script } from '../load/script.ts';
 import type { Statement } from '../request/command.ts';
+import { encodeOutcome, partOfWork } from '../request/script-part.ts';
 import type { TableRights } from '../request/table-rights.ts';
 import type { Connection } from '../wasm/connection.ts';
 import type { ChangeRecorder } from './change-recorder.ts';
@@ -45,6 +47,8 @@ export class Runner {
   readonly #versionOf: () => number;
   /** The version of the database during the previous request. */
   #version = NaN;
+  /** The script whose transaction is open. */
+  #script: Script | null = null;
 
   constructor(connection: Connection, options: RunnerOptions) {
     this.#session = new ConnectionState(connection, options.now, options.recorder);
@@ -66,7 +70,12 @@ export class Runner {
    */
   run(work: ConnectionWork, limits: Limits, from: Unfinished | null = null): Done | Unfinished {
     this.#enter(limits, work.rights);
-    const outcome = new Request(this.#session, work, limits, from).run();
+    const script = this.#script;
+    this.#script = null;
+    const outcome =
+      work.isScript === true
+        ? this.#runPart(script ?? new Script(this.#session, limits), work, limits)
+        : new Request(this.#session, work, limits, from).run();
     // Keep the client's temporary tables and PRAGMAs if its work continues on this connection. That
     // is so if a transaction is still open, or if the request will resume here. A request with a
     // `budget` (a limit on its use of the main thread) resumes on a worker thread instead.
@@ -94,6 +103,13 @@ export class Runner {
     } finally {
       watch.leave();
     }
+  }
+
+  #runPart(script: Script, work: ConnectionWork, limits: Limits): Done {
+    const outcome = script.run(partOfWork(work), limits);
+    const isOpen = outcome === null;
+    if (isOpen) this.#script = script;
+    return { kind: 'done', results: encodeOutcome(outcome), settings: null, isOpen };
   }
 
   #enter(limits: Limits, rights: TableRights | undefined): void {

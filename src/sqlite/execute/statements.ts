@@ -1,10 +1,12 @@
 import { HASHED_LENGTH_MAX } from '../../base/pure/bytes.ts';
-import { type ColumnChange, parseColumnChange } from '../text/alter-column.ts';
+import { parseColumnChange } from '../text/alter-column.ts';
+import { parseDropTable } from '../text/virtual-table.ts';
 import type { Connection, Prepared } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement } from '../wasm/statement.ts';
-import { standInOf } from './alter-column.ts';
+import { alterColumn, standInOf } from './alter-column.ts';
 import { safeValueBytes } from './cost.ts';
+import { dropUnusable } from './edit-schema.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
 import { SchemaCheck } from './schema-check.ts';
 import { schemaOf } from './schema.ts';
@@ -41,8 +43,8 @@ export interface Compiled extends Readonly<Observed> {
   readonly isRepeatable: boolean;
   /** Memory that the statement takes in the cache; 0 if it is not cached. */
   readonly bytes: number;
-  /** For libSQL's ALTER COLUMN: what to do instead of running `statement`. */
-  readonly columnChange?: ColumnChange;
+  /** For a statement that SQLite cannot run: its text, and what to do in place of `statement`. */
+  readonly instead?: { readonly sql: string; readonly run: () => void };
 }
 
 /**
@@ -144,12 +146,27 @@ export class Statements {
     try {
       return this.#compileNative(sql, from);
     } catch (cause) {
-      const isAtTo = cause instanceof SqliteError && /^near "to": syntax/i.test(cause.message);
-      const columnChange = isAtTo ? parseColumnChange(sql, from) : null;
-      const standIn = columnChange && this.#compileNative(standInOf(columnChange), 0);
-      if (columnChange === null || standIn === null) throw cause;
-      return { ...standIn, columnChange, end: columnChange.end, valueBytesMax: 0, bytes: 0 };
+      const compiled = cause instanceof SqliteError ? this.#compileOwn(sql, from, cause) : null;
+      if (compiled === null) throw cause;
+      return { ...compiled, valueBytesMax: 0, bytes: 0 };
     }
+  }
+
+  /** Compiles libSQL's ALTER COLUMN, and DROP TABLE for a table whose module is missing. */
+  #compileOwn(sql: string, from: number, { message }: SqliteError): Compiled | null {
+    const [connection, watch] = [this.#connection, this.#watch];
+    const change = /^near "to": syntax/i.test(message) ? parseColumnChange(sql, from) : null;
+    if (change !== null) {
+      const instead = { sql: change.sql, run: () => alterColumn(connection, watch, change) };
+      const standIn = this.#compileNative(standInOf(change), 0);
+      return standIn && { ...standIn, instead, end: change.end };
+    }
+    const drop = message.startsWith('no such module') ? parseDropTable(sql, from) : null;
+    if (drop === null) return null;
+    const instead = { sql: drop.sql, run: () => dropUnusable(connection, watch, drop.name) };
+    const standIn = this.#compileNative('DROP TABLE IF EXISTS main.sqlite_nothing', 0);
+    const schemaChange = { created: null, copies: false };
+    return standIn && { ...standIn, instead, end: drop.end, isRead: false, schemaChange };
   }
 
   #compileNative(sql: string, from: number): Compiled | null {

@@ -73,6 +73,8 @@ const PAGE_COUNT_AT = 28;
  *     if (body.length > 0) versions.sealed(propose(body));
  */
 export class PageVersions {
+  /** No later entry has changed a page. This one may be uncommitted, or have changed none. */
+  lastWrite: number;
   readonly share: SharedPages;
   readonly readers: Readers = new Readers();
   readonly #base: BaseFile;
@@ -127,6 +129,7 @@ export class PageVersions {
     this.#spilledMax = Math.floor(spillBytesMax / PAGE_BYTES);
     this.#committed = { version: committed, pageCount: base.pageCount };
     this.#saved = committed;
+    this.lastWrite = committed;
     this.#publish(this.#committed);
     this.#draft.restart(base.pageCount);
   }
@@ -381,6 +384,7 @@ export class PageVersions {
     this.#entries.length = 0;
     this.#overwritten.clear();
     this.#saved = committed;
+    this.lastWrite = committed;
     this.#publish({ version: committed, pageCount: this.#base.pageCount });
     this.discard();
   }
@@ -426,6 +430,7 @@ export class PageVersions {
       if (page === 1) pageCount = this.#pageCountIn(slot);
     });
     this.#entries.push({ version, pageCount, pages });
+    if (pages.length > 0) this.lastWrite = Math.max(this.lastWrite, version);
   }
 
   /** Reads the page count from the header of page 1, which is stored in `slot`. */

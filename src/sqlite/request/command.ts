@@ -39,6 +39,8 @@ export interface Work {
    * Those statements then decide whether its snapshot is kept.
    */
   readonly isInside?: boolean;
+  /** If true, the request carries a part of a script; see script-part.ts. */
+  readonly isScript?: boolean;
   /** The format of the results (client protocol and output options), packed into a number. */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */

@@ -33,6 +33,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
     ...session,
     ...(flags & FLAG.controls ? { isInside: (flags & FLAG.inside) !== 0 } : undefined),
   };
+  if ((flags & FLAG.script) !== 0) return { ...work, isScript: true };
   return (flags & FLAG.describes) === 0 ? work : { ...work, describes: true };
 }
 

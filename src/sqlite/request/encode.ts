@@ -33,7 +33,7 @@ export function encodeWork(work: Work): Uint8Array {
   const controls = isInside === undefined ? 0 : FLAG.controls | (isInside ? FLAG.inside : 0);
   shared
     .u32(format)
-    .u8(flags | more | controls)
+    .u8(flags | more | controls | (work.isScript === true ? FLAG.script : 0))
     .raw(state);
   writeStatements(shared, statements);
   if (version >= WORK_VERSION_CONDITIONS) {

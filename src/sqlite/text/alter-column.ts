@@ -1,8 +1,8 @@
 /** The syntax of libSQL's `ALTER TABLE t ALTER COLUMN x TO x TEXT NOT NULL`. */
 
 import { foldName } from '../../base/pure/text.ts';
-import { type Token, tokensIn } from './names.ts';
-import { StatementSplitter } from './splitter.ts';
+import { type Token, tokensIn, unquote } from './names.ts';
+import { type ScriptStatement, StatementSplitter } from './splitter.ts';
 
 /** A statement that replaces the definition of a column. The names are without quotes. */
 export interface ColumnChange {
@@ -21,11 +21,7 @@ const PIECE_LENGTH = 1024;
 
 /** Parses the statement at the offset `from` of `sql`. Returns null if it is of another kind. */
 export function parseColumnChange(sql: string, from: number): ColumnChange | null {
-  const splitter = new StatementSplitter();
-  let statement = null;
-  for (let at = from; statement === null && at < sql.length; at += PIECE_LENGTH)
-    statement = splitter.push(sql.slice(at, at + PIECE_LENGTH))[0] ?? null;
-  statement ??= splitter.finish();
+  const statement = statementAt(sql, from);
   if (statement === null) return null;
   const { text } = statement;
   const tokens = tokensIn(text).filter((token) => token.text !== ';');
@@ -53,8 +49,17 @@ export function withDefinition(create: string, place: number, definition: string
   return create.slice(0, old?.[0]?.start) + definition + create.slice(old?.at(-1)?.end);
 }
 
+/** Returns the statement at the offset `from` of `sql`. Its offsets are relative to `from`. */
+export function statementAt(sql: string, from: number): ScriptStatement | null {
+  const splitter = new StatementSplitter();
+  let statement = null;
+  for (let at = from; statement === null && at < sql.length; at += PIECE_LENGTH)
+    statement = splitter.push(sql.slice(at, at + PIECE_LENGTH))[0] ?? null;
+  return statement ?? splitter.finish();
+}
+
 /** Splits tokens at the commas outside parentheses. Stops at an unmatched `)`. */
-function itemsOf(tokens: readonly Token[]): Token[][] {
+export function itemsOf(tokens: readonly Token[]): Token[][] {
   const items: Token[][] = [[]];
   let depth = 0;
   for (const token of tokens) {
@@ -68,10 +73,4 @@ function itemsOf(tokens: readonly Token[]): Token[][] {
 
 function isNamed(token: Token | undefined, name: string): boolean {
   return foldName(unquote(token?.text ?? '')) === name;
-}
-
-function unquote(text: string): string {
-  const quote = text.charAt(0);
-  if (quote === '[') return text.slice(1, -1);
-  return '\'"`'.includes(quote) ? text.slice(1, -1).replaceAll(quote + quote, quote) : text;
 }

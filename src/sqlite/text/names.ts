@@ -55,6 +55,23 @@ export function tokensIn(sql: string): readonly Token[] {
   return tokens;
 }
 
+/** Returns a token without its quotes. */
+export function unquote(text: string): string {
+  const quote = text.charAt(0);
+  if (quote === '[') return text.slice(1, -1);
+  return '\'"`'.includes(quote) ? text.slice(1, -1).replaceAll(quote + quote, quote) : text;
+}
+
+/** Quotes a name. */
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+/** Returns the SQL literal for a text. */
+export function literal(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
+}
+
 /**
  * Returns the end offset of the token that starts at `at`. `code` is its first character. The rules
  * are the same as in `StatementSplitter`.

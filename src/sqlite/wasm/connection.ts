@@ -31,6 +31,9 @@ const OPTION = {
 /** Offsets of the 64-bit counters behind `changes()` and `total_changes()` in `struct sqlite3`. */
 const COUNTER_AT = { changes: 104, totalChanges: 112 } as const;
 
+/** SQLITE_DBSTATUS_DEFERRED_FKS. */
+const STATUS_DEFERRED_KEYS = 10;
+
 /** The result of preparing one statement of an SQL text. */
 export interface Prepared {
   /** The prepared statement, or null if the text contained only white space and comments. */
@@ -96,6 +99,30 @@ export class Connection {
       }
       at = end;
     }
+  }
+
+  /** Calls `run`, during which each character of SQL stands for one byte, which can be any. */
+  withBytes<T>(run: () => T): T {
+    this.#source.release();
+    this.#source.encoding = 'latin1';
+    try {
+      return run();
+    } finally {
+      this.#source.release();
+      this.#source.encoding = 'utf8';
+    }
+  }
+
+  /** Whether a COMMIT would now fail because of a deferred foreign key. */
+  get violatesForeignKeys(): boolean {
+    const { c, heap, results } = this.#instance;
+    c.sqlite3_db_status(this.#open(), STATUS_DEFERRED_KEYS, results, results + 4, 0);
+    return heap.word(results) !== 0;
+  }
+
+  /** Defines a collation that orders as BINARY does. */
+  addBinaryCollation(name: string): void {
+    this.#hooks.addBinaryCollation(this.#open(), name);
   }
 
   /** Whether SQLite has crashed. Only `close` works after that. */

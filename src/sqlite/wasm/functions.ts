@@ -24,6 +24,10 @@ export interface Functions extends Int64Functions {
   sqlite3_errmsg(db: number): number;
   sqlite3_get_autocommit(db: number): number;
   sqlite3_limit(db: number, limit: number, value: number): number;
+  sqlite3_db_status(
+    ...parameters: [db: number, kind: number, now: number, most: number, 0]
+  ): number;
+  sqlite3_create_collation(...parameters: [db: number, name: number, 1, 0, call: number]): number;
   sqlite3_set_authorizer(db: number, callback: number, argument: number): number;
   sqlite3_progress_handler(db: number, steps: number, callback: number, argument: number): void;
   sqlite3_commit_hook(db: number, callback: number, argument: number): number;

@@ -23,6 +23,7 @@ const SIGNATURES = {
   progress: 'i:i',
   change: 'iiiiiJJ:',
   commit: 'i:i',
+  compare: 'iiiii:i',
 } as const;
 
 /**
@@ -57,6 +58,8 @@ export class Hooks {
         progress: (db) => ((this.#progress.get(db)?.() ?? true) ? 1 : 0),
         // A nonzero result turns the commit into a rollback.
         commit: () => (instance.hasUnreadableRow ? 1 : 0),
+        compare: (...[, leftBytes = 0, left = 0, rightBytes = 0, right = 0]) =>
+          heap.buffer.compare(heap.buffer, right, right + rightBytes, left, left + leftBytes),
         change: (...[, db = 0, kind = 0, database = 0, table = 0, before, after]) => {
           change.set(db, kind, database, table);
           // The rowids are 64-bit integers, which WebAssembly passes as BigInts.
@@ -89,6 +92,12 @@ export class Hooks {
     else this.#listeners.set(db, listener);
     this.#instance.c.sqlite3_preupdate_hook(db, listener === null ? 0 : this.#pointers.change, db);
     this.#instance.c.sqlite3_commit_hook(db, listener === null ? 0 : this.#pointers.commit, db);
+  }
+
+  addBinaryCollation(db: number, name: string): void {
+    const text = this.#instance.allocateText(name);
+    this.#instance.c.sqlite3_create_collation(db, text, 1, 0, this.#pointers.compare);
+    this.#instance.c.free(text);
   }
 
   /** Drops the callbacks of a connection that closes. */

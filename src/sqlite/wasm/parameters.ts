@@ -1,4 +1,5 @@
 import type { Value } from '../../base/pure/value.ts';
+import { TYPE } from '../result/row-source.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import type { Instance } from './instance.ts';
 
@@ -10,6 +11,22 @@ const SHORT_LENGTH = 256;
 
 /** A buffer larger than this is freed when its values are no longer needed. */
 const KEPT_BYTES_MAX = 64 * 1024;
+
+/** In `PackedValues.types`, an integer that is in `longs`. */
+export const LONG_INTEGER = 255;
+
+/** Values in arrays, which need no object for each. A text need not be valid UTF-8. */
+export interface PackedValues {
+  readonly count: number;
+  /** Of each value, its `TYPE` or `LONG_INTEGER`. */
+  readonly types: Uint8Array;
+  /** A number, or the offset in `bytes` at which a text or blob ends. */
+  readonly numbers: Float64Array;
+  readonly longs: BigInt64Array;
+  /** All texts and blobs, one after another, up to the offset `length`. */
+  readonly bytes: Buffer;
+  readonly length: number;
+}
 
 /**
  * Binds values to a statement's parameters. Texts and blobs are written to one buffer in SQLite's
@@ -56,6 +73,35 @@ export class Parameters {
       if (code !== RESULT.ok) return code;
     }
     return RESULT.ok;
+  }
+
+  /** Like `bind`, but there must be a value for each parameter. */
+  bindPacked({ count, types, numbers, longs, bytes, length }: PackedValues): number {
+    if (length >= this.#capacity) this.#reserve(length + 1);
+    const { c, heap } = this.#instance;
+    const statement = this.#statement;
+    bytes.copy(heap.bytes, this.#buffer, 0, length);
+    let code: number = RESULT.ok;
+    for (let at = 0, start = 0; at < count && code === RESULT.ok; at++) {
+      const type = types[at];
+      const number = numbers[at] ?? 0;
+      if (type === TYPE.null) code = c.sqlite3_bind_null(statement, at + 1);
+      else if (type === TYPE.real) code = c.sqlite3_bind_double(statement, at + 1, number);
+      else if (type === TYPE.text || type === TYPE.blob) {
+        const address = this.#buffer + start;
+        code =
+          type === TYPE.text
+            ? c.sqlite3_bind_text(statement, at + 1, address, number - start, 0)
+            : c.sqlite3_bind_blob(statement, at + 1, address, number - start, 0);
+        start = number;
+      } else if (type === TYPE.integer && (number | 0) === number)
+        code = c.sqlite3_bind_int(statement, at + 1, number);
+      else {
+        const long = type === LONG_INTEGER ? (longs[at] ?? 0n) : BigInt(number);
+        code = c.sqlite3_bind_int64(statement, at + 1, long);
+      }
+    }
+    return code;
   }
 
   /** If the buffer is large, resets all parameters to NULL and frees the buffer. */

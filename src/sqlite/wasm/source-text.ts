@@ -8,6 +8,8 @@ const KEPT_BYTES_MAX = 64 * 1024;
  * once per statement. Lone surrogates become U+FFFD.
  */
 export class SourceText {
+  /** With `latin1`, each character of a text stands for one byte. */
+  encoding: 'utf8' | 'latin1' = 'utf8';
   readonly #instance: Instance;
   #buffer = 0;
   #capacity = 0;
@@ -26,10 +28,10 @@ export class SourceText {
   place(text: string, from: number): number {
     if (this.#at !== 0 && from === this.#from && text === this.#text) return this.#at;
     const rest = text.slice(from);
-    const bytes = Buffer.byteLength(rest) + 1;
+    const bytes = Buffer.byteLength(rest, this.encoding) + 1;
     if (bytes > this.#capacity) this.#reserve(bytes);
     const { buffer } = this.#instance.heap;
-    buffer[this.#buffer + buffer.write(rest, this.#buffer)] = 0;
+    buffer[this.#buffer + buffer.write(rest, this.#buffer, this.encoding)] = 0;
     this.#text = text;
     this.#from = from;
     this.#at = this.#buffer;
@@ -46,7 +48,7 @@ export class SourceText {
       this.release();
       return end;
     }
-    this.#from += heap.text(this.#at, address - this.#at).length;
+    this.#from += heap.buffer.toString(this.encoding, this.#at, address).length;
     this.#at = address;
     return this.#from;
   }

@@ -2,7 +2,7 @@ import type { Value } from '../../base/pure/value.ts';
 import { type RowSource, TYPE } from '../result/row-source.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import type { Instance } from './instance.ts';
-import { Parameters } from './parameters.ts';
+import { type PackedValues, Parameters } from './parameters.ts';
 import { type Program, readProgram } from './program.ts';
 import { FLAG, TYPE_OF_FLAGS, VALUE } from './value-layout.ts';
 
@@ -149,6 +149,37 @@ export class Statement implements RowSource {
     if (code !== RESULT.ok) throw this.#instance.error(this.#db, code);
   }
 
+  /** Like `bind`, but there must be a value for each parameter. */
+  bindPacked(values: PackedValues): void {
+    this.#open();
+    const code = this.#parameters.bindPacked(values);
+    if (code !== RESULT.ok) throw this.#instance.error(this.#db, code);
+  }
+
+  /** Binds the current row of `source`, which may belong to another connection of this SQLite. */
+  bindRow(source: Statement): void {
+    const { c } = this.#instance;
+    const [to, from] = [this.#open(), source.#open()];
+    for (let at = 0; at < source.columnCount; at++) {
+      const type = c.sqlite3_column_type(from, at);
+      let code: number;
+      if (type === TYPE.null) code = c.sqlite3_bind_null(to, at + 1);
+      else if (type === TYPE.real) code = c.sqlite3_bind_double(to, at + 1, source.real(at));
+      else if (type === TYPE.integer)
+        code = c.sqlite3_bind_int64(to, at + 1, c.sqlite3_column_int64(from, at));
+      else if (type === TYPE.text) {
+        const text = c.sqlite3_column_text(from, at);
+        if (text === 0) throw new SqliteError(RESULT.nomem, 'out of memory');
+        code = c.sqlite3_bind_text(to, at + 1, text, c.sqlite3_column_bytes(from, at), 0);
+      } else {
+        // An empty blob has no address, and the address 0 would bind NULL.
+        const blob = c.sqlite3_column_blob(from, at) || this.#instance.results;
+        code = c.sqlite3_bind_blob(to, at + 1, blob, c.sqlite3_column_bytes(from, at), 0);
+      }
+      if (code !== RESULT.ok) throw this.#instance.error(this.#db, code);
+    }
+  }
+
   /**
    * Advances to the next row: true if there is one, false if the execution is complete.
    *
@@ -246,6 +277,14 @@ export class Statement implements RowSource {
         : c.sqlite3_column_text(this.#address, column);
     this.length = c.sqlite3_column_bytes(this.#address, column);
     if (this.start === 0 && this.length > 0) throw new SqliteError(RESULT.nomem, 'out of memory');
+  }
+
+  /** Returns a value as text; NULL is empty. With `latin1`, each byte gives one character. */
+  text(column: number, encoding: 'utf8' | 'latin1'): string {
+    const { c, heap } = this.#instance;
+    const start = c.sqlite3_column_text(this.#address, column);
+    const length = c.sqlite3_column_bytes(this.#address, column);
+    return heap.buffer.toString(encoding, start, start + length);
   }
 
   /** SQLite's heap. `locate(column)` sets `start` and `length` to that column's bytes in it. */

@@ -1,0 +1,174 @@
+/** The SQL work of a load, on files that no client can see. It blocks its thread. */
+
+import type { Disk } from '../../base/disk/disk.ts';
+import { encodeText } from '../../base/pure/bytes.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { ConnectionState } from '../../sqlite/execute/connection-state.ts';
+import { DEFAULT_LIMITS } from '../../sqlite/execute/work.ts';
+import { checkDatabase, foreignCollations, LACKING } from '../../sqlite/load/check.ts';
+import { missingModules } from '../../sqlite/load/dumped-schema.ts';
+import { rebuild } from '../../sqlite/load/rebuild.ts';
+import { Script } from '../../sqlite/load/script.ts';
+import { convertSchema, type Utf16 } from '../../sqlite/load/utf16.ts';
+import { DETACHED_SETTINGS } from '../../sqlite/pages/settings.ts';
+import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
+import type { Connection } from '../../sqlite/wasm/connection.ts';
+import { RESULT, SqliteError } from '../../sqlite/wasm/errors.ts';
+import { Sqlite, type SqliteOptions } from '../../sqlite/wasm/sqlite.ts';
+import { failureOf } from '../state/failure.ts';
+import { unpackSettings } from '../state/settings.ts';
+import { sizeLimit } from '../state/size-limit.ts';
+import { TemporaryFile } from '../state/temporary-file.ts';
+import { partsOf } from './script-parts.ts';
+import { type StagedDatabase, StagedFile } from './staged-file.ts';
+
+const HEAP_BYTES_MAX = 536_870_912;
+const CACHE = 'PRAGMA cache_size = -24000; PRAGMA temp_store = file;';
+const LIMITS = { ...DEFAULT_LIMITS, statementMs: Infinity };
+
+/** What to do with the database `target`. */
+export interface FileJob {
+  readonly target: StagedDatabase;
+  readonly input:
+    /** Check `source`, and unless it is `target`, copy it there. */
+    | { readonly kind: 'database'; readonly source: StagedDatabase; readonly utf16: Utf16 | null }
+    /** Run a script, with the PRAGMA values of `packSettings`. */
+    | { readonly kind: 'script'; readonly path: string; readonly settings: number };
+  readonly convertsFts: boolean;
+  readonly maxBytes: number;
+}
+
+/** What a `FileJob` needs from its thread. */
+export interface FileJobParts extends Pick<
+  SqliteOptions,
+  'module' | 'functions' | 'random' | 'timeZone'
+> {
+  readonly disk: Disk;
+  readonly clock: Pick<Clock, 'now' | 'calendar'>;
+  /** The directory for SQLite's temporary files. */
+  readonly directory: string;
+}
+
+/**
+ * Runs `job`. The errors of a script are part of the outcome.
+ *
+ * @throws {QuorliteError} `invalid-request` if a database is damaged; `too-large`, `disk-full`
+ */
+export function runFileJob(job: FileJob, parts: FileJobParts): ScriptOutcome {
+  using run = new Run(job, parts);
+  const { input } = job;
+  try {
+    if (input.kind === 'database') return run.takeDatabase(input.source, input.utf16);
+    return run.runScript(partsOf(parts.disk, input.path), input.settings);
+  } catch (error) {
+    const failure = run.sqlite.failure ?? error;
+    if (!(failure instanceof SqliteError) || failure.cause !== undefined) throw failureOf(failure);
+    throw refusalOf(failure);
+  }
+}
+
+class Run implements Disposable {
+  readonly sqlite: Sqlite;
+  readonly #job: FileJob;
+  readonly #now: () => number;
+  readonly #connections: Connection[] = [];
+  /** The newest file of each database, by path. */
+  readonly #files = new Map<string, StagedFile>();
+  #opening: StagedDatabase | null = null;
+
+  constructor(job: FileJob, { disk, clock, directory, ...options }: FileJobParts) {
+    this.#job = job;
+    this.#now = () => clock.now();
+    this.sqlite = new Sqlite({
+      ...options,
+      heapBytesMax: HEAP_BYTES_MAX,
+      clock: () => clock.calendar(),
+      files: {
+        exists: null,
+        remove: () => {},
+        open: (name, heap) => {
+          if (name !== 'database' || this.#opening === null)
+            return new TemporaryFile(heap, directory);
+          const { path, bytes } = this.#opening;
+          const size = this.#files.get(path)?.size() ?? bytes;
+          const file = new StagedFile(heap, disk, { path, bytes: size });
+          this.#files.set(path, file);
+          return file;
+        },
+      },
+    });
+  }
+
+  takeDatabase(source: StagedDatabase, utf16: Utf16 | null): ScriptOutcome {
+    const { target, convertsFts } = this.#job;
+    const isCopied = source.path !== target.path;
+    const from = this.#open(source, utf16 === null);
+    if (utf16 !== null) convertSchema(from, utf16);
+    from.exec(CACHE);
+    const collations = foreignCollations(from);
+    for (const name of collations) from.addBinaryCollation(name);
+    const depth = isCopied || collations.length > 0 ? 'quick' : 'full';
+    const warnings = checkDatabase(from, utf16 === null ? depth : 'pages');
+    if (isCopied) {
+      const to = this.#openTarget();
+      for (const name of collations) to.addBinaryCollation(name);
+      rebuild(from, to, utf16);
+      to.close();
+    }
+    for (const name of collations) warnings.push(lacksCollation(name, isCopied));
+    const none = { lastInsertRowid: '0', rowsAffected: 0 };
+    if (!convertsFts) return { ...none, warnings: [...missingModules(from), ...warnings] };
+    const outcome = this.runScript([encodeText('SELECT 1')], 0);
+    if ('error' in outcome) return outcome;
+    return { ...none, warnings: [...outcome.warnings, ...warnings] };
+  }
+
+  runScript(parts: Iterable<Uint8Array>, settings: number): ScriptOutcome {
+    const { convertsFts } = this.#job;
+    const connection = this.#openTarget();
+    // Even an empty database needs its first page.
+    connection.exec('BEGIN IMMEDIATE; COMMIT');
+    const state = new ConnectionState(connection, this.#now, null);
+    state.settings = unpackSettings(settings);
+    const script = new Script(state, LIMITS);
+    for (const part of parts) {
+      const failure = script.run({ bytes: part, isLast: false, convertsFts }, LIMITS);
+      if (failure !== null) return failure;
+    }
+    const last = { bytes: new Uint8Array(0), isLast: true, convertsFts };
+    return script.run(last, LIMITS) ?? { error: 'the script did not end' };
+  }
+
+  #openTarget(): Connection {
+    const connection = this.#open(this.#job.target, false);
+    connection.exec(DETACHED_SETTINGS.text + CACHE + sizeLimit(this.#job.maxBytes));
+    return connection;
+  }
+
+  #open(database: StagedDatabase, readOnly: boolean): Connection {
+    this.#opening = database;
+    const connection = this.sqlite.open('database', { readOnly });
+    this.#connections.push(connection);
+    return connection;
+  }
+
+  [Symbol.dispose](): void {
+    for (const connection of this.#connections) connection.close();
+  }
+}
+
+function lacksCollation(name: string, isCopied: boolean): string {
+  const text = `quorlite lacks the collation ${name}, so statements that need it fail`;
+  return isCopied ? `${text}. Run REINDEX on a backup before the application uses it` : text;
+}
+
+function refusalOf({ message, primary }: SqliteError): QuorliteError {
+  const refusal = (code: 'too-large' | 'invalid-request', reason: string): QuorliteError =>
+    new QuorliteError(code, `Cannot load the file: ${reason}`);
+  if (primary === RESULT.full) return refusal('too-large', 'it exceeds the size limit');
+  if (primary === RESULT.nomem) return refusal('too-large', 'a row needs too much memory');
+  if (!LACKING.test(message)) return refusal('invalid-request', `it is damaged (${message})`);
+  const remedy = 'Provide the function, or make a copy with 4096-byte pages in the application';
+  return refusal('invalid-request', `it must be converted, which failed (${message}). ${remedy}`);
+}

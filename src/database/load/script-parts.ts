@@ -1,0 +1,59 @@
+import type { Disk } from '../../base/disk/disk.ts';
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import type { WaitingCaller } from '../../base/pure/caller.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { decodeOutcome, type ScriptOutcome, workOfPart } from '../../sqlite/request/script-part.ts';
+import type { Database } from '../requests/database.ts';
+
+const PART_BYTES = 1_048_576;
+
+/** Yields the bytes of a file. */
+export function* partsOf(disk: Disk, path: string): Generator<Uint8Array> {
+  const file = disk.open(path, 'existing');
+  try {
+    for (let at = 0, size = file.size(); at < size; at += PART_BYTES) {
+      const part = new Uint8Array(Math.min(PART_BYTES, size - at));
+      file.read(part, at);
+      yield part;
+    }
+  } finally {
+    file.close();
+  }
+}
+
+/** Options of `runOnLeader`. */
+export interface ScriptOptions {
+  readonly convertsFts: boolean;
+  /** The time limit of each part. */
+  readonly timeoutMs: number;
+  readonly caller: WaitingCaller;
+}
+
+/** Runs a script as one transaction of `database`. Other writes wait for it. */
+export async function runOnLeader(
+  database: Database,
+  parts: Iterable<Uint8Array>,
+  { convertsFts, timeoutMs, caller }: ScriptOptions,
+): Promise<ScriptOutcome> {
+  let transaction = null as string | null;
+  const send = async (bytes: Uint8Array, isLast: boolean): Promise<ScriptOutcome | null> => {
+    if (caller.isGone) throw new QuorliteError('moved', 'the client cancelled the request');
+    const work = workOfPart({ bytes, isLast, convertsFts }, transaction === null);
+    const common = { work, timeoutMs, caller, forward: true, mayStayOpen: true };
+    const reply = await database.execute(
+      transaction === null ? common : { ...common, transaction },
+    );
+    ({ transaction } = reply);
+    return decodeOutcome(reply.body);
+  };
+  try {
+    for (const part of parts) {
+      const failure = await send(part, false);
+      if (failure !== null) return failure;
+    }
+    const begun = transaction === null ? await send(NO_BYTES, false) : null;
+    return begun ?? (await send(NO_BYTES, true)) ?? { error: 'the script did not end' };
+  } finally {
+    if (transaction !== null) database.abandon(transaction);
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * Reads a file that is to be loaded. A SQLite database includes the commits in its `-wal` file
+ * (https://www.sqlite.org/fileformat.html#the_write_ahead_log). Opening it with SQLite would change
+ * the `-shm` file, and need a full copy. So the pages are merged here, without locks, and the read
+ * fails if an application has checkpointed meanwhile.
+ */
+
+import { type FileHandle, open, realpath } from 'node:fs/promises';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { FILE_HEADER_BYTES, isDatabase } from './file-header.ts';
+
+/** A multiple of every page size. */
+const PIECE_BYTES = 1_048_576;
+
+const WAL_HEADER_BYTES = 32;
+const FRAME_HEADER_BYTES = 24;
+/** The last bit of the magic number is set if checksums are big-endian. */
+const WAL_MAGIC = 0x377f0682;
+
+/** Begins a rollback journal once the database may have been changed. */
+const JOURNAL_MAGIC = Buffer.from('d9d505f920a163d7', 'hex');
+
+/** The state of a database at the last commit in its WAL. */
+interface Committed {
+  readonly pageBytes: number;
+  readonly pageCount: number;
+  /** Where in the WAL the newest version of a page is. */
+  readonly places: ReadonlyMap<number, number>;
+}
+
+/**
+ * Yields the bytes of the file at `path`, and changes no file.
+ *
+ * @throws {QuorliteError} `invalid-request` if a database is in the middle of a change
+ */
+export async function* readUserFile(path: string): AsyncGenerator<Uint8Array> {
+  await using file = await open(path);
+  const isFile = (await file.stat()).isFile();
+  if (!isFile || !isDatabase(await bytesAt(file, 0, FILE_HEADER_BYTES))) {
+    yield* file.createReadStream({ highWaterMark: PIECE_BYTES, autoClose: false });
+    return;
+  }
+  const real = await realpath(path);
+  const before = await stampOf(file);
+  await using journal = await openIfPresent(`${real}-journal`);
+  if (journal !== null && (await bytesAt(journal, 0, 8)).equals(JOURNAL_MAGIC))
+    throw refused(
+      `${real}-journal holds an unfinished transaction. Stop the application, and let SQLite ` +
+        `roll it back: sqlite3 ${path} "PRAGMA quick_check"`,
+    );
+  await using wal = await openIfPresent(`${real}-wal`);
+  const header = wal && (await bytesAt(wal, 0, WAL_HEADER_BYTES));
+  const committed = wal && header && (await lastCommit(wal, header));
+  if (wal !== null && committed !== null) yield* merged(file, wal, committed);
+  else yield* file.createReadStream({ highWaterMark: PIECE_BYTES, autoClose: false, start: 0 });
+  // SQLite writes a new header before it overwrites frames.
+  const isReused = wal && header?.length && !header.equals(await bytesAt(wal, 0, header.length));
+  if (isReused === true || (await stampOf(file)) !== before)
+    throw refused(
+      `${path} changed while it was read. Stop the application, or load a copy: ` +
+        `sqlite3 ${path} ".backup copy.db"`,
+    );
+}
+
+/** Returns null if the WAL has no valid commit. */
+async function lastCommit(wal: FileHandle, header: Buffer): Promise<Committed | null> {
+  if (header.length < WAL_HEADER_BYTES || header.readUInt32BE(0) >>> 1 !== WAL_MAGIC >>> 1)
+    return null;
+  const sum = new Checksum(header.readUInt32BE(0) === WAL_MAGIC);
+  const pageBytes = header.readUInt32BE(8);
+  const isPageSize = pageBytes >= 512 && pageBytes <= 65_536 && PIECE_BYTES % pageBytes === 0;
+  if (!isPageSize || !sum.add(header.subarray(0, 24)).equals(header, 24)) return null;
+  const frameBytes = FRAME_HEADER_BYTES + pageBytes;
+  const [places, open] = [new Map<number, number>(), new Map<number, number>()];
+  let pageCount = 0;
+  for (let at = WAL_HEADER_BYTES; ; at += frameBytes) {
+    const frame = await bytesAt(wal, at, frameBytes);
+    if (frame.length < frameBytes || header.compare(frame, 8, 16, 16, 24) !== 0) break;
+    sum.add(frame.subarray(0, 8)).add(frame.subarray(FRAME_HEADER_BYTES));
+    if (!sum.equals(frame, 16)) break;
+    open.set(frame.readUInt32BE(0), at + FRAME_HEADER_BYTES);
+    if (frame.readUInt32BE(4) === 0) continue;
+    pageCount = frame.readUInt32BE(4);
+    for (const [page, place] of open) places.set(page, place);
+    open.clear();
+  }
+  return pageCount === 0 ? null : { pageBytes, pageCount, places };
+}
+
+async function* merged(
+  file: FileHandle,
+  wal: FileHandle,
+  { pageBytes, pageCount, places }: Committed,
+): AsyncGenerator<Uint8Array> {
+  const end = pageCount * pageBytes;
+  for (let start = 0; start < end; start += PIECE_BYTES) {
+    const piece = Buffer.alloc(Math.min(PIECE_BYTES, end - start));
+    await file.read(piece, 0, piece.length, start);
+    for (let at = 0; at < piece.length; at += pageBytes) {
+      const place = places.get((start + at) / pageBytes + 1);
+      if (place !== undefined) await wal.read(piece, at, pageBytes, place);
+    }
+    yield piece;
+  }
+}
+
+/** The running checksum of a WAL. */
+class Checksum {
+  readonly #isLittleEndian: boolean;
+  #first = 0;
+  #second = 0;
+
+  constructor(isLittleEndian: boolean) {
+    this.#isLittleEndian = isLittleEndian;
+  }
+
+  add(bytes: Buffer): this {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (let at = 0; at < bytes.length; at += 8) {
+      this.#first = (this.#first + view.getInt32(at, this.#isLittleEndian) + this.#second) | 0;
+      this.#second = (this.#second + view.getInt32(at + 4, this.#isLittleEndian) + this.#first) | 0;
+    }
+    return this;
+  }
+
+  equals(bytes: Buffer, at: number): boolean {
+    return bytes.readInt32BE(at) === this.#first && bytes.readInt32BE(at + 4) === this.#second;
+  }
+}
+
+async function bytesAt(file: FileHandle, position: number, length: number): Promise<Buffer> {
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, position);
+  return buffer.subarray(0, bytesRead);
+}
+
+async function stampOf(file: FileHandle): Promise<string> {
+  const { size, mtimeNs } = await file.stat({ bigint: true });
+  return `${size} ${mtimeNs}`;
+}
+
+function openIfPresent(path: string): Promise<FileHandle | null> {
+  return open(path).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  });
+}
+
+function refused(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot load the file: ${reason}`);
+}
