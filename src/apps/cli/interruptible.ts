@@ -16,9 +16,9 @@ export async function interruptible<T>(use: (signal: AbortSignal) => Promise<T>)
   }
 }
 
-/** Returns standard input as text. The stream is destroyed when `signal` is aborted. */
-export function standardInput(signal: AbortSignal): AsyncIterable<string> {
+/** Returns standard input. The stream is destroyed when `signal` is aborted. */
+export function standardInput(signal: AbortSignal): AsyncIterable<Uint8Array> {
   const { stdin } = process;
   signal.addEventListener('abort', () => stdin.destroy(signal.reason as Error), { once: true });
-  return stdin.setEncoding('utf8');
+  return stdin;
 }

@@ -1,15 +1,27 @@
+import { Readable } from 'node:stream';
+
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { BEGIN, COMMIT, untilError } from '../../sdk/api/open-transaction.ts';
 import { DEFAULTS, sqlRequestOf } from '../../sdk/api/options.ts';
 import type { Outcome, SqlRequest } from '../../sdk/api/port.ts';
 import { SessionPort } from '../../sdk/api/session-port.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
+import type { Statement } from '../../sqlite/request/command.ts';
+import type { ScriptFailure } from '../../sqlite/request/script-part.ts';
 import { SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
-import type { Connection, RunSettings, StatementOutcome } from './connection.ts';
+import { WARNS } from '../cli/load/file.ts';
+import type { Connection, RequestSettings, RunSettings, StatementOutcome } from './connection.ts';
 import { roleOf } from './plan.ts';
 
 /** Maximum attempts for a write that is rolled back because the leader was lost. */
 const TRIES_MAX = 3;
+
+const END_TRANSACTION: Statement = {
+  sql: 'ROLLBACK',
+  positional: [],
+  named: [],
+  condition: { kind: 'not', condition: { kind: 'autocommit' } },
+};
 
 /** The shell's HTTP connection to one database of a cluster. */
 export class Client implements Connection, AsyncDisposable {
@@ -18,6 +30,7 @@ export class Client implements Connection, AsyncDisposable {
   /** The connection to the current database. */
   port: HttpPort;
   readonly #cluster: HttpPort;
+  readonly #warned = new Set<string>();
   #session: SessionPort;
 
   constructor(port: HttpPort, database: string) {
@@ -38,18 +51,20 @@ export class Client implements Connection, AsyncDisposable {
 
   async run(
     statements: readonly string[],
-    { transaction: isAtomic, stopsWrites, signal, ...settings }: RunSettings,
+    { transaction, stopsWrites, signal, ...settings }: RunSettings,
   ): Promise<readonly StatementOutcome[]> {
     const bound = statements.map((sql) => ({ sql, positional: [], named: [] }));
+    const [isAtomic, isJoined] = [transaction === true, transaction === 'until-error'];
+    const steps = isJoined ? [...untilError(bound), END_TRANSACTION] : bound;
     const question = {
-      ...sqlRequestOf(bound, settings, DEFAULTS),
+      ...sqlRequestOf(steps, settings, DEFAULTS),
       bigints: true,
       isAtomic,
       signal,
     };
     const roles = statements.map(roleOf);
     const isWrite = roles.includes('write') && (isAtomic || !roles.includes('alone'));
-    if (stopsWrites && isWrite)
+    if (stopsWrites && isWrite && !isJoined)
       return (await runCancellable(this.#session, question)).map(toOutcome);
     try {
       return (await this.#session.query(question)).outcomes.map(toOutcome);
@@ -58,6 +73,31 @@ export class Client implements Connection, AsyncDisposable {
       // The node may still complete the write after the client has stopped waiting.
       throw new QuorliteError('unknown-outcome', messageOf(cause), { cause });
     }
+  }
+
+  async load(
+    script: Iterable<Uint8Array>,
+    { signal }: RequestSettings,
+  ): Promise<ScriptFailure | null> {
+    const { foreignKeys, recursiveTriggers, switches } =
+      this.#session.session.state ?? SQLITE_SESSION;
+    const pragmas = [
+      ...(foreignKeys === null ? [] : [`foreign_keys = ${foreignKeys}`]),
+      ...(recursiveTriggers === null ? [] : [`recursive_triggers = ${recursiveTriggers}`]),
+      ...switches.map((name) => `${name} = ON`),
+    ];
+    function* pieces(): Generator<Uint8Array> {
+      yield Buffer.from(`${pragmas.map((pragma) => `PRAGMA ${pragma};`).join('')}BEGIN;`);
+      yield* script;
+      yield Buffer.from('COMMIT;');
+    }
+    // Each statement of a script can be a load, and they would all have the same warning.
+    const onWarning = (message: string): void => {
+      const kind = message.replace(/^Line \d+/, '');
+      if (!this.#warned.has(kind)) WARNS.onWarning?.(message);
+      this.#warned.add(kind);
+    };
+    return this.port.tryLoad(Readable.from(pieces()), { onWarning, signal });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,4 +1,5 @@
 import type { ReadLevel } from '../../base/pure/read-level.ts';
+import type { ScriptFailure } from '../../sqlite/request/script-part.ts';
 import type { RowSet } from './cell.ts';
 
 /** The result of one statement. */
@@ -27,8 +28,11 @@ export interface RequestSettings {
 
 /** How statements are run. */
 export interface RunSettings extends RequestSettings {
-  /** Whether to run the statements atomically, stopping at the first error. */
-  readonly transaction: boolean;
+  /**
+   * Whether to run the statements atomically, stopping at the first error. `until-error` stops
+   * there too, but rolls back only a transaction that the statements have begun.
+   */
+  readonly transaction: boolean | 'until-error';
 }
 
 /** The interface through which the shell sends statements to a database. */
@@ -41,4 +45,6 @@ export interface Connection {
    *   been applied anyway; any other code means that it had no effect.
    */
   run(statements: readonly string[], settings: RunSettings): Promise<readonly StatementOutcome[]>;
+  /** Runs a script of any size as one transaction. Returns its error, or null. */
+  load(script: Iterable<Uint8Array>, settings: RequestSettings): Promise<ScriptFailure | null>;
 }

@@ -12,6 +12,8 @@ function plan(statements: readonly string[]): readonly string[] {
 
 function inShort(request: PlannedRequest): string {
   if (request.kind === 'alone') return `alone ${request.statement.line}`;
+  if (request.kind === 'joined') return `(${request.requests.map(inShort).join(' + ')})`;
+  if (request.kind === 'load') return `load ${request.held.count}`;
   return `${request.kind} ${request.statements.map(({ line }) => line).join(',')}`;
 }
 
@@ -89,6 +91,24 @@ test('ScriptPlan limits the statement count, read count and SQL length of a batc
   assert.deepEqual(sizes(plan(many(120, 'SELECT'))), [50, 50, 20]);
   assert.deepEqual(sizes(plan(many(5, `INSERT ${'x'.repeat(100_000)}`))), [2, 2, 1]);
   assert.deepEqual(sizes(plan([`INSERT ${'x'.repeat(1_000_000)}`, 'INSERT'])), [1, 1]);
+});
+
+test('ScriptPlan ends a transaction at the RELEASE of the savepoint that began it', () => {
+  const script = ['SAVEPOINT a;', 'SAVEPOINT "A";', 'RELEASE a;', 'ROLLBACK TO a;', 'RELEASE [a];'];
+  assert.deepEqual(plan([...script, 'INSERT']), ['transaction 1,2,3,4,5', 'batch 6']);
+  assert.deepEqual(plan(['SAVEPOINT a', 'INSERT', 'COMMIT']), ['transaction 1,2']);
+});
+
+test('ScriptPlan joins the requests that follow a temporary table', () => {
+  const script = ['INSERT', 'CREATE TEMP TABLE k(x)', 'PRAGMA x', 'BEGIN', 'INSERT', 'COMMIT'];
+  assert.deepEqual(plan(script), ['batch 1', '(batch 2 + alone 3 + transaction 5)']);
+});
+
+test('ScriptPlan sends what no request can hold as a load', () => {
+  const many = Array.from({ length: 100_000 }, () => 'INSERT');
+  assert.deepEqual(plan(['BEGIN', ...many, 'COMMIT', 'SELECT']), ['load 100000', 'batch 100003']);
+  assert.deepEqual(plan(['BEGIN', 'INSERT INTO sqlite_master VALUES(1)', 'END']), ['load 1']);
+  assert.deepEqual(plan(['DELETE', `INSERT ${'x'.repeat(2 ** 24)}`]), ['batch 1', 'load 1']);
 });
 
 test('ScriptPlan rejects an unmatched BEGIN or COMMIT', () => {

@@ -6,16 +6,27 @@
  * so the effect is the same as if the script had stopped at the error.
  *
  * Statements that behave differently inside a transaction, such as VACUUM, are never batched.
+ *
+ * A temporary table lasts for one request. So from its creation on, requests are held back, and
+ * sent as one.
  */
 
-/** A statement and the line it begins on, counted from 1. */
-export interface PlacedStatement {
-  readonly sql: string;
-  readonly line: number;
-}
+import { foldName } from '../../base/pure/text.ts';
+import { tokensIn, unquote } from '../../sqlite/text/names.ts';
+import { HeldStatements, needsLoad, type PlacedStatement } from './held-statements.ts';
+
+export type { PlacedStatement } from './held-statements.ts';
 
 /** Statements that the shell sends to the cluster in one request. */
 export type PlannedRequest =
+  | PlainRequest
+  /** Requests that share their temporary tables. */
+  | { readonly kind: 'joined'; readonly requests: readonly PlainRequest[] }
+  /** A transaction that is sent as a file. */
+  | { readonly kind: 'load'; readonly held: HeldStatements };
+
+/** A list of statements. */
+export type PlainRequest =
   /** Independent statements that are sent together for speed. */
   | { readonly kind: 'batch'; readonly statements: readonly PlacedStatement[] }
   /** A statement that must not be inside a transaction. */
@@ -52,13 +63,23 @@ const READS_MAX = 50;
 const ALONE = new Set(['pragma', 'vacuum', 'attach', 'detach', 'savepoint', 'release']);
 const READS = new Set(['select', 'values', 'explain']);
 
+/** Requests are joined until they have this many statements, or this much SQL. */
+const JOINED_STATEMENTS_MAX = 20_000;
+const JOINED_LENGTH_MAX = 2 * 1024 * 1024;
+
+const CREATES_TEMPORARY = /^CREATE\s+(?:TEMP(?:ORARY)?\s|\w+\s+(?:IF\s+NOT\s+EXISTS\s+)?temp\.)/i;
+
 /** Groups statements into requests, preserving their order. */
 export class ScriptPlan {
   #batch: PlacedStatement[] = [];
   #length = 0;
   #reads = 0;
   #begin: PlacedStatement | null = null;
-  #transaction: PlacedStatement[] = [];
+  #transaction = new HeldStatements(0);
+  /** The open savepoints, if the first of them has begun the transaction. */
+  #savepoints: string[] = [];
+  /** The requests that are held back, and the size of the script since the first. */
+  #joined: { readonly requests: PlainRequest[]; count: number; length: number } | null = null;
 
   /** The BEGIN statement of the open transaction; null outside a transaction. */
   get begin(): PlacedStatement | null {
@@ -71,17 +92,37 @@ export class ScriptPlan {
    * @throws {ScriptError} for a nested BEGIN, or a COMMIT or ROLLBACK without BEGIN
    */
   add(statement: PlacedStatement): readonly PlannedRequest[] {
+    const { sql } = statement;
+    const begins = this.#joined === null && CREATES_TEMPORARY.test(sql);
+    const earlier = begins ? this.#takeBatch() : [];
+    if (begins) this.#joined = { requests: [], count: 0, length: 0 };
+    const [requests, joined] = [this.#plan(statement), this.#joined];
+    if (joined === null) return requests;
+    joined.count++;
+    joined.length += sql.length;
+    const isFull = joined.count > JOINED_STATEMENTS_MAX || joined.length > JOINED_LENGTH_MAX;
+    if (isFull || requests.some(({ kind }) => kind === 'load'))
+      return [...earlier, ...this.#takeJoined(), ...requests];
+    joined.requests.push(...(requests as readonly PlainRequest[]));
+    return earlier;
+  }
+
+  #plan(statement: PlacedStatement): readonly PlannedRequest[] {
     const role = roleOf(statement.sql);
     if (this.#begin !== null) return this.#addInside(this.#begin, statement, role);
+    if (needsLoad(statement.sql)) return this.#addLoad(statement, role);
+    if (role === 'begin' || /^savepoint\b/i.test(statement.sql)) {
+      this.#begin = statement;
+      this.#transaction = new HeldStatements(statement.line);
+      if (role !== 'begin') this.#addInside(statement, statement, role);
+      return this.#takeBatch();
+    }
     switch (role) {
-      case 'begin':
-        this.#begin = statement;
-        return this.flush();
       case 'commit':
       case 'rollback':
         throw new ScriptError(statement.line, 'no transaction is active');
       case 'alone':
-        return [...this.flush(), { kind: 'alone', statement }];
+        return [...this.#takeBatch(), { kind: 'alone', statement }];
       case 'read':
       case 'write':
         return this.#addToBatch(statement, role);
@@ -90,23 +131,20 @@ export class ScriptPlan {
 
   /** Returns the pending batch as a request, even if it is not full. */
   flush(): readonly PlannedRequest[] {
-    if (this.#batch.length === 0) return [];
-    const statements = this.#batch;
-    this.discardBatch();
-    return [{ kind: 'batch', statements }];
+    if (this.#joined === null) return this.#takeBatch();
+    this.#joined.requests.push(...this.#takeBatch());
+    return this.#takeJoined();
   }
 
   /** Empties the pending batch without sending its statements. */
   discardBatch(): void {
-    this.#batch = [];
-    this.#length = 0;
-    this.#reads = 0;
+    this.#takeBatch();
+    this.#joined = null;
   }
 
   /** Discards the open transaction. None of its statements have been sent. */
   abandon(): void {
-    this.#begin = null;
-    this.#transaction = [];
+    this.#takeTransaction().discard();
   }
 
   /**
@@ -127,7 +165,6 @@ export class ScriptPlan {
     statement: PlacedStatement,
     role: StatementRole,
   ): readonly PlannedRequest[] {
-    const statements = this.#transaction;
     switch (role) {
       case 'begin':
         throw new ScriptError(
@@ -135,26 +172,72 @@ export class ScriptPlan {
           `cannot start a transaction within the transaction begun on line ${begin.line}`,
         );
       case 'commit':
-        this.abandon();
-        return statements.length === 0 ? [] : [{ kind: 'transaction', begin, statements }];
+        return this.#commit(begin);
       case 'rollback':
         this.abandon();
         return [];
       case 'alone':
       case 'read':
       case 'write':
-        statements.push(statement);
-        return [];
+        this.#transaction.add(statement);
+        return role === 'alone' && this.#releases(begin, statement) ? this.#commit(begin) : [];
     }
   }
 
+  /** Follows the savepoints, and returns whether `statement` releases the one that is `begin`. */
+  #releases(begin: PlacedStatement, { sql }: PlacedStatement): boolean {
+    if (roleOf(begin.sql) === 'begin') return false;
+    const words = tokensIn(sql.replace(/;$/, '')).map(({ text }) => foldName(unquote(text)));
+    const [verb, name = ''] = [words[0], words.at(-1)];
+    const at = this.#savepoints.lastIndexOf(name);
+    if (verb === 'savepoint') this.#savepoints.push(name);
+    else if (verb === 'release' && at >= 0) this.#savepoints.length = at;
+    else if (verb === 'rollback' && at >= 0) this.#savepoints.length = at + 1;
+    return this.#savepoints.length === 0;
+  }
+
+  #commit(begin: PlacedStatement): readonly PlannedRequest[] {
+    const held = this.#takeTransaction();
+    if (held.isLoad) return [{ kind: 'load', held }];
+    return held.count === 0 ? [] : [{ kind: 'transaction', begin, statements: held.statements }];
+  }
+
+  #addLoad(statement: PlacedStatement, role: StatementRole): readonly PlannedRequest[] {
+    if (role !== 'write')
+      throw new ScriptError(statement.line, 'the statement is not UTF-8, or is too long');
+    const held = new HeldStatements(statement.line);
+    held.add(statement);
+    return [...this.#takeBatch(), { kind: 'load', held }];
+  }
+
+  #takeTransaction(): HeldStatements {
+    const held = this.#transaction;
+    [this.#begin, this.#transaction, this.#savepoints] = [null, new HeldStatements(0), []];
+    return held;
+  }
+
+  #takeBatch(): readonly PlainRequest[] {
+    const statements = this.#batch;
+    [this.#batch, this.#length, this.#reads] = [[], 0, 0];
+    return statements.length === 0 ? [] : [{ kind: 'batch', statements }];
+  }
+
+  #takeJoined(): readonly PlannedRequest[] {
+    const requests = this.#joined?.requests ?? [];
+    this.#joined = null;
+    const [first] = requests;
+    const isOne =
+      requests.length === 1 && (first?.kind !== 'batch' || first.statements.length === 1);
+    return first === undefined || isOne ? requests : [{ kind: 'joined', requests }];
+  }
+
   #addToBatch(statement: PlacedStatement, role: 'read' | 'write'): readonly PlannedRequest[] {
-    const due = this.#length + statement.sql.length > LENGTH_MAX ? this.flush() : [];
+    const due = this.#length + statement.sql.length > LENGTH_MAX ? this.#takeBatch() : [];
     this.#batch.push(statement);
     this.#length += statement.sql.length;
     if (role === 'read') this.#reads++;
     const full = this.#batch.length >= STATEMENTS_MAX || this.#reads >= READS_MAX;
-    return full ? [...due, ...this.flush()] : due;
+    return full ? [...due, ...this.#takeBatch()] : due;
   }
 }
 

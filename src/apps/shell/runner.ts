@@ -1,8 +1,9 @@
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { RowSet } from './cell.ts';
-import type { Connection, RequestSettings, StatementOutcome } from './connection.ts';
-import type { PlacedStatement, PlannedRequest } from './plan.ts';
+import type { Connection, RequestSettings, RunSettings, StatementOutcome } from './connection.ts';
+import type { HeldStatements } from './held-statements.ts';
+import type { PlacedStatement, PlainRequest, PlannedRequest } from './plan.ts';
 import { ScriptError } from './plan.ts';
 
 /** Settings for `Runner`. */
@@ -39,6 +40,10 @@ export class Runner {
         return this.#runTransaction(request.begin, request.statements);
       case 'batch':
         return this.#runBatch(request.statements);
+      case 'joined':
+        return this.#runJoined(request.requests);
+      case 'load':
+        return this.#runLoad(request.held);
     }
   }
 
@@ -84,6 +89,47 @@ export class Runner {
     );
   }
 
+  async #runJoined(requests: readonly PlainRequest[]): Promise<void> {
+    // Each statement that is not in a transaction is a step of its own.
+    const steps = requests.flatMap((request): readonly PlainRequest[] =>
+      request.kind === 'batch'
+        ? request.statements.map((statement) => ({ kind: 'alone', statement }))
+        : [request],
+    );
+    const lists = steps.map((step) => {
+      if (step.kind !== 'transaction') return step.kind === 'alone' ? [step.statement] : [];
+      const { line } = step.begin;
+      return [{ sql: 'BEGIN', line }, ...step.statements, { sql: 'COMMIT', line }];
+    });
+    const outcomes = await this.#request(lists.flat(), 'until-error');
+    let start = 0;
+    for (const [at, list] of lists.entries()) {
+      const own = outcomes.slice(start, (start += list.length));
+      const failed = firstFailure(own, list.length);
+      if (failed === null) this.#show(list.length === 1 ? own : own.slice(1, -1));
+      else {
+        const undone = `; the transaction from line ${list[0]?.line} was rolled back`;
+        const message = failed.message + (list.length === 1 ? '' : undone);
+        this.#settings.onFailure(new ScriptError(list[failed.at]?.line ?? 0, message));
+        return at + 1 < steps.length ? this.#runJoined(steps.slice(at + 1)) : undefined;
+      }
+    }
+  }
+
+  async #runLoad(held: HeldStatements): Promise<void> {
+    const { connection, onFailure, settings } = this.#settings;
+    const { count, firstLine } = held;
+    const failure = await connection.load(held.pieces(), settings()).catch((error: unknown) => {
+      const unknown = isOutcomeUnknown(error) ? 'the outcome is unknown: ' : '';
+      throw new ScriptError(firstLine, unknown + messageOf(error));
+    });
+    if (failure === null) this.statements += count;
+    else {
+      const undone = count > 1 ? `; the transaction from line ${firstLine} was rolled back` : '';
+      onFailure(new ScriptError(failure.line ?? firstLine, failure.error + undone));
+    }
+  }
+
   /** Runs one statement outside a transaction. Reports its error, if any, and does not retry. */
   async #runAlone(statement: PlacedStatement): Promise<void> {
     const outcomes = await this.#request([statement], false);
@@ -94,7 +140,7 @@ export class Runner {
 
   async #request(
     statements: readonly PlacedStatement[],
-    transaction: boolean,
+    transaction: RunSettings['transaction'],
   ): Promise<readonly StatementOutcome[]> {
     const { connection, settings } = this.#settings;
     try {
@@ -103,7 +149,7 @@ export class Runner {
         { ...settings(), transaction },
       );
     } catch (error) {
-      throw placed(error, statements);
+      throw placed(error, statements, transaction === true);
     }
   }
 
@@ -131,14 +177,19 @@ export function firstFailure(
 }
 
 /** Converts the failure of a whole request to an error at the line of its first statement. */
-function placed(error: unknown, statements: readonly PlacedStatement[]): ScriptError {
+function placed(
+  error: unknown,
+  statements: readonly PlacedStatement[],
+  isAtomic: boolean,
+): ScriptError {
   const first = statements[0]?.line ?? 0;
   const last = statements.at(-1)?.line ?? first;
   const unknown = isOutcomeUnknown(error);
   if (!unknown) return new ScriptError(first, messageOf(error));
+  const share = isAtomic ? 'all or none' : 'any number';
   const which =
     statements.length === 1
       ? 'this statement may or may not have been applied'
-      : `all or none of the ${statements.length} statements up to line ${last} were applied`;
+      : `${share} of the ${statements.length} statements up to line ${last} were applied`;
   return new ScriptError(first, `the outcome is unknown: ${which} (${messageOf(error)})`);
 }

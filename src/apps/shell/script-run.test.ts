@@ -38,6 +38,13 @@ class FakeCluster implements Connection {
     this.applied.push(...statements);
     return outcomes;
   }
+
+  load(script: Iterable<Uint8Array>): Promise<{ error: string; line: number } | null> {
+    const text = Buffer.concat([...script]).toString('latin1');
+    this.requests.push(`load ${text}`);
+    const line = text.split('\n').findIndex((one) => one.includes('FAIL')) + 1;
+    return Promise.resolve(line === 0 ? null : { error: 'failed', line });
+  }
 }
 
 interface Run {
@@ -190,4 +197,17 @@ test('with .eqp on, the query plans of a transaction are computed inside it', as
   assert.deepEqual(cluster.requests, [
     'tx EXPLAIN QUERY PLAN CREATE; CREATE; EXPLAIN QUERY PLAN INSERT; INSERT; EXPLAIN x;',
   ]);
+});
+
+test('runScript() keeps the lines and bytes of a transaction that it sends as a load', async () => {
+  const { cluster, error } = await run("\nBEGIN;\nINSERT '\n\udce9';\n-- no\nFAIL;\nCOMMIT;");
+  assert.deepEqual(cluster.requests, ["load \n\nINSERT '\n\xe9';\n\nFAIL;"]);
+  assert.equal(error, 'Cannot run x.sql:6: failed; the transaction from line 2 was rolled back');
+});
+
+test('runScript() goes on after an error among joined requests when bail is off', async () => {
+  const script = 'CREATE TEMP TABLE k(x);\nBEGIN; SELECT 1; FAIL; COMMIT;\nSELECT 2;';
+  const { cluster, output } = await run(script, new FakeCluster(), false);
+  assert.equal(cluster.requests.at(-1), 'tx SELECT 2;');
+  assert.match(output, /^\[no such thing: FAIL;; the transaction from line 2 was rolled back\]c/);
 });

@@ -37,6 +37,11 @@ export async function runScript(session: Session, script: Script): Promise<void>
     for await (const text of linesOf(script.source)) {
       line++;
       characters += text.length;
+      // As in SQLite's shell, this starts a comment.
+      if (text.startsWith('#') && reader.pending() === null) {
+        reader.push('\n');
+        continue;
+      }
       if (text.startsWith('.') && reader.pending() === null) {
         await session.flush();
         if ((await script.onCommand(text.trim())) === 'quit') break;
@@ -51,7 +56,8 @@ export async function runScript(session: Session, script: Script): Promise<void>
     await session.finish();
   } catch (error) {
     session.plan.abandon();
-    const at = error instanceof ScriptError ? error.line : line;
+    session.plan.discardBatch();
+    const at = error instanceof ScriptError ? error.line : Math.max(1, line);
     throw new QuorliteError('sql', `Cannot run ${script.name}:${at}: ${messageOf(error)}`, {
       cause: error,
     });

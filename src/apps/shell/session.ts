@@ -111,6 +111,7 @@ export class Session {
 
   /** Runs the remaining statements of a script. Throws if a transaction is still open. */
   async finish(): Promise<void> {
+    await this.flush();
     await this.#runAll(this.plan.finish());
   }
 

@@ -12,6 +12,7 @@ import { Output } from './output.ts';
 import { Repl } from './repl.ts';
 import { PLAIN } from './row-format.ts';
 import { runScript } from './script-run.ts';
+import { scriptText } from './script-text.ts';
 import { Session } from './session.ts';
 import { TypedLines } from './typed-lines.ts';
 
@@ -64,7 +65,8 @@ async function runAll(
   }
   if (file !== null) (await runFile(shell, file)).finish(countOf(session.statements));
   if (command === null && file === null) {
-    await runScript(session, { name: 'stdin', source: standardInput(signal), ...common });
+    const source = scriptText(standardInput(signal));
+    await runScript(session, { name: 'stdin', source, ...common });
   }
 }
 

@@ -10,6 +10,7 @@ import type { Shell } from '../../shell/commands/command.ts';
 import { Output } from '../../shell/output.ts';
 import { Repl } from '../../shell/repl.ts';
 import { PLAIN } from '../../shell/row-format.ts';
+import { scriptText } from '../../shell/script-text.ts';
 import { Session } from '../../shell/session.ts';
 import { hasColours } from '../../shell/shell.ts';
 import { TypedLines } from '../../shell/typed-lines.ts';
@@ -49,7 +50,7 @@ export async function rqlite(options: RqliteOptions): Promise<number> {
   } else {
     await interruptible((signal) => {
       shell.session.signal = signal;
-      return runLines(shell, standardInput(signal));
+      return runLines(shell, scriptText(standardInput(signal)));
     });
   }
   print('bye~\n');

@@ -4,10 +4,11 @@ import { Writable } from 'node:stream';
 import type { BackupOptions } from '../../../sdk/api/backup.ts';
 import { piecesOf } from '../../../sdk/api/databases.ts';
 import { save } from '../../cli/backup/save.ts';
-import { loadFile } from '../../cli/load/file.ts';
+import { loadFile, WARNS } from '../../cli/load/file.ts';
 import { Progress } from '../../cli/progress.ts';
 import { importCommand } from '../import.ts';
 import { runScript } from '../script-run.ts';
+import { scriptText } from '../script-text.ts';
 import { type DotCommand, runDotCommand, type Shell, joinArguments } from './command.ts';
 
 /** Commands that read and write files. */
@@ -56,10 +57,12 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
   },
   {
     name: '.restore',
-    usage: 'FILE',
+    usage: '[--convert-fts] FILE',
     about: 'Replace the database with a SQLite file, or execute an SQL dump',
     run: async ({ session, client }, args) => {
-      await loadFile(client.port, joinArguments(args, '.restore', 'a file'));
+      const convertsFts = args[0] === '--convert-fts';
+      const file = joinArguments(args.slice(Number(convertsFts)), '.restore', 'a file');
+      await loadFile(client.port, file, convertsFts);
       session.write('Database restored successfully.\n');
     },
   },
@@ -68,7 +71,7 @@ export const FILE_COMMANDS: readonly DotCommand[] = [
     usage: 'FILE',
     about: 'Load a SQLite file into a cluster of one node',
     run: async ({ session, client }, args) => {
-      await client.port.boot(piecesOf(joinArguments(args, '.boot', 'a file')));
+      await client.port.boot(piecesOf(joinArguments(args, '.boot', 'a file')), WARNS);
       session.write('Node booted successfully.\n');
     },
   },
@@ -87,12 +90,12 @@ export function saveTo(
 export async function runFile(shell: Shell, file: string): Promise<Progress> {
   const { session } = shell;
   const progress = await Progress.of(file);
-  const source = createReadStream(file, { encoding: 'utf8' });
+  const source = createReadStream(file);
   session.output.progress = progress;
   try {
     await runScript(session, {
       name: file,
-      source,
+      source: scriptText(source),
       onCommand: (line) => runDotCommand(shell, line),
       onProgress: ({ statements }) => progress.update(source.bytesRead, countOf(statements)),
     });

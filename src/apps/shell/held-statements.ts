@@ -1,0 +1,100 @@
+import { randomUUID } from 'node:crypto';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { SpillFile } from '../../sqlite/pages/spill-file.ts';
+import { STATEMENTS_MAX, WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
+import { bytesOfText, hasRawBytes } from './script-text.ts';
+
+/** A statement and the line it begins on, counted from 1. */
+export interface PlacedStatement {
+  readonly sql: string;
+  readonly line: number;
+}
+
+/** Matches the statements of a dump that only a load accepts. */
+const FOR_LOADS = new RegExp(
+  String.raw`^(?:INSERT\s+INTO\s+\W?sqlite_(?:master|schema|stat[234])\b|` +
+    String.raw`CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?\W?sqlite_)`,
+  'i',
+);
+
+/** What a request needs for each statement besides its text, and for the shell's own statements. */
+const STATEMENT_BYTES = 12;
+const OWN_STATEMENTS = 2;
+
+const PIECE_BYTES = 1_048_576;
+
+/** Whether `sql` cannot be part of any request. */
+export function needsLoad(sql: string): boolean {
+  const isLong = 3 * sql.length > WORK_BYTES_MAX && Buffer.byteLength(sql) > WORK_BYTES_MAX - 100;
+  return isLong || FOR_LOADS.test(sql) || hasRawBytes(sql);
+}
+
+/**
+ * The statements of a transaction that has not been sent. If they cannot be one request, they are
+ * written to a temporary file, as a script for a load, in which each keeps its line number.
+ */
+export class HeldStatements {
+  /** The statements, unless `isLoad`. */
+  readonly statements: PlacedStatement[] = [];
+  count = 0;
+  /** The line on which the transaction begins. */
+  readonly firstLine: number;
+  #bytes = 0;
+  #file: SpillFile | null = null;
+  #fileBytes = 0;
+  #line = 1;
+
+  constructor(firstLine: number) {
+    this.firstLine = firstLine;
+  }
+
+  get isLoad(): boolean {
+    return this.#file !== null;
+  }
+
+  add(statement: PlacedStatement): void {
+    this.statements.push(statement);
+    this.count++;
+    this.#bytes += Buffer.byteLength(statement.sql) + STATEMENT_BYTES;
+    if (this.#file === null) {
+      const fits = this.count <= STATEMENTS_MAX - OWN_STATEMENTS && this.#bytes <= WORK_BYTES_MAX;
+      if (fits && !needsLoad(statement.sql)) return;
+      this.#file = new SpillFile(join(tmpdir(), `quorlite-${randomUUID()}.sql`));
+      this.#file.isPrivate = true;
+    }
+    if (this.#bytes >= PIECE_BYTES) this.#save();
+  }
+
+  /** Yields the file, and then removes it. */
+  *pieces(): Generator<Uint8Array> {
+    try {
+      this.#save();
+      for (let at = 0; at < this.#fileBytes; at += PIECE_BYTES) {
+        const piece = Buffer.alloc(Math.min(PIECE_BYTES, this.#fileBytes - at));
+        this.#file?.read(at, piece.length, piece, 0);
+        yield piece;
+      }
+    } finally {
+      this.discard();
+    }
+  }
+
+  discard(): void {
+    this.#file?.close();
+  }
+
+  #save(): void {
+    let text = '';
+    for (const { sql, line } of this.statements.splice(0)) {
+      text += '\n'.repeat(Math.max(0, line - this.#line)) + sql + (sql.endsWith(';') ? '' : ';');
+      this.#line = Math.max(line, this.#line);
+      for (let at = 0; (at = sql.indexOf('\n', at) + 1) > 0;) this.#line++;
+    }
+    const bytes = bytesOfText(text);
+    this.#file?.write(this.#fileBytes, bytes.length, bytes, 0);
+    this.#fileBytes += bytes.length;
+    this.#bytes = 0;
+  }
+}
