@@ -2,6 +2,7 @@ import { type JSX, render } from 'preact';
 import { useState } from 'preact/hooks';
 
 import { ApiError } from './api/http.ts';
+import { History } from './history.ts';
 import { SignIn } from './pages/sign-in.tsx';
 import { Shell } from './shell.tsx';
 import { usePolledState } from './state.ts';
@@ -29,6 +30,7 @@ function App(): JSX.Element {
 
 function Visit({ user, onSignedIn }: VisitProps): JSX.Element {
   const state = usePolledState();
+  const [history] = useState(() => new History(user));
   const [wantsSignIn, setWantsSignIn] = useState(false);
   const { value, error, reload } = state;
   const isRefused = error instanceof ApiError && error.code === 'unauthorized';
@@ -41,14 +43,18 @@ function Visit({ user, onSignedIn }: VisitProps): JSX.Element {
         <Await loaded={state}>{() => <div />}</Await>
       </div>
     );
+  const signOut = (): void => {
+    history.leave();
+    location.reload();
+  };
   const account =
     value.session.asksUsers &&
     (user === null ? (
       <button onClick={() => setWantsSignIn(true)}>Sign in</button>
     ) : (
-      <button onClick={() => location.reload()}>Sign out {user}</button>
+      <button onClick={signOut}>Sign out {user}</button>
     ));
-  return <Shell state={value} error={error} refresh={reload} account={account} />;
+  return <Shell state={value} error={error} refresh={reload} account={account} history={history} />;
 }
 
 render(<App />, document.querySelector('#app') ?? document.body);

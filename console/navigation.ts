@@ -10,6 +10,7 @@ import { Schema } from './pages/schema.tsx';
 import { Sql } from './pages/sql.tsx';
 import { Users } from './pages/users.tsx';
 import type { PageProps } from './state.ts';
+import { lazy } from './ui/lazy.tsx';
 
 /** A page of the web console. `needs` is the permission required to view it. */
 export interface Page {
@@ -23,6 +24,12 @@ export interface Page {
 export const PAGES: readonly [Page, Page, ...Page[]] = [
   { path: 'overview', title: 'Overview', needs: 'status', View: Overview },
   { path: 'sql', title: 'SQL', needs: 'query', View: Sql },
+  {
+    path: 'data',
+    title: 'Data',
+    needs: 'query',
+    View: lazy(() => import('./pages/data.tsx').then(({ Data }) => Data)),
+  },
   { path: 'schema', title: 'Schema', needs: 'query', View: Schema },
   { path: 'databases', title: 'Databases', needs: null, View: Databases },
   { path: 'changes', title: 'Changes', needs: 'query', View: Changes },
@@ -31,7 +38,7 @@ export const PAGES: readonly [Page, Page, ...Page[]] = [
 ];
 
 /**
- * Returns the page and the database from the URL fragment `#/PAGE/DATABASE`. Also installs the
+ * Returns the parts of the URL fragment `#/PAGE/DATABASE/TABLE`. Also installs the
  * keyboard shortcuts: a digit switches pages, and Escape moves the focus out of an input field.
  */
 export function useRoute(): readonly string[] {

@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
+import type { History } from './history.ts';
 import logo from './logo.svg';
 import { PAGES, useRoute } from './navigation.ts';
 import type { Cluster, State } from './state.ts';
@@ -13,6 +14,7 @@ export interface ShellProps {
   readonly error: Error | null;
   readonly refresh: () => void;
   readonly account: ComponentChildren;
+  readonly history: History;
 }
 
 const THEMES = ['auto', 'light', 'dark'];
@@ -21,10 +23,10 @@ const THEMES = ['auto', 'light', 'dark'];
 document.documentElement.dataset['theme'] = storage()?.getItem('theme') ?? 'auto';
 
 /** Renders the menu, any cluster warnings, and the current page if the user may see it. */
-export function Shell({ state, error, refresh, account }: ShellProps): JSX.Element {
+export function Shell({ state, error, refresh, account, history }: ShellProps): JSX.Element {
   const { session, cluster } = state;
   const names = session.databases.map(({ name }) => name).sort();
-  const [path, named] = useRoute();
+  const [path, named, ...rest] = useRoute();
   const db = named || (names.includes('main') ? 'main' : (names[0] ?? 'main'));
   const page = PAGES.find((one) => one.path === path) ?? PAGES[cluster === null ? 1 : 0];
   const { title, needs, View } = page;
@@ -32,6 +34,7 @@ export function Shell({ state, error, refresh, account }: ShellProps): JSX.Eleme
     ...session.permissions,
     ...(session.databases.find(({ name }) => name === db)?.permissions ?? []),
   ];
+  const given = { db, table: rest.join('/'), granted, history, refresh };
   useEffect(() => {
     document.title = `${title} · quorlite`;
   }, [title]);
@@ -58,19 +61,7 @@ export function Shell({ state, error, refresh, account }: ShellProps): JSX.Eleme
       <main class="stack" tabIndex={-1}>
         <header class="row between">
           <h1>{title}</h1>
-          {needs === 'query' && (
-            <label class="row muted">
-              Database
-              <select
-                value={db}
-                onChange={(event) => location.assign(`#/${page.path}/${event.currentTarget.value}`)}
-              >
-                {[...new Set([...names, db])].map((name) => (
-                  <option key={name}>{name}</option>
-                ))}
-              </select>
-            </label>
-          )}
+          {needs === 'query' && <Chooser db={db} names={names} path={page.path} />}
         </header>
         {error === null ? (
           cluster && <Health cluster={cluster} />
@@ -79,7 +70,7 @@ export function Shell({ state, error, refresh, account }: ShellProps): JSX.Eleme
         )}
         <div class={error === null || needs !== 'status' ? 'stack' : 'stack stale'}>
           {needs === null || granted.includes(needs) ? (
-            <View key={db} {...state} db={db} refresh={refresh} />
+            <View key={db} {...state} {...given} />
           ) : (
             <div class="card">
               <Empty title="You do not have access to this page">
@@ -92,6 +83,30 @@ export function Shell({ state, error, refresh, account }: ShellProps): JSX.Eleme
         </div>
       </main>
     </div>
+  );
+}
+
+function Chooser({
+  db,
+  names,
+  path,
+}: {
+  readonly db: string;
+  readonly names: readonly string[];
+  readonly path: string;
+}): JSX.Element {
+  return (
+    <label class="row muted">
+      Database
+      <select
+        value={db}
+        onChange={(event) => location.assign(`#/${path}/${event.currentTarget.value}`)}
+      >
+        {[...new Set([...names, db])].map((name) => (
+          <option key={name}>{name}</option>
+        ))}
+      </select>
+    </label>
   );
 }
 

@@ -1,8 +1,10 @@
 import { useRef } from 'preact/hooks';
 
+import type { Permission } from '../src/cluster/users/permission.ts';
 import { fetchMembers, type Member, type Session, type Status } from './api/cluster.ts';
 import { fetchJson, fetchText } from './api/http.ts';
 import { parseMetrics, type Point, pointBetween, type Scrape } from './api/metrics.ts';
+import type { History } from './history.ts';
 import { type Loaded, useLoad } from './ui/use-load.ts';
 
 /** The cluster as this node sees it. */
@@ -24,6 +26,11 @@ export interface State {
 export interface PageProps extends State {
   /** The selected database. */
   readonly db: string;
+  /** The table in the address, or an empty string. */
+  readonly table: string;
+  /** The user's permissions on the selected database. */
+  readonly granted: readonly Permission[];
+  readonly history: History;
   /** Fetches the state from the node immediately. A page calls it after making a change. */
   readonly refresh: () => void;
 }

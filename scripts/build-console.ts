@@ -14,6 +14,8 @@ await build({
   base: './',
   configFile: false,
   logLevel: 'warn',
+  // This build of the parser includes what it needs of Node's streams and buffers.
+  resolve: { alias: { 'csv-parse': 'csv-parse/browser/esm' } },
   build: {
     outDir,
     emptyOutDir: true,

@@ -32,11 +32,6 @@ export function isDestructive(sql: string): boolean {
   return verb === 'DROP' || ((verb === 'DELETE' || verb === 'UPDATE') && !words.includes('WHERE'));
 }
 
-/** Quotes a name for use as a SQL identifier. */
-export function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
-}
-
 /** Returns the SQL tokens that are not inside parentheses, in upper case. */
 function outerWords(sql: string): readonly string[] {
   let depth = 0;

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { ApiError, download, fetchJson, upload } from '../api/http.ts';
 import { Dialog, field, TypeToConfirm } from '../ui/dialog.tsx';
 import { formatBytes } from '../ui/format.ts';
+import { save } from '../ui/save.ts';
 
 /** The properties of a dialog that acts on the database `name`. */
 export interface ActionProps {
@@ -11,9 +12,6 @@ export interface ActionProps {
   readonly onDone: (message: string) => void;
   readonly onClose: () => void;
 }
-
-/** How long a backup's blob URL stays valid. It gives the browser time to start saving the file. */
-const SAVE_MS = 60_000;
 
 /** Creates an empty database. */
 export function Create({ onDone, onClose }: ActionProps): JSX.Element {
@@ -133,13 +131,9 @@ export function Backup({ name, onDone, onClose }: ActionProps): JSX.Element {
       { query: { db: name, fmt }, signal },
       setBytes,
     ).finally(() => setBytes(null));
-    const link = document.createElement('a');
-    const day = new Date().toISOString().slice(0, 10);
-    link.download = `${name}-${day}.${fmt === 'sql' ? 'sql' : 'db'}`;
-    link.href = URL.createObjectURL(blob);
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), SAVE_MS);
-    onDone(`Downloaded ${link.download} (${formatBytes(blob.size)}).`);
+    const file = `${name}-${new Date().toISOString().slice(0, 10)}.${fmt === 'sql' ? 'sql' : 'db'}`;
+    save(blob, file);
+    onDone(`Downloaded ${file} (${formatBytes(blob.size)}).`);
   };
   return (
     <Dialog title={`Back up ${name}`} action="Download" onSubmit={submit} onClose={onClose}>

@@ -40,7 +40,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
     .filter(({ name }) => name.includes(filter))
     .sort((left, right) => left.name.localeCompare(right.name));
   const rows = found.slice(0, SHOWN_MAX).map(({ name, protocol, changes, permissions }) => [
-    <a href={`#/schema/${name}`}>{name}</a>,
+    <a href={`#/data/${name}`}>{name}</a>,
     protocol === undefined ? '–' : <span class="badge">{protocol}</span>,
     cluster === null
       ? '–'

@@ -1,22 +1,17 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 
 import { BUILT_IN } from '../../src/base/pure/built-in.ts';
+import { textLiteral } from '../../src/sqlite/text/quote.ts';
 import { fetchSchema, type SchemaObject } from '../api/schema.ts';
 import { select, textOf } from '../api/sql.ts';
-import { quoted } from '../api/statements.ts';
 import type { PageProps } from '../state.ts';
-import { Grid } from '../ui/grid.tsx';
 import { Await, Card, Empty, Table } from '../ui/parts.tsx';
+import { linkTo, Picker } from '../ui/picker.tsx';
 import { useLoad } from '../ui/use-load.ts';
 
-const PREVIEW_ROWS = 20;
-
-/** The Schema page. It shows tables and views with their columns, definitions and first rows. */
-export function Schema({ db }: PageProps): JSX.Element {
+/** The Schema page. It shows tables and views with their columns and definitions. */
+export function Schema({ db, table: chosen }: PageProps): JSX.Element {
   const schema = useLoad((signal) => fetchSchema(db, signal));
-  const [filter, setFilter] = useState('');
-  const [chosen, setChosen] = useState('');
   const show = (objects: readonly SchemaObject[]): JSX.Element => {
     const tables = objects.filter(({ type }) => type === 'table' || type === 'view');
     const current = tables.find(({ name }) => name === chosen) ?? tables[0];
@@ -29,26 +24,16 @@ export function Schema({ db }: PageProps): JSX.Element {
           </Empty>
         </div>
       );
-    const found = tables.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()));
     const attached = objects.filter(
       (one) => one !== current && one.table.toLowerCase() === current.name.toLowerCase(),
     );
     return (
       <div class="browser">
-        <div class="card picker">
-          <input
-            type="search"
-            placeholder="Filter tables"
-            aria-label="Filter tables"
-            onInput={(event) => setFilter(event.currentTarget.value)}
-          />
-          {found.map(({ name, type }) => (
-            <button key={name} aria-current={name === current.name} onClick={() => setChosen(name)}>
-              {name} <span class="muted">{type}</span>
-            </button>
-          ))}
-          {found.length === 0 && <Empty title="No match" />}
-        </div>
+        <Picker
+          tables={tables}
+          current={current.name}
+          linkOf={(name) => linkTo('schema', db, name)}
+        />
         <Details key={current.name} db={db} name={current.name} objects={[current, ...attached]} />
       </div>
     );
@@ -65,16 +50,22 @@ function Details({
   readonly name: string;
   readonly objects: readonly SchemaObject[];
 }): JSX.Element {
-  const sql = `SELECT name, type, concat_ws(', ', iif(pk, 'primary key'),
-    iif("notnull", 'not null'), iif(hidden > 1, 'generated'), 'default ' || dflt_value)
-    FROM ${BUILT_IN}.pragma_table_xinfo('${name.replaceAll("'", "''")}') WHERE hidden <> 1`;
+  const table = textLiteral(name);
+  const sql = `SELECT c.name, c.type, concat_ws(', ', iif(c.pk, 'primary key'),
+    iif(c."notnull", 'not null'),
+    (SELECT group_concat(iif(n > 1, 'unique (' || names || ')', 'unique'), ', ') FROM (
+      SELECT count(*) AS n, group_concat(ifnull(k.name, '…'), ', ') AS names
+      FROM ${BUILT_IN}.pragma_index_list(${table}) i, ${BUILT_IN}.pragma_index_info(i.name) k
+      WHERE i."unique" AND NOT i.partial AND i.origin <> 'pk'
+      GROUP BY i.name HAVING max(k.cid = c.cid))),
+    (SELECT group_concat('references ' || f."table", ', ')
+      FROM ${BUILT_IN}.pragma_foreign_key_list(${table}) f WHERE f."from" = c.name),
+    iif(c.hidden > 1, 'generated'), 'default ' || c.dflt_value)
+    FROM ${BUILT_IN}.pragma_table_xinfo(${table}) c WHERE c.hidden <> 1`;
   const columns = useLoad((signal) => select(db, sql, signal));
-  const preview = useLoad((signal) =>
-    select(db, `SELECT * FROM ${quoted(name)} LIMIT ${PREVIEW_ROWS}`, signal),
-  );
   return (
     <div class="stack">
-      <Card title={name}>
+      <Card title={name} aside={<a href={linkTo('data', db, name)}>Browse the rows</a>}>
         <Await loaded={columns}>
           {({ rows }) => (
             <Table
@@ -86,9 +77,6 @@ function Details({
       </Card>
       <Card title="Definition" aside="With indexes and triggers">
         <pre>{objects.map((one) => `${one.sql};`).join('\n\n')}</pre>
-      </Card>
-      <Card title="Rows" aside={`Preview of up to ${PREVIEW_ROWS} rows`}>
-        <Await loaded={preview}>{(result) => <Grid result={result} />}</Await>
       </Card>
     </div>
   );

@@ -5,7 +5,6 @@ import { fetchJson, setCredentials } from '../api/http.ts';
 import logo from '../logo.svg';
 import { field } from '../ui/dialog.tsx';
 import { Failure } from '../ui/parts.tsx';
-import { drafts } from './sql.tsx';
 
 /** Asks for a password or a token, and checks it. */
 export function SignIn({
@@ -25,7 +24,6 @@ export function SignIn({
     setBusy(true);
     try {
       await fetchJson('/console/session');
-      drafts.clear();
       onSignedIn(field(form, 'user'));
     } catch (cause) {
       setCredentials('', '');

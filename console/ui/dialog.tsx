@@ -9,6 +9,9 @@ export interface DialogProps {
   /** The label of the submit button. If omitted, the dialog has only a Close button. */
   readonly action?: string;
   readonly isDangerous?: boolean;
+  readonly isWide?: boolean;
+  /** False disables the submit button. */
+  readonly isReady?: boolean;
   /** Handles the submitted form. The dialog closes on success, and shows the error on failure. */
   readonly onSubmit?: (form: FormData, signal: AbortSignal) => unknown;
   readonly onClose: () => void;
@@ -23,6 +26,8 @@ export function Dialog({
   title,
   action,
   isDangerous,
+  isWide,
+  isReady = true,
   onSubmit,
   onClose,
   children,
@@ -61,7 +66,13 @@ export function Dialog({
     if (element.current !== null) onClose();
   };
   return (
-    <dialog onClose={onForcedClose} ref={element} aria-label={title} onCancel={cancel}>
+    <dialog
+      class={isWide ? 'wide' : undefined}
+      onClose={onForcedClose}
+      ref={element}
+      aria-label={title}
+      onCancel={cancel}
+    >
       <form class="stack" onSubmit={(event) => void submit(event)}>
         <h2>{title}</h2>
         {children}
@@ -71,7 +82,10 @@ export function Dialog({
             {action === undefined ? 'Close' : 'Cancel'}
           </button>
           {action !== undefined && (
-            <button class={isDangerous ? 'danger' : 'primary'} disabled={running !== null}>
+            <button
+              class={isDangerous ? 'danger' : 'primary'}
+              disabled={running !== null || !isReady}
+            >
               {running === null ? action : 'Working…'}
             </button>
           )}

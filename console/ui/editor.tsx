@@ -12,7 +12,8 @@ import { useEffect, useRef } from 'preact/hooks';
 
 /** The properties of the SQL editor. */
 export interface EditorProps {
-  readonly initial: string;
+  /** The text. Another object replaces it, which the user can undo. */
+  readonly initial: { readonly text: string };
   /** The column names of each table, for autocompletion. Null if they are not loaded. */
   readonly names: Record<string, string[]> | null;
   readonly onChange: (text: string, selected: string) => void;
@@ -82,7 +83,7 @@ export function Editor({ initial, names, onChange }: EditorProps): JSX.Element {
       onChange(state.doc.toString(), state.sliceDoc(from, to));
     });
     view.current = new EditorView({
-      doc: initial,
+      doc: initial.text,
       root,
       parent: root,
       extensions: [BASICS, listener, language.of([])],
@@ -94,6 +95,12 @@ export function Editor({ initial, names, onChange }: EditorProps): JSX.Element {
     () => view.current?.dispatch({ effects: language.reconfigure(languageFor(names ?? {})) }),
     [names],
   );
+  useEffect(() => {
+    const doc = view.current?.state.doc;
+    if (doc === undefined || doc.toString() === initial.text) return;
+    view.current?.dispatch({ changes: { from: 0, to: doc.length, insert: initial.text } });
+    view.current?.focus();
+  }, [initial]);
   return <div class="editor" ref={element} />;
 }
 

@@ -21,15 +21,12 @@ export function Grid({ result: { cols, rows } }: { readonly result: Result }): J
   const count = Math.min(rows.length, ROWS_MAX);
   const end = Math.min(start + PAGE_ROWS, count);
   const cell = (value: Value): JSX.Element => {
-    const text = textOf(
-      value.type === 'blob' ? { ...value, base64: value.base64.slice(0, CELL_LENGTH_MAX) } : value,
-    );
-    const isCut = text.length > CELL_LENGTH_MAX || text.includes('\n');
+    const text = shortTextOf(value);
     return (
       <td class={value.type} title={value.type}>
-        {isCut ? (
+        {text.endsWith('…') ? (
           <button class="plain" onClick={() => setOpened(value)}>
-            {text.slice(0, CELL_LENGTH_MAX)}…
+            {text}
           </button>
         ) : (
           text
@@ -82,6 +79,15 @@ export function Grid({ result: { cols, rows } }: { readonly result: Result }): J
       )}
     </>
   );
+}
+
+/** Formats a value for a cell. A long one, or one with several lines, ends with an ellipsis. */
+export function shortTextOf(value: Value): string {
+  const text = textOf(
+    value.type === 'blob' ? { ...value, base64: value.base64.slice(0, CELL_LENGTH_MAX) } : value,
+  );
+  const short = text.slice(0, CELL_LENGTH_MAX).replaceAll(/\r?\n/g, ' ');
+  return short === text ? text : `${short}…`;
 }
 
 /** The result of `EXPLAIN QUERY PLAN` as a tree. */

@@ -13,6 +13,8 @@ const TITLES: Readonly<Record<string, string>> = {
   unauthorized: 'Not allowed',
   unreachable: 'No connection',
   cancelled: 'Cancelled',
+  'wrong-type': 'Not saved',
+  conflict: 'Changed meanwhile',
   'already-done': 'The request ran, but its result was lost',
   'no-leader': 'The request did not run because there is no leader',
 };

@@ -7,6 +7,7 @@ import { rmSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 
 import { chromium } from 'playwright-core';
 
@@ -111,7 +112,7 @@ inBrowser('the overview and the SQL page each download less than 150 kB', async 
 inBrowser('the overview shows the lag of every node, and a digit key opens a page', async () => {
   await user.sees('3 of 3');
   await user.page.locator('[data-label^=Lag]', { hasText: /^0$/ }).nth(2).waitFor();
-  await user.page.keyboard.press('4');
+  await user.page.keyboard.press('5');
   await user.press('New database');
   await user.submit({ Name: 'shop' });
   await user.sees('Created shop.');
@@ -121,7 +122,7 @@ inBrowser('the editor shows exact values, name completions and query plans', asy
   await user.go('sql/shop');
   await user.run(SCRIPT);
   await user.sees('4 statements in');
-  assert.deepEqual(await user.page.locator('.grid td[title]').allTextContents(), [
+  assert.deepEqual(await user.cells(), [
     '1',
     'NULL',
     '2.0',
@@ -161,9 +162,94 @@ inBrowser('the editor limits rows, stops at an error, and asks before a DROP', a
   await user.shoot('confirm');
   await user.page.keyboard.press('Escape');
   await user.go('schema/shop');
-  for (const text of ['CREATE INDEX city_name', /^primary key/, '9007199254740993'])
+  for (const text of ['CREATE INDEX city_name', /^primary key/]) await user.sees(text);
+});
+
+inBrowser('a CSV file is checked, previewed and imported', async () => {
+  const rows = Array.from({ length: 120 }, (_, at) => `${at + 1};0${at};Café ${at % 7};${at},5`);
+  const csv = `Prices\r\n\r\nid;code;name;price\r\n${rows.join('\r\n')}\r\n`;
+  await user.go('data/shop');
+  await user.press('Import a file');
+  await user.choose('cut.csv', Buffer.from(`${csv}1;"2\r\n`));
+  await user.sees('line 124 has a quote');
+  await user.choose('prices.csv.gz', gzipSync(Buffer.from(csv, 'latin1')));
+  for (const text of ['read as Windows-1252', 'header is on line 3', '120 rows'])
     await user.sees(text);
+  await user.shoot('import');
+  await user.submit({ 'New table': 'price "list" 1/2' });
+  await user.sees('1–50 of 120 rows');
+  assert.deepEqual((await user.cells()).slice(0, 4), ['1', '00', 'Café 0', '0.5']);
+  await user.shoot('data');
+});
+
+inBrowser('the grid pages, sorts and filters, and the export has all matching rows', async () => {
+  await user.press('Last');
+  await user.sees('101–120 of 120 rows');
+  await user.press('Sort by price');
+  await user.press('Sort by price');
+  await user.page.getByLabel('Search').fill('CAFÉ 3');
+  await user.page.getByLabel('Filter id').fill('>100');
+  await user.sees('1–3 of 3 rows');
+  await user.shoot('filtered');
+  assert.deepEqual((await user.exported('csv')).split('\r\n'), [
+    '\uFEFFid,code,name,price',
+    '116,0115,Café 3,115.5',
+    '109,0108,Café 3,108.5',
+    '102,0101,Café 3,101.5',
+    '',
+  ]);
+});
+
+inBrowser('rows are added, edited and deleted, but not over the change of another', async () => {
+  await write(`CREATE TABLE note (id INTEGER PRIMARY KEY, text TEXT UNIQUE, data BLOB,
+    city REFERENCES city DEFAULT 1, size AS (length(text)))`);
+  await user.go('schema/shop/note');
+  for (const text of [/^unique$/, 'references city, default 1']) await user.sees(text);
   await user.shoot('schema');
+  await user.go('data/shop/note');
+  await user.press('Add row');
+  await user.submit({ id: '9223372036854775808', text: '=1+1', data: '00ff' });
+  await user.sees('not an integer of up to 64 bits');
+  await user.shoot('new-row');
+  await user.submit({ id: '9223372036854775807' });
+  await user.sees('1–1 of 1 row');
+  assert.deepEqual(await user.cells(), ['9223372036854775807', '=1+1', "x'00ff'", '1', '4']);
+  assert.match(await user.exported('csv'), /\n9223372036854775807,"'=1\+1",x'00ff',1,4\r\n$/);
+  assert.match(await user.exported('json'), /^\[\n{"id":9223372036854775807,"text":"=1\+1",/);
+
+  await user.page.locator('.grid td[title]').first().focus();
+  await user.page.keyboard.press('ArrowRight');
+  await user.page.keyboard.press('Enter');
+  await user.page.locator('textarea:focus').fill('<b>mine</b>');
+  await write('UPDATE note SET data = NULL');
+  await user.page.keyboard.press('Enter');
+  await user.sees('Somebody else has changed this row: data is now NULL');
+  await user.shoot('row');
+  await user.press('Save');
+  await user.page.locator('.grid td', { hasText: 'mine' }).waitFor();
+  assert.deepEqual(await user.cells(), ['9223372036854775807', '<b>mine</b>', 'NULL', '1', '11']);
+
+  await write("UPDATE note SET text = 'theirs'");
+  for (const outcome of ['Nothing was deleted', 'Deleted 1 row']) {
+    await user.page.getByLabel('Select this page').check();
+    await user.press('Delete 1 row');
+    await user.press('Delete');
+    await user.sees(outcome);
+    await user.page.keyboard.press('Escape');
+    await user.sees(outcome.startsWith('Nothing') ? 'theirs' : 'No rows');
+  }
+});
+
+inBrowser('the history survives a reload, and a long result is exported whole', async () => {
+  await user.go('sql/shop');
+  await user.page.reload();
+  await user.sees('DROP TABLE city');
+  await user.run('WITH n(i) AS (SELECT 1 UNION SELECT i + 1 FROM n LIMIT 2500) SELECT i FROM n');
+  assert.equal((await user.exported('jsonl')).split('\n').at(-2), '{"i":2500}');
+  await user.press('History');
+  await user.shoot('history');
+  await user.submit({ Search: 'nope' });
+  await user.page.locator('.cm-content', { hasText: 'SELECT nope' }).waitFor();
 });
 
 inBrowser('the Changes page shows exact values and catches up after a pause', async () => {
@@ -205,7 +291,7 @@ inBrowser('a database is backed up, loaded into a chain, forked and dropped', as
   assert.equal(await user.page.locator('dialog input:invalid').count(), 1);
   await user.submit({ 'to confirm': 'staging' });
   await user.row('staging').waitFor({ state: 'detached' });
-  await user.go('schema/bücher');
+  await user.go('data/bücher');
   await user.sees('Bergen');
   await user.go('replication');
   await user.sees(/^n\dtail$/);
@@ -243,9 +329,9 @@ inBrowser('users sign in, and see what their rights allow', async () => {
   await user.press('Close');
   await user.shoot('users');
   const stored = await user.page.evaluate(
-    'JSON.stringify([localStorage, sessionStorage, document.cookie])',
+    'JSON.stringify([localStorage, Object.keys(sessionStorage), document.cookie])',
   );
-  assert.equal(stored, '[{"theme":"auto"},{},""]');
+  assert.equal(stored, '[{"theme":"auto"},["sql:"],""]');
   const anonymous = await (await fetch(`${cluster.url(own)}/console/session`)).json();
   assert.deepEqual(anonymous, { asksUsers: true, permissions: [], databases: [] });
   assert.ok((await head('/console/nodes')).headers['www-authenticate']);

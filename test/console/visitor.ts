@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
 import type { Locator, Page } from 'playwright-core';
@@ -52,9 +52,33 @@ export class Visitor {
 
   /** Fills fields by their labels, and submits their form. */
   async submit(fields: Readonly<Record<string, string>>): Promise<void> {
+    const form = this.page.locator('form');
     for (const [label, value] of Object.entries(fields))
-      await this.page.locator('form').getByLabel(label).fill(value);
+      await form.getByLabel(label).and(this.page.locator('input, textarea')).fill(value);
     await this.page.keyboard.press('Enter');
+  }
+
+  /** Gives a file to the open form. */
+  async choose(name: string, buffer: Buffer): Promise<void> {
+    await this.page.locator('[type=file]').setInputFiles({ name, mimeType: 'text/csv', buffer });
+  }
+
+  /** Returns the values in the grid. */
+  cells(): Promise<string[]> {
+    return this.page.locator('.grid td[title]').allTextContents();
+  }
+
+  /** Exports the rows on the page, and returns the downloaded file. */
+  async exported(format: string): Promise<string> {
+    await this.press('Export');
+    const dialog = this.page.getByRole('dialog');
+    await dialog.getByLabel('Format').selectOption(format);
+    const [download] = await Promise.all([
+      this.page.waitForEvent('download'),
+      this.press('Export', dialog),
+    ]);
+    await dialog.waitFor({ state: 'detached' });
+    return readFileSync(await download.path(), 'utf8');
   }
 
   /** Replaces the text of the editor, and presses `key`. */

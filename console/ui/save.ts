@@ -1,0 +1,11 @@
+/** How long a blob's URL stays valid. It gives the browser time to start saving the file. */
+const SAVE_MS = 60_000;
+
+/** Hands a file to the browser's downloads. */
+export function save(blob: Blob, name: string): void {
+  const link = document.createElement('a');
+  link.download = name;
+  link.href = URL.createObjectURL(blob);
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), SAVE_MS);
+}
