@@ -22,7 +22,8 @@ export class SimulatedWorkers implements LongWork {
   onRead: () => void = () => {};
   readonly #later: Later;
   readonly #make: (versions: PageVersions) => LongRunner;
-  #runner: LongRunner | null = null;
+  /** The writer has a thread of its own, where an open transaction keeps its view. */
+  readonly #runners: { writer?: LongRunner; reader?: LongRunner } = {};
   /** For each job that has not run yet, the function that fails it. */
   readonly #waiting = new Set<(error: QuorliteError) => void>();
 
@@ -40,7 +41,7 @@ export class SimulatedWorkers implements LongWork {
   }
 
   write(job: LongWrite, timeoutMs: number, settle: Settle<Written>): () => void {
-    this.#run(settle, (runner) => runner.write(job, timeoutMs));
+    this.#run(settle, (runner) => runner.write(job, timeoutMs), 'writer');
     return () => {};
   }
 
@@ -61,17 +62,21 @@ export class SimulatedWorkers implements LongWork {
     return Promise.resolve();
   }
 
-  #run<T>(settle: Settle<T>, job: (runner: LongRunner) => T): void {
+  #run<T>(
+    settle: Settle<T>,
+    job: (runner: LongRunner) => T,
+    thread: 'writer' | 'reader' = 'reader',
+  ): void {
     const fail = (error: QuorliteError): void => settle.reject(error);
     this.#waiting.add(fail);
     this.#later(() => {
       if (!this.#waiting.delete(fail)) return;
       let result: T;
       try {
-        this.#runner ??= this.#make(
+        this.#runners[thread] ??= this.#make(
           must(this.versions, () => 'The page versions are not initialized'),
         );
-        result = job(this.#runner);
+        result = job(this.#runners[thread]);
       } catch (error) {
         settle.reject(failureOf(error));
         return;
