@@ -59,6 +59,9 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'header: a change of settings does not wait': [
     [DATABASES, 'if (isAsked) await', 'if (false) await'],
   ],
+  'header: a change of settings outlasts its timeout': [
+    [DATABASES, 'until(isInForce, timeoutMs)', 'until(isInForce, 90_000)'],
+  ],
   'sleep: nobody compares logs': [[REPAIRS, 'isLagging(hosted) || isOutdated', 'isOutdated']],
   'sleep: a replica wakes no voters': [
     ['replication/host/groups/idle-groups.ts', '      this.#callForLeaders(awake);\n', ''],

@@ -1,7 +1,7 @@
 import type { Transaction } from '../../src/sdk/api/transaction.ts';
 import type { Draw } from '../random.ts';
 import type { Cluster } from './cluster.ts';
-import type { Machine } from './machine.ts';
+import type { Machine, Running } from './machine.ts';
 import { TO_WORKER } from './rows.ts';
 import { SHARED } from './sessions.ts';
 import type { Workload } from './workload.ts';
@@ -68,9 +68,8 @@ export class Ledger implements Workload {
     const [reads, moves] = [this.#draw.percent(50), this.#draw.percent(20)];
     const stamp = this.#draw.percent(10) ? 'random()' : "unixepoch('subsec')";
     const insert = `INSERT INTO ledger VALUES (?, '' || ${stamp}) RETURNING *`;
-    const steps = async (tx: Transaction): Promise<Entry[]> => {
-      const newest = 'SELECT * FROM ledger ORDER BY id DESC LIMIT 3';
-      if (reads) this.#owed.push(...(await tx.query<Entry>(newest)));
+    const steps = async (tx: Transaction, running: Running): Promise<Entry[]> => {
+      if (reads) await this.#read(tx, running);
       const inserted = await tx.query<Entry>(insert, [id]);
       if (moves) await world.sleep(5).then(() => tx.execute(TO_WORKER));
       return inserted;
@@ -78,12 +77,25 @@ export class Ledger implements Workload {
     const answer = await this.#cluster.ask(machine, {
       client: CLIENT,
       what: `transaction ${id}`,
-      run: ({ db }) => db.database(SHARED).transaction(steps),
+      run: (running) => running.db.database(SHARED).transaction((tx) => steps(tx, running)),
     });
     world.count(`transaction ${answer.kind}`);
     if (answer.kind === 'done') this.#owed.push(...answer.value);
     if (answer.kind !== 'refused') return;
     this.#refused.push(id);
     if (answer.message.includes('another result')) world.violate('ledger', answer.message);
+  }
+
+  /** Reads the newest row. A node that led all the while must have committed it already. */
+  async #read(tx: Transaction, { db, node }: Running): Promise<void> {
+    const database = await node.databases.find(SHARED);
+    const before = database.status();
+    const newest = await tx.get<Entry>('SELECT * FROM ledger ORDER BY id DESC LIMIT 1');
+    if (newest === undefined) return;
+    this.#owed.push(newest);
+    if (before.role !== 'leader' || database.status().term !== before.term) return;
+    const select = 'SELECT * FROM ledger WHERE id = ?';
+    if ((await db.database(SHARED).query(select, [newest.id], { level: 'none' })).length === 0)
+      this.#cluster.world.violate('ledger', `row ${newest.id} was seen before its commit`);
   }
 }

@@ -19,8 +19,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'header: ignores the seal': (plan) => hasStaleCatalogs(plan) && plan.hasChains,
   'header: ignores the epoch': hasStaleCatalogs,
   'header: a forwarded write has no epoch': (plan) => isBusy(plan) && plan.roles.length > 1,
-  'transaction: shows uncommitted rows': (plan) =>
-    isBusy(plan) && plan.roles.length > 1 && lasting(plan, ['isolate', 'cut', 'loss']) >= 2,
+  'header: a change of settings outlasts its timeout': ({ isCalm }) => isCalm,
   'gate: a streamed read does not wait': hasConversions,
   'cursor: ignores the generation': isBusy,
   'sleep: nobody compares logs': endsInBlackout,
