@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { assert } from '../../base/pure/assert.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { StreamPort } from './answer-port.ts';
+import { WriteBatch } from './write-batch.ts';
 
 /**
  * Matches a valid header value (RFC 9110 5.5). Characters above 0xFF are excluded too, because
@@ -31,6 +32,7 @@ export class PlainAnswer implements StreamPort, Caller {
   isError = false;
   writableEnded = false;
   readonly #options: PlainAnswerOptions;
+  readonly #batch = WriteBatch.current();
   #head = '';
   #left: (() => void) | null = null;
 
@@ -64,6 +66,7 @@ export class PlainAnswer implements StreamPort, Caller {
   end(rest: string): void {
     const { socket, onEnd } = this.#options;
     this.writableEnded = true;
+    this.#batch.join(socket);
     // If this response has a 'close' listener (`#left`), call it once the data has been written or
     // the socket has closed.
     if (this.#left === null) socket.write(this.#takeHead() + rest, 'latin1');
