@@ -95,6 +95,9 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'transaction: is repeated at another time': [
     ['database/state/long-runner.ts', '[request.clockMs, true]', '[request.clockMs, false]'],
   ],
+  'migrate: runs a file that has a record': [
+    ['sdk/api/migrate.ts', 'sql`INSERT INTO quorlite', 'sql`REPLACE INTO quorlite'],
+  ],
   'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
   'cursor: skips an entry': [
     [

@@ -7,6 +7,7 @@ import { Faults } from './faults.ts';
 import { Ledger, LEDGER_TABLE } from './ledger.ts';
 import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
+import { Migrations } from './migrations.ts';
 import { Names } from './names.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
@@ -69,6 +70,7 @@ async function story(cluster: Cluster): Promise<void> {
     new Limits(cluster),
     ...['session1', 'session2'].map((client) => new Session(cluster, client)),
     new Ledger(cluster),
+    new Migrations(cluster),
     new UserChanges(cluster),
   ];
   const working = Promise.all(workloads.map((workload) => workload.run()));

@@ -22,6 +22,7 @@ export type Invariant =
   | 'header'
   | 'limits'
   | 'ledger'
+  | 'migrations'
   | 'names'
   | 'recorded'
   | 'running'
