@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
+
+import { LibraryCluster } from '../library/nodes.ts';
+import { clientOf, PACKAGES, skip } from './clients.ts';
+
+const BEFORE = `CREATE TABLE parent (id integer PRIMARY KEY NOT NULL, name text);
+  CREATE TABLE child (id integer PRIMARY KEY NOT NULL, parent integer,
+    FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE cascade);
+  INSERT INTO parent VALUES (1, 'a');
+  INSERT INTO child VALUES (1, 1), (2, 1)`;
+
+const AFTER = `SELECT (SELECT count(*) FROM child) AS children, "notnull" AS required
+  FROM pragma_table_info('parent') WHERE name = 'name'`;
+
+test('drizzle-kit push keeps child rows beside a client that turns keys on', { skip }, async () => {
+  await using cluster = await LibraryCluster.start(1);
+  // The first dialect rebuilds the table, and the second sends ALTER COLUMN.
+  for (const dialect of ['sqlite', 'turso']) {
+    await cluster.node(0).databases.create(dialect);
+    const db = cluster.node(0).database(dialect);
+    await db.execute(BEFORE);
+    const url = `http://${cluster.urls.join()}/dev/${dialect}/`;
+    const other = await clientOf(url);
+    const flags = ['--dialect', dialect, '--url', url, '--schema', 'clients/rebuilt-schema.mjs'];
+    const args = [join(PACKAGES, 'drizzle-kit/bin.cjs'), 'push', '--force', ...flags];
+    const push = promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname });
+    const ended = push.then(() => true);
+    while (!(await Promise.race([ended, pause(20)]))) await other.execute('PRAGMA foreign_keys=ON');
+    other.close();
+    assert.deepEqual(await db.query(AFTER), [{ children: 2, required: 1 }], dialect);
+  }
+});
