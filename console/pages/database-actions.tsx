@@ -83,7 +83,8 @@ export function Load({ name, onDone, onClose }: ActionProps): JSX.Element {
   const [share, setShare] = useState<number | null>(null);
   const submit = async (form: FormData, signal: AbortSignal): Promise<void> => {
     const body = form.get('file') as File;
-    const call = { method: 'POST', query: { db: name }, body, signal } as const;
+    const query = { db: name, ...(form.has('fts') && { convert_fts: '' }) };
+    const call = { method: 'POST', query, body, signal } as const;
     const text = await upload('/db/load', call, (bytes) => setShare(bytes / body.size)).finally(
       () => setShare(null),
     );
@@ -108,6 +109,10 @@ export function Load({ name, onDone, onClose }: ActionProps): JSX.Element {
       <label>
         File
         <input type="file" name="file" required />
+      </label>
+      <label class="row">
+        <input type="checkbox" name="fts" />
+        Convert FTS3 and FTS4 tables to FTS5
       </label>
       <TypeToConfirm name={name} />
       {share !== null && (

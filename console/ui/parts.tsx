@@ -41,7 +41,7 @@ export function Stat({ title, value, children }: Titled & { readonly value: stri
   return (
     <div class="card stat">
       <span>{title}</span>
-      <strong>{value}</strong>
+      <strong class={value.length > 11 ? 'long' : undefined}>{value}</strong>
       <span>{children}</span>
     </div>
   );

@@ -257,3 +257,13 @@ test('quorlite import reads files and pipes, and .import joins a transaction', a
     "1 row imported\n'007',1.5,9007199254740993\nunistr('a\\u0000'),2.0,NULL\n",
   );
 });
+
+test('.import blames no line for a deferred foreign key', async () => {
+  const { stderr } = await shell(
+    [],
+    `PRAGMA foreign_keys = ON;
+CREATE TABLE tree (id INTEGER PRIMARY KEY, up REFERENCES tree DEFERRABLE INITIALLY DEFERRED);
+.import ${await file('tree.csv', 'id,up\n1,9\n2,1\n')} tree\n`,
+  );
+  assert.match(stderr, /tree.csv: FOREIGN KEY constraint failed. Nothing was imported/);
+});

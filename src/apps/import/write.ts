@@ -42,6 +42,8 @@ type Step = string | readonly Tuple[];
 const WHOLE = { bytes: 12 * 2 ** 20, steps: 50_000 };
 /** A large file goes in small requests, so that other writers wait only briefly. */
 const PART = { bytes: 2 ** 20, steps: 5000 };
+/** A shorter row counts as this, because it takes more memory while it waits. */
+const ROW_BYTES_MIN = 100;
 const INSERT_ROWS_MAX = 500;
 const INSERT_BYTES_MAX = 2 ** 18;
 
@@ -131,7 +133,7 @@ class Queue {
 
   add(tuple: Tuple): void {
     let last = this.#inserts.at(-1);
-    let bytes = bytesOf(tuple.values) + 3;
+    let bytes = Math.max(ROW_BYTES_MIN, bytesOf(tuple.values) + 3);
     const isFull = (last?.bytes ?? 0) + bytes > INSERT_BYTES_MAX || tuple.columns === '';
     if (
       last?.tuples[0]?.columns !== tuple.columns ||

@@ -38,6 +38,7 @@ export async function importFile(job: Job): Promise<{ plan: ImportPlan; count: n
   const { file, signal } = job;
   let folder: string | null = null;
   try {
+    if (job.table === '') throw new Error('the name of the table is empty');
     if (file !== '-' && (await stat(file)).isFile()) return await importFrom(file, job);
     // An import reads its file twice, which a pipe does not allow.
     folder = await mkdtemp(path.join(tmpdir(), 'quorlite-import-'));
@@ -84,8 +85,9 @@ async function importFrom(file: string, job: Job): Promise<{ plan: ImportPlan; c
     if (outcome?.kind === 'error') throw new Error(outcome.message);
     return outcome?.kind === 'rows' ? outcome.rows.rows.map((row) => row.map(String)) : [];
   };
+  // A node reports a failed commit as an error of the last statement, so that must not be a row.
   const run = async (statements: readonly string[]): Promise<Failure | null> =>
-    firstFailure(await send(statements), statements.length);
+    firstFailure(await send([...statements, 'SELECT 1']), statements.length + 1);
   try {
     const plan = await inspect(bytes, { table, select }, options);
     progress.clear();

@@ -89,7 +89,8 @@ test('.import inserts records, and says which line is wrong', async (t) => {
   writeFileSync(file, 'id,my name\r\n1,"it\'s, ""x"""\r\n\r\n2,"two\nlines"\r\n');
   await using fake = await FakeShell.start(answering(() => []));
   assert.equal(await fake.run(`.import ${file} city`), '2 rows imported\n');
-  const sent = (): readonly string[] => fake.server.seen.splice(0).flatMap(statementsOf).slice(-2);
+  const sent = (): readonly string[] =>
+    fake.server.seen.splice(0).flatMap(statementsOf).slice(-3, -1);
   assert.deepEqual(sent(), [
     'CREATE TABLE "city" ("id" TEXT, "my name" TEXT)',
     `INSERT INTO "city" ("id","my name") VALUES ('1','it''s, "x"'),('2','two\nlines')`,
