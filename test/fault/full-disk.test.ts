@@ -214,11 +214,14 @@ isolatedTest({
     const { cluster } = started;
     await using load = await Load.start(cluster.urls);
     await load.acknowledges(50);
-    const large = `INSERT INTO t WITH RECURSIVE n(x) AS
-      (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${NODE_MIB + PAGE_MEMORY_MIB})
+    // The first change fits nowhere. The second fits a temporary file, but not the journal too.
+    for (const sizeMib of [NODE_MIB + PAGE_MEMORY_MIB, NODE_MIB]) {
+      const large = `INSERT INTO t WITH RECURSIVE n(x) AS
+      (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < ${sizeMib})
       SELECT x, randomblob(${MIB}) FROM n`;
-    const answer = await write(cluster.url(0), [large], 60_000);
-    assert.match(answer.text, /no space left on device/);
+      const answer = await write(cluster.url(0), [large], 60_000);
+      assert.match(answer.text, /no space left on device/);
+    }
     assert.equal(await countRows(cluster.url(0)), 0);
     await load.acknowledges(50);
     await load.verify(cluster.urls);

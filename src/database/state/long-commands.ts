@@ -43,6 +43,7 @@ export interface LongCommandsOptions {
   readonly clock: Clock;
   readonly writeTimeoutMs: number;
   readonly limits: () => DatabaseLimits;
+  readonly freeBytes?: () => number;
   /** Called when a worker thread fails. The client also receives the error. */
   readonly onFailure: (error: QuorliteError) => void;
 }
@@ -105,6 +106,7 @@ export class LongCommands {
       from,
       statementMs: Math.min(timeoutMs, statementTimeoutMs || writeTimeoutMs),
       maxBytes,
+      freeBytes: this.#options.freeBytes?.() ?? Infinity,
       version: pin.version,
       pageCount: pin.pageCount,
       continues,

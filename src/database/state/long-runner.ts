@@ -44,6 +44,9 @@ const CHANGED_BYTES_MAX = 33_554_432;
  */
 const LOG_BYTES_MAX = 268_435_456;
 
+/** A node takes writes only while its disk has room for this much. */
+const RESERVED_BYTES = 16_777_216;
+
 /**
  * Limits the page cache to 8 MB, so that a large sort can be interrupted promptly. SQLite sorts in
  * batches of the cache size, and cannot be interrupted during a batch. An 8 MB batch takes 60 ms.
@@ -231,7 +234,7 @@ export class LongRunner {
         return { ...written, bodies: [], rows: null, transaction: 'open' };
       }
       const rows = job.recordsRows ? this.#takeRows() : null;
-      const bodies = pack(writer, this.#options.entryBytes, onExecuted);
+      const bodies = pack(writer.bodies(this.#options.entryBytes), job.freeBytes, onExecuted);
       writer.end();
       this.#reader.end();
       return { ...written, bodies, rows, transaction: 'none' };
@@ -341,14 +344,25 @@ function sendTo(channel: SharedArrayBuffer): SendPiece {
 /**
  * Encodes the changed pages as compressed log entries.
  *
- * @throws {QuorliteError} `too-large` if the entries exceed `LOG_BYTES_MAX` in total
+ * @throws {QuorliteError} `too-large` if the entries exceed `LOG_BYTES_MAX` in total; `disk-full`
+ *   if the journal could not take them, which would stop the node
  */
-function pack(writer: DetachedWriter, entryBytes: number, onMore: () => void): PackedBody[] {
+function pack(
+  parts: Iterable<Uint8Array<ArrayBuffer>>,
+  freeBytes: number,
+  onMore: () => void,
+): PackedBody[] {
   const bodies: PackedBody[] = [];
-  let bytes = 0;
-  for (const body of writer.bodies(entryBytes)) {
+  let [bytes, diskBytes] = [0, 0];
+  for (const body of parts) {
     if (bodies.length === 1) onMore();
     const packed = packBody(body);
+    // The disk must hold the entries and the changed pages at the same time.
+    diskBytes += packed.bytes.length + body.length;
+    if (diskBytes > Math.max(freeBytes, RESERVED_BYTES)) {
+      const text = `no space left on device for a change this large (${freeBytes} bytes are free)`;
+      throw new QuorliteError('disk-full', `${text}; free some space, or split the request`);
+    }
     // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
     // might keep it for a long time.
     if (packed.bytes !== body) body.buffer.transfer(0);

@@ -100,6 +100,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     spillBytesMax: SPILL_BYTES_MAX,
     writeTimeoutMs,
     limits,
+    freeBytes: () => disk.freeBytes(directory),
     sqlite,
     makeLongWork: (versions) => {
       const functions = sqlite.functions?.url ?? null;
