@@ -36,6 +36,9 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'reconciler: converts before the seal': [
     [SQL, "copy === null || kind === 'convert'", 'copy === null'],
   ],
+  'script: its copy replaces a database that has changed': [
+    ['cluster/catalog/loads.ts', 'database.lastWrite <= index && ', ''],
+  ],
   'reconciler: never notes a departure': [[ACTIONS, "role === 'leaving' &&", 'false &&']],
   'reconciler: writes no header to a named database': [
     [ACTIONS, 'maker === null && !isAligned', 'maker === null && !record.name && !isAligned'],

@@ -7,7 +7,7 @@ import type { Answer, Cluster } from './cluster.ts';
 import { Consumer } from './consumer.ts';
 import type { Machine, Running } from './machine.ts';
 import { type Call, checkNames, type Step } from './names-model.ts';
-import { append, backUp, fileWith, idsIn, type RowsFile, upload } from './rows.ts';
+import { append, appendByScript, backUp, fileWith, idsIn, type RowsFile, upload } from './rows.ts';
 import type { Workload } from './workload.ts';
 
 const READS = ['read', 'read', 'stream', 'backup'] as const;
@@ -36,6 +36,8 @@ export interface NamesOptions {
   readonly pace: number;
   /** Whether the databases keep their names, and consumers resume at plain log indexes. */
   readonly isInPlace?: boolean;
+  /** Whether clients also write with scripts. No changes are recorded, so those use copies. */
+  readonly hasScripts?: boolean;
 }
 
 /** The workload on a few names, whose history must be linearizable. */
@@ -45,10 +47,15 @@ export class Names implements Workload {
   readonly #pace: number;
   readonly #calls: Call[] = [];
   readonly #isInPlace: boolean;
+  readonly #hasScripts: boolean;
   #newestId = 0;
   #backup: RowsFile | null = null;
 
-  constructor(cluster: Cluster, { names, pace, isInPlace = false }: NamesOptions) {
+  constructor(
+    cluster: Cluster,
+    { names, pace, isInPlace = false, hasScripts = false }: NamesOptions,
+  ) {
+    this.#hasScripts = hasScripts;
     this.#isInPlace = isInPlace;
     this.#pace = pace;
     this.#cluster = cluster;
@@ -57,12 +64,13 @@ export class Names implements Workload {
 
   async run(): Promise<void> {
     const admins = this.#cluster.world.plan.isCalm ? 1 : 2;
+    const followed = this.#hasScripts ? [] : this.#names;
     await Promise.all([
       ...Array.from({ length: admins }, (_, at) =>
         this.#repeat(`admin${at}`, this.#pace, this.#operate),
       ),
-      ...[0, 1].map((at) => this.#repeat(`user${at}`, 0.5, this.#use)),
-      ...this.#names.map((name) => new Consumer(this.#cluster, name, this.#isInPlace).run()),
+      ...[0, 1].map((at) => this.#repeat(`user${at}`, this.#hasScripts ? 2 : 0.5, this.#use)),
+      ...followed.map((name) => new Consumer(this.#cluster, name, this.#isInPlace).run()),
     ]);
   }
 
@@ -98,8 +106,16 @@ export class Names implements Workload {
   readonly #use = async (client: string, draw: Draw): Promise<void> => {
     const [machine, name] = [this.#cluster.any(draw), draw.pick(this.#names)];
     if (draw.percent(35)) return this.#read(client, machine, name, draw.pick(READS));
+    if (this.#hasScripts && draw.percent(40)) return this.#script(client, machine, name, draw);
     await this.#write(client, machine, name, draw.percent(20));
   };
+
+  async #script(client: string, machine: Machine, name: string, draw: Draw): Promise<void> {
+    const [id, isLarge] = [++this.#newestId, draw.percent(70)];
+    const run = ({ node }: Running): Promise<void> => appendByScript(node, name, { id, isLarge });
+    const answer = await this.#send(client, machine, { kind: 'write', name, id }, run);
+    this.#cluster.world.count(`script ${answer.kind}`);
+  }
 
   #write(client: string, machine: Machine, name: string, isOpen: boolean): Promise<Answer<void>> {
     const id = ++this.#newestId;
@@ -125,7 +141,9 @@ export class Names implements Workload {
       answer.kind === 'refused' && /^(name-taken|unknown-database)$/.test(answer.code);
     // A change of settings waits for slow transactions only until its timeout.
     const isLate = kind === 'convert' && world.now - beganMs >= DEFAULTS.timeoutMs;
-    if (world.plan.isCalm && answer.kind !== 'done' && !isDecided && !isLate)
+    // A script on a copy is an operation too.
+    const isBusy = this.#hasScripts && answer.kind === 'refused' && answer.code === 'moved';
+    if (world.plan.isCalm && answer.kind !== 'done' && !isDecided && !isLate && !isBusy)
       world.violate('calm', `all voters are well, but ${JSON.stringify([step, answer])}`);
   };
 
@@ -135,10 +153,11 @@ export class Names implements Workload {
   ): [Step, (databases: Databases) => Promise<void>] {
     const [name = '', to = ''] = draw.shuffle(this.#names);
     const protocol = this.#cluster.world.plan.hasChains && draw.percent(50) ? 'chain' : 'raft';
+    const changes = !this.#hasScripts;
     const file = (draw.percent(30) ? this.#backup : null) ?? fileWith(-1 - draw.below(8));
     switch (kind) {
       case 'create':
-        return [{ kind, name }, (all) => all.create(name, { changes: true, protocol })];
+        return [{ kind, name }, (all) => all.create(name, { changes, protocol })];
       case 'load':
         return [{ kind, name, ids: file.ids }, (all) => all.load(name, upload(file))];
       case 'fork':
@@ -147,10 +166,7 @@ export class Names implements Workload {
       case 'drop':
         return [{ kind, name }, (all) => all.drop(name)];
       case 'convert':
-        return [
-          { kind: 'present', name },
-          (all) => all.configure(name, { changes: true, protocol }),
-        ];
+        return [{ kind: 'present', name }, (all) => all.configure(name, { changes, protocol })];
     }
   }
 

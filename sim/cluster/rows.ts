@@ -6,6 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
+import { QuorliteError } from '../../src/base/pure/errors.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
 import { portOf } from '../../src/node/node-port.ts';
 import { backupOf } from '../../src/sdk/api/backup.ts';
@@ -13,6 +14,7 @@ import type { TransactionChanges } from '../../src/sdk/api/changes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { StatementError } from '../../src/sdk/api/statement-error.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
+import { COPIED_SCRIPT_BYTES } from './ports.ts';
 
 const CREATE = 'CREATE TABLE IF NOT EXISTS row (id, previous)';
 const SELECT = 'SELECT id FROM row';
@@ -36,6 +38,19 @@ export async function append(db: Quorlite, id: number, isInteractive: boolean): 
       await tx.execute(INSERT, [id]);
       if (id % 2 === 1) await tx.execute(TO_WORKER);
     });
+}
+
+/** Appends a row as `/db/load` does. A large script may run on a copy of the database. */
+export async function appendByScript(
+  { databases }: AssembledNode,
+  name: string,
+  { id, isLarge }: { readonly id: number; readonly isLarge: boolean },
+): Promise<void> {
+  await databases.find(name);
+  const text = `${CREATE}; ${INSERT.replace('?', String(id))};`;
+  const bytes = Buffer.from(text.padEnd(isLarge ? COPIED_SCRIPT_BYTES : 0));
+  const { script } = await databases.add(name, upload({ bytes, ids: [] }), { timeoutMs: 30_000 });
+  if (script !== null && 'error' in script) throw new QuorliteError('sql', script.error);
 }
 
 /** Returns the ids of all rows, in order, with a linearizable read. */
@@ -90,7 +105,7 @@ export async function backUp(node: AssembledNode, name: string): Promise<RowsFil
 
 const files = new Map<number, Uint8Array>();
 
-/** Returns a SQLite file with the one row `id`. It is large enough to be checked on a worker. */
+/** Returns a SQLite file with the one row `id`. */
 export function fileWith(id: number): RowsFile {
   if (!files.has(id)) {
     const path = `${temporaryDirectory()}/file${id}.db`;

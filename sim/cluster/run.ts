@@ -65,6 +65,7 @@ async function story(cluster: Cluster): Promise<void> {
     new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
     new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
     new Names(cluster, { names: ['c1'], pace: 6, isInPlace: true }),
+    new Names(cluster, { names: ['d1'], pace: 12, isInPlace: true, hasScripts: true }),
     ...RECORDED.map((name) => new Recorded(cluster, name)),
     new Swaps(cluster),
     new Limits(cluster),
