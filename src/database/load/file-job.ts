@@ -24,7 +24,7 @@ import { partsOf } from './script-parts.ts';
 import { type StagedDatabase, StagedFile } from './staged-file.ts';
 
 const HEAP_BYTES_MAX = 536_870_912;
-const CACHE = 'PRAGMA cache_size = -24000; PRAGMA temp_store = file;';
+const CACHE = 'PRAGMA cache_size = -16000; PRAGMA temp_store = file;';
 const LIMITS = { ...DEFAULT_LIMITS, statementMs: Infinity };
 
 /** What to do with the database `target`. */

@@ -1,5 +1,6 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { programFile } from '../../base/system/package-files.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
@@ -13,6 +14,7 @@ const RUNNING_MAX = 4;
 const WAITING_MAX = 1024;
 
 const JOB_MS = 86_400_000;
+const LONG_MS = 1000;
 
 /** Runs the `FileJob`s of a node: on worker threads, or on the main thread in the simulator. */
 export interface FileWork {
@@ -38,8 +40,40 @@ export interface FileWorkerData extends Pick<FileWorkParts, 'directory' | 'funct
 }
 
 /** Returns a `FileWork` that uses worker threads. */
-export function threadedFileWork({ clock, slots, directory, functions }: FileWorkParts): FileWork {
-  const threads = new Threads<FileJob, ScriptOutcome, FileWorkerData>({
+export function threadedFileWork(parts: FileWorkParts): FileWork {
+  let threads = poolOf(parts);
+  let [running, isClosed] = [0, false];
+  return {
+    run: (job, settle) => {
+      const beganMs = parts.clock.now();
+      const end = (): void => {
+        // A thread keeps the memory of a long job, which the node needs to replicate the result.
+        if (--running > 0 || isClosed || parts.clock.now() < beganMs + LONG_MS) return;
+        void threads.close();
+        threads = poolOf(parts);
+      };
+      const { promise, resolve, reject } = Promise.withResolvers<ScriptOutcome>();
+      promise.finally(end).then(
+        (outcome) => settle.resolve(outcome),
+        (error: unknown) => settle.reject(QuorliteError.from(error, 'disk')),
+      );
+      running++;
+      return threads.run(job, { timeoutMs: JOB_MS, workMs: JOB_MS }, { resolve, reject });
+    },
+    close: () => {
+      isClosed = true;
+      return threads.close();
+    },
+  };
+}
+
+function poolOf({
+  clock,
+  slots,
+  directory,
+  functions,
+}: FileWorkParts): Threads<FileJob, ScriptOutcome, FileWorkerData> {
+  return new Threads({
     url: programFile('workers/load'),
     clock,
     slots,
@@ -50,12 +84,9 @@ export function threadedFileWork({ clock, slots, directory, functions }: FileWor
     waitMsMax: Infinity,
     finishesCancelled: false,
     reportsStart: false,
+    resourceLimits: { maxYoungGenerationSizeMb: 6 },
     keeps: () => false,
     begin: () => ({ module: loadModule(), directory, functions }),
     end: () => {},
   });
-  return {
-    run: (job, settle) => threads.run(job, { timeoutMs: JOB_MS, workMs: JOB_MS }, settle),
-    close: () => threads.close(),
-  };
 }

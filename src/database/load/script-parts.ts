@@ -7,12 +7,14 @@ import type { Database } from '../requests/database.ts';
 
 const PART_BYTES = 1_048_576;
 
-/** Yields the bytes of a file. */
+/** Yields the bytes of a file. Each part overwrites the previous one. */
 export function* partsOf(disk: Disk, path: string): Generator<Uint8Array> {
   const file = disk.open(path, 'existing');
   try {
-    for (let at = 0, size = file.size(); at < size; at += PART_BYTES) {
-      const part = new Uint8Array(Math.min(PART_BYTES, size - at));
+    const size = file.size();
+    const buffer = new Uint8Array(Math.min(PART_BYTES, size));
+    for (let at = 0; at < size; at += PART_BYTES) {
+      const part = buffer.subarray(0, size - at);
       file.read(part, at);
       yield part;
     }

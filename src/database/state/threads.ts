@@ -1,4 +1,4 @@
-import { Worker } from 'node:worker_threads';
+import { type ResourceLimits, Worker } from 'node:worker_threads';
 
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
@@ -66,6 +66,7 @@ export interface ThreadsOptions<Result, WorkerData> {
   readonly areLong: boolean;
   /** If true, a new thread sends the message `started`, and its first job is timed from then. */
   readonly reportsStart: boolean;
+  readonly resourceLimits?: ResourceLimits;
 }
 
 /** Ignores the outcome of a cancelled job. */
@@ -271,11 +272,11 @@ export class Threads<Message, Result, WorkerData> {
   }
 
   #start(): Thread<Message, Result, WorkerData> {
-    const { url, begin, end } = this.#options;
+    const { url, begin, end, resourceLimits } = this.#options;
     const data = begin();
     let worker: Worker;
     try {
-      worker = new Worker(url, { workerData: data });
+      worker = new Worker(url, { workerData: data, resourceLimits });
     } catch (error) {
       end(data);
       throw error;

@@ -25,20 +25,15 @@ const HEAD_BYTES_MAX = 16_384;
 /** The words with which dumps write line ends and odd bytes. Parameters mean the same in them. */
 const WORDS = new Set(['replace', 'char', 'unistr', 'cast', 'as', 'text']);
 
-/** A double holds every integer with this many digits. */
-const DIGITS_MAX = 15;
+/** Up to this many digits are added up here. With more, V8 keeps deoptimizing the loop. */
+const DIGITS_MAX = 9;
 
 const KEPT_BYTES = 65_536;
 
 const CODE = { quote: 0x27, open: 0x28, close: 0x29, comma: 0x2c, minus: 0x2d, dot: 0x2e } as const;
 const SEMICOLON = 0x3b;
 
-/** The value of each hexadecimal digit, and -1 for other bytes. */
-const NIBBLES = Int8Array.from({ length: 256 }, (_, code) =>
-  code < 0x80 ? '0123456789abcdef'.indexOf(String.fromCharCode(code).toLowerCase()) : -1,
-);
-
-/** Parses one statement after another, and holds the last. */
+/** Parses one statement after another, and holds the last. The script must have no NUL. */
 export class Insert implements PackedValues {
   /** The statement, with `?` for each literal. */
   sql = '';
@@ -73,9 +68,10 @@ export class Insert implements PackedValues {
 
   #readHead(script: Buffer, start: number): boolean {
     const head = this.#head;
+    const { length } = head;
     let same = 0;
-    while (same < head.length && script[start + same] === head[same]) same++;
-    const isKnown = same > 0 && same === head.length;
+    while (same < length && script[start + same] === head[same]) same++;
+    const isKnown = same > 0 && same === length;
     this.#isSame = isKnown && this.sql !== '';
     if (isKnown) return true;
     if (!'iIrR'.includes(String.fromCharCode(script[start] ?? 0))) return false;
@@ -88,7 +84,7 @@ export class Insert implements PackedValues {
 
   #readValues(script: Buffer, start: number): number {
     let wantsValue = true;
-    for (let at = start; at >= 0 && at < script.length;) {
+    for (let at = start, { length } = script; at >= 0 && at < length;) {
       const code = script[at] ?? 0;
       if (code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09) at++;
       else if (code === SEMICOLON) return at + 1;
@@ -133,33 +129,28 @@ export class Insert implements PackedValues {
   }
 
   #readText(script: Buffer, start: number): number {
-    let { bytes, length } = this;
-    for (let at = start; at < script.length; at++) {
-      const code = script[at] ?? 0;
-      if (code === 0) return -1;
-      if (code === CODE.quote && script[++at] !== CODE.quote) {
-        this.length = length;
-        return this.#add(TYPE.text, length, at);
-      }
-      if (length === bytes.length) bytes = this.#grow(script.indexOf(CODE.quote, at) - at);
-      bytes[length++] = code;
+    for (let from = start; ;) {
+      const end = script.indexOf(CODE.quote, from);
+      if (end < 0) return -1;
+      // Of a doubled quote, keep the first.
+      const goesOn = script[end + 1] === CODE.quote;
+      const until = goesOn ? end + 1 : end;
+      this.#reserve(until - from);
+      this.length += script.copy(this.bytes, this.length, from, until);
+      if (!goesOn) return this.#add(TYPE.text, this.length, end + 1);
+      from = end + 2;
     }
-    return -1;
   }
 
   #readBlob(script: Buffer, start: number): number {
-    let { bytes, length } = this;
-    for (let at = start; at < script.length; at += 2) {
-      if (script[at] === CODE.quote) {
-        this.length = length;
-        return this.#add(TYPE.blob, length, at + 1);
-      }
-      const byte = ((NIBBLES[script[at] ?? 0] ?? -1) << 4) | (NIBBLES[script[at + 1] ?? 0] ?? -1);
-      if (byte < 0) return -1;
-      if (length === bytes.length) bytes = this.#grow((script.indexOf(CODE.quote, at) - at) >> 1);
-      bytes[length++] = byte;
-    }
-    return -1;
+    const end = script.indexOf(CODE.quote, start);
+    const bytes = (end - start) / 2;
+    if (end < 0 || !Number.isInteger(bytes)) return -1;
+    this.#reserve(bytes);
+    // Decoding stops at the first character that is no hexadecimal digit.
+    const written = this.bytes.write(script.toString('latin1', start, end), this.length, 'hex');
+    this.length += written;
+    return written === bytes ? this.#add(TYPE.blob, this.length, end + 1) : -1;
   }
 
   #readNumber(script: Buffer, start: number): number {
@@ -171,10 +162,9 @@ export class Insert implements PackedValues {
     for (let code = script[at] ?? 0; ; code = script[++at] ?? 0) {
       if (code === CODE.dot && scale === 0) scale = 1;
       else if (code < 0x30 || code > 0x39) break;
-      else {
+      else if (++digits <= DIGITS_MAX) {
         value = value * 10 + (code - 0x30);
         scale *= 10;
-        digits++;
       }
     }
     if (digits === 0) return -1;
@@ -188,9 +178,10 @@ export class Insert implements PackedValues {
     }
     const text = script.toString('latin1', start, at);
     if (hasExponent || scale > 0) return this.#add(TYPE.real, Number(text), at);
-    if (digits > 19 || BigInt.asIntN(64, BigInt(text)) !== BigInt(text)) return -1;
+    const long = digits > 19 ? null : BigInt(text);
+    if (long === null || BigInt.asIntN(64, long) !== long) return -1;
     this.#add(LONG_INTEGER, 0, at);
-    this.longs[this.count - 1] = BigInt(text);
+    this.longs[this.count - 1] = long;
     return at;
   }
 
@@ -200,11 +191,10 @@ export class Insert implements PackedValues {
     return end;
   }
 
-  /** Makes room for at least `more` bytes, when `bytes` is full. */
-  #grow(more: number): Buffer {
-    const larger = Buffer.allocUnsafe(this.bytes.length + Math.max(more, this.bytes.length));
-    larger.set(this.bytes);
+  #reserve(more: number): void {
+    if (this.length + more <= this.bytes.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(this.length + more, 2 * this.bytes.length));
+    this.bytes.copy(larger, 0, 0, this.length);
     this.bytes = larger;
-    return larger;
   }
 }

@@ -26,8 +26,8 @@ export class ScriptReader {
   /** The offset in `#script` of the current statement, and of the text after it. */
   #start = 0;
   #end = 0;
-  /** The pieces that follow `#script`. */
-  #waiting: Uint8Array[] = [];
+  /** Begins with `#script`. The pieces that have arrived since follow it. */
+  #buffer: Buffer = NO_BYTES;
   #waitingBytes = 0;
   /** The line at the offset `#counted`. */
   #line = 1;
@@ -37,6 +37,7 @@ export class ScriptReader {
   #isFinal = false;
   /** Whether all of `#script` is UTF-8, apart from a last character that may be incomplete. */
   #isAllUtf8 = true;
+  #hasNul = false;
 
   /** Whether the current statement is valid UTF-8. */
   get isUtf8(): boolean {
@@ -52,29 +53,25 @@ export class ScriptReader {
   }
 
   /**
-   * Adds a piece, which the caller must not change afterwards. `isFinal` ends the script.
+   * Adds a piece. `isFinal` ends the script.
    *
    * @throws {SqliteError} if a statement is too long
    */
   push(piece: Uint8Array, isFinal: boolean): void {
-    this.#waiting.push(piece);
-    this.#waitingBytes += piece.length;
-    this.#isFinal = isFinal;
-    const rest = this.#script.subarray(this.#end);
-    if (rest.length >= STATEMENT_BYTES_MAX) {
+    const rest = this.#script.length - this.#end;
+    if (rest >= STATEMENT_BYTES_MAX) {
       const text = `the statement is longer than ${STATEMENT_BYTES_MAX / 2 ** 20} MiB`;
       throw new SqliteError(RESULT.error, `${text}. Look for a quote that is not closed`);
     }
+    this.#append(piece, rest);
+    this.#isFinal = isFinal;
     // An incomplete statement is scanned again, so wait until its text has doubled.
-    if (!isFinal && this.#waitingBytes < Math.min(rest.length, STATEMENT_BYTES_MAX - rest.length))
-      return;
-    this.#start = this.#end;
-    this.#line = this.line;
-    this.#script = Buffer.concat([rest, ...this.#waiting]);
-    [this.#start, this.#end, this.#counted, this.#waitingBytes] = [0, 0, 0, 0];
-    this.#waiting = [];
+    if (!isFinal && this.#waitingBytes < Math.min(rest, STATEMENT_BYTES_MAX - rest)) return;
+    this.#script = this.#buffer.subarray(0, rest + this.#waitingBytes);
+    this.#waitingBytes = 0;
     const whole = isFinal ? Infinity : this.#script.findLastIndex((byte) => byte < 0x80) + 1;
     this.#isAllUtf8 = isUtf8(this.#script.subarray(0, whole));
+    this.#hasNul = this.#script.includes(0);
     const isMac = !this.#script.includes(LINE_FEED) && this.#script.includes(CARRIAGE_RETURN);
     this.#lineEnd ||= isMac ? CARRIAGE_RETURN : LINE_FEED;
   }
@@ -84,7 +81,7 @@ export class ScriptReader {
    * byte. It can also be a command of the shell, which is a line that starts with a dot.
    */
   next(): Insert | string | null {
-    if (this.#waiting.length > 0) return null;
+    if (this.#waitingBytes > 0) return null;
     const script = this.#script;
     for (let at = this.#end; at !== MORE;) {
       this.#start = at;
@@ -94,6 +91,21 @@ export class ScriptReader {
       if (at === this.#start) return this.#read(script, at);
     }
     return null;
+  }
+
+  /** Moves the last `rest` bytes of `#script` to the start of the buffer, and adds `piece`. */
+  #append(piece: Uint8Array, rest: number): void {
+    this.#start = this.#end;
+    this.#line = this.line;
+    const [old, kept] = [this.#buffer, rest + this.#waitingBytes];
+    if (kept + piece.length > old.length)
+      this.#buffer = Buffer.allocUnsafe(2 * (kept + piece.length));
+    if (this.#end > 0 || this.#buffer !== old)
+      old.copy(this.#buffer, 0, this.#end, this.#end + kept);
+    this.#buffer.set(piece, kept);
+    this.#script = this.#buffer.subarray(0, rest);
+    [this.#start, this.#end, this.#counted] = [0, 0, 0];
+    this.#waitingBytes += piece.length;
   }
 
   /** Returns the end of the white space or comment at `at`. */
@@ -116,7 +128,7 @@ export class ScriptReader {
   }
 
   #read(script: Buffer, start: number): Insert | string | null {
-    const inserted = this.#insert.parse(script, start);
+    const inserted = this.#hasNul ? -1 : this.#insert.parse(script, start);
     if (inserted >= 0) {
       this.#end = inserted;
       return this.#insert;

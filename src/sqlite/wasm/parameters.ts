@@ -12,7 +12,7 @@ const SHORT_LENGTH = 256;
 /** A buffer larger than this is freed when its values are no longer needed. */
 const KEPT_BYTES_MAX = 64 * 1024;
 
-/** In `PackedValues.types`, an integer that is in `longs`. */
+/** In `PackedValues.types`, an integer that is in `longs`. Any other must fit in 32 bits. */
 export const LONG_INTEGER = 255;
 
 /** Values in arrays, which need no object for each. A text need not be valid UTF-8. */
@@ -94,12 +94,8 @@ export class Parameters {
             ? c.sqlite3_bind_text(statement, at + 1, address, number - start, 0)
             : c.sqlite3_bind_blob(statement, at + 1, address, number - start, 0);
         start = number;
-      } else if (type === TYPE.integer && (number | 0) === number)
-        code = c.sqlite3_bind_int(statement, at + 1, number);
-      else {
-        const long = type === LONG_INTEGER ? (longs[at] ?? 0n) : BigInt(number);
-        code = c.sqlite3_bind_int64(statement, at + 1, long);
-      }
+      } else if (type === TYPE.integer) code = c.sqlite3_bind_int(statement, at + 1, number);
+      else code = c.sqlite3_bind_int64(statement, at + 1, longs[at] ?? 0n);
     }
     return code;
   }
