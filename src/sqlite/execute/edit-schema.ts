@@ -3,6 +3,7 @@
 import { literal, quoted } from '../text/names.ts';
 import { OLD_FTS, optionOf, parseVirtualTable } from '../text/virtual-table.ts';
 import type { Connection } from '../wasm/connection.ts';
+import type { SqliteError } from '../wasm/errors.ts';
 import { renewSchemaVersion } from './schema-check.ts';
 import { textFrom } from './schema.ts';
 import type { Watch } from './watch.ts';
@@ -52,13 +53,19 @@ export function reloadSchema(connection: Connection): void {
 }
 
 /** Drops a virtual table whose module is missing, and the tables known to hold its data. */
-export function dropUnusable(connection: Connection, watch: Watch, name: string): void {
+export function dropUnusable(
+  connection: Connection,
+  watch: Watch,
+  { name, cause }: { readonly name: string; readonly cause: SqliteError },
+): void {
   const row = `type = 'table' AND name = ${literal(name)} COLLATE NOCASE AND rootpage = 0`;
   const table = parseVirtualTable(
     textFrom(connection, `SELECT sql FROM main.sqlite_schema WHERE ${row}`),
   );
-  let suffixes = table?.module === 'geopoly' ? ['node', 'parent', 'rowid'] : [];
-  if (table !== null && OLD_FTS.includes(table.module)) {
+  // An ordinary table can need the module too: for a trigger that its foreign keys fire.
+  if (table === null) throw cause;
+  let suffixes = table.module === 'geopoly' ? ['node', 'parent', 'rowid'] : [];
+  if (OLD_FTS.includes(table.module)) {
     const content = optionOf(table, 'content') === null ? ['content'] : [];
     suffixes = [...content, 'segments', 'segdir', 'docsize', 'stat'];
   }

@@ -153,7 +153,8 @@ export class Statements {
   }
 
   /** Compiles libSQL's ALTER COLUMN, and DROP TABLE for a table whose module is missing. */
-  #compileOwn(sql: string, from: number, { message }: SqliteError): Compiled | null {
+  #compileOwn(sql: string, from: number, cause: SqliteError): Compiled | null {
+    const { message } = cause;
     const [connection, watch] = [this.#connection, this.#watch];
     const change = /^near "to": syntax/i.test(message) ? parseColumnChange(sql, from) : null;
     if (change !== null) {
@@ -163,7 +164,10 @@ export class Statements {
     }
     const drop = message.startsWith('no such module') ? parseDropTable(sql, from) : null;
     if (drop === null) return null;
-    const instead = { sql: drop.sql, run: () => dropUnusable(connection, watch, drop.name) };
+    const instead = {
+      sql: drop.sql,
+      run: () => dropUnusable(connection, watch, { ...drop, cause }),
+    };
     const standIn = this.#compileNative('DROP TABLE IF EXISTS main.sqlite_nothing', 0);
     const schemaChange = { created: null, copies: false };
     return standIn && { ...standIn, instead, end: drop.end, isRead: false, schemaChange };

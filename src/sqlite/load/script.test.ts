@@ -215,6 +215,12 @@ test('a table whose module is missing is named, and can be dropped with its data
   }
 });
 
+test('DROP TABLE fails if a trigger that it fires needs a missing module', () => {
+  using target = new Target(true);
+  target.load(`${FAMILY} ${withFts4('')} CREATE TRIGGER d DELETE ON book BEGIN DELETE FROM s; END`);
+  assert.match(JSON.stringify(target.run('DROP TABLE author')), /no such module: fts4/);
+});
+
 test('FTS4 tables become FTS5 tables, with their rowids and triggers', () => {
   const convertsFts = true;
   const cases = {
