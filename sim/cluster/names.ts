@@ -181,7 +181,7 @@ export class Names implements Workload {
     const run = async ({ db, node }: Running): Promise<readonly number[]> => {
       if (how !== 'backup') return idsIn(db.database(name), how === 'stream');
       const file = await backUp(node, name);
-      if (file.bytes.length > 0) this.#backup = file;
+      this.#backup = file;
       return file.ids;
     };
     const answer = await this.#cluster.ask(machine, { client, what: `${how} ${name}`, run });

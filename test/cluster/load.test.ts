@@ -123,3 +123,15 @@ test('a load that is cut off, cancelled or too large changes nothing', async () 
     [],
   );
 });
+
+test('the backup of a database that was never written loads', async () => {
+  await databases.create('blank', MS, {});
+  const blank = await other.find('blank');
+  const target = await make('emptied');
+  for (const compress of [false, true]) {
+    const content = { format: 'binary', vacuum: false, compress, tables: [] } as const;
+    const { pieces } = await blank.backup({ content, level: 'linearizable', timeoutMs: MS });
+    await databases.load('emptied', pieces);
+    assert.deepEqual(await rows(target, 'SELECT count(*) FROM sqlite_schema'), [[0]]);
+  }
+});

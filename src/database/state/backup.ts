@@ -39,7 +39,8 @@ export function writeBackup(
   { reader, connect, vacuumed }: BackupSource,
   send: SendPiece,
 ): void {
-  if (format === 'sql' || vacuum) {
+  // A database that was never written has no page. VACUUM gives its file a header.
+  if (format === 'sql' || vacuum || reader.pageCount === 0) {
     const connection = connect();
     try {
       if (format === 'sql') dump(connection, tables, send);
