@@ -26,6 +26,21 @@ const FOLDERS: readonly string[] = [
 /** Files in `FOLDERS` with this ending run only with `LONG`, or if a path includes them. */
 const LONG_FILE = '.long.test.ts';
 
+/** So do these, which start many processes. Without them, `npm test` ends within ten minutes. */
+const LONG_FILES: ReadonlySet<string> = new Set([
+  'test/cluster/backup.test.ts',
+  'test/cluster/catch-up.test.ts',
+  'test/cluster/dev.test.ts',
+  'test/cluster/resqlite.test.ts',
+  'test/cluster/shell.test.ts',
+  'test/cluster/terminal.test.ts',
+  'test/cluster/tls.test.ts',
+  'test/cluster/transports.test.ts',
+  'test/library/counters.test.ts',
+  'test/library/examples.test.ts',
+  'test/releases/0.1/crash.test.ts',
+]);
+
 /** This flag selects the tests under `test/` that `npm test` leaves out. */
 const LONG = '--long';
 
@@ -46,7 +61,7 @@ export function planTests(
   const paths = args.filter((arg) => !arg.startsWith('-')).map(tidyPath);
   const named = (paths.length === 0 ? FOLDERS : paths)
     .flatMap((path) => list(path))
-    .filter((file) => paths.length > 0 || !file.endsWith(LONG_FILE));
+    .filter((file) => paths.length > 0 || !(file.endsWith(LONG_FILE) || LONG_FILES.has(file)));
   const files = args.includes(LONG) ? list('test').filter((file) => !named.includes(file)) : named;
   const tests = [...new Set(files)].filter((file) => file.endsWith('.test.ts'));
   const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
