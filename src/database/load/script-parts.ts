@@ -4,6 +4,7 @@ import type { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { decodeOutcome, type ScriptOutcome, workOfPart } from '../../sqlite/request/script-part.ts';
 import type { Database } from '../requests/database.ts';
+import { Session } from '../session/session.ts';
 
 const PART_BYTES = 1_048_576;
 
@@ -37,15 +38,15 @@ export async function runOnLeader(
   parts: Iterable<Uint8Array>,
   { convertsFts, timeoutMs, caller }: ScriptOptions,
 ): Promise<ScriptOutcome> {
-  let transaction = null as string | null;
+  const session = new Session({ abandon: (token) => database.abandon(token) });
   const send = async (bytes: Uint8Array, isLast: boolean): Promise<ScriptOutcome | null> => {
     if (caller.isGone) throw new QuorliteError('moved', 'the client cancelled the request');
-    const work = workOfPart({ bytes, isLast, convertsFts }, transaction === null);
+    const work = workOfPart({ bytes, isLast, convertsFts }, session.transaction === null);
     const common = { work, timeoutMs, caller, forward: true, mayStayOpen: true };
-    const reply = await database.execute(
-      transaction === null ? common : { ...common, transaction },
+    const { statements } = work;
+    const reply = await session.ask({ statements, isRead: false }, ({ transaction }) =>
+      database.execute(transaction === null ? common : { ...common, transaction }),
     );
-    ({ transaction } = reply);
     return decodeOutcome(reply.body);
   };
   try {
@@ -53,9 +54,9 @@ export async function runOnLeader(
       const failure = await send(part, false);
       if (failure !== null) return failure;
     }
-    const begun = transaction === null ? await send(NO_BYTES, false) : null;
+    const begun = session.transaction === null ? await send(NO_BYTES, false) : null;
     return begun ?? (await send(NO_BYTES, true)) ?? { error: 'the script did not end' };
   } finally {
-    if (transaction !== null) database.abandon(transaction);
+    session.rollBack();
   }
 }
