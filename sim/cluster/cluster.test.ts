@@ -7,15 +7,15 @@ import { test } from 'node:test';
 import { BUGS } from './bugs.ts';
 import { findBug, simulate } from './find-bug.ts';
 
-test('whole nodes keep their promises in the first seeds', async () => {
-  const output = await simulate(['--from', '1', '--seeds', '3']);
-  assert.match(output, /^3 seeds from 1/);
+test('whole nodes keep their promises in a few short runs', async () => {
+  const output = await simulate(['--from', '3', '--seeds', '3']);
+  assert.match(output, /^3 seeds from 3/);
   assert.match(output, /rename done/);
 });
 
 test('a seed has the same trace twice', async () => {
-  const output = await simulate(['--seed', '7']);
-  assert.equal((JSON.parse(output) as { seed: number }).seed, 7);
+  const output = await simulate(['--seed', '3']);
+  assert.equal((JSON.parse(output) as { seed: number }).seed, 3);
 });
 
 test('every deliberate bug still fits the source', () => {

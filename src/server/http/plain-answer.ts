@@ -32,12 +32,13 @@ export class PlainAnswer implements StreamPort, Caller {
   isError = false;
   writableEnded = false;
   readonly #options: PlainAnswerOptions;
-  readonly #batch = WriteBatch.current();
+  readonly #batch: WriteBatch | null;
   #head = '';
   #left: (() => void) | null = null;
 
   constructor(options: PlainAnswerOptions) {
     this.#options = options;
+    this.#batch = WriteBatch.for(options.socket);
   }
 
   writeHead(status: number, fields: string[]): void {
@@ -66,7 +67,7 @@ export class PlainAnswer implements StreamPort, Caller {
   end(rest: string): void {
     const { socket, onEnd } = this.#options;
     this.writableEnded = true;
-    this.#batch.join(socket);
+    this.#batch?.join(socket);
     // If this response has a 'close' listener (`#left`), call it once the data has been written or
     // the socket has closed.
     if (this.#left === null) socket.write(this.#takeHead() + rest, 'latin1');

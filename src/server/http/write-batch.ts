@@ -12,12 +12,15 @@ const HELD_MAX = 32;
 /** The responses to the requests that arrive in one turn of the event loop. */
 export class WriteBatch {
   static #current: WriteBatch | null = null;
+  static #latest: Socket | null = null;
   /** The sockets whose writes are held back, or null before the first response. */
   #held: Socket[] | null = null;
 
-  /** Returns the batch of this turn. */
-  static current(): WriteBatch {
-    if (WriteBatch.#current !== null) return WriteBatch.#current;
+  /** Returns the batch of this turn, or null while one client sends all requests. */
+  static for(socket: Socket): WriteBatch | null {
+    const isAlone = socket === WriteBatch.#latest;
+    WriteBatch.#latest = socket;
+    if (WriteBatch.#current !== null || isAlone) return WriteBatch.#current;
     const batch = new WriteBatch();
     WriteBatch.#current = batch;
     setImmediate(() => {
