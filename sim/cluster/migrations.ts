@@ -3,8 +3,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { temporaryDirectory } from '../temporary-directory.ts';
 import type { Cluster } from './cluster.ts';
 import { TO_WORKER } from './rows.ts';
-import { SHARED } from './sessions.ts';
 import type { Workload } from './workload.ts';
+
+/** The database of this workload. */
+export const MIGRATED = 'migrated';
 
 const CLIENT = 'migrations';
 const CREATE = 'CREATE TABLE IF NOT EXISTS migrated (number)';
@@ -29,7 +31,7 @@ export class Migrations implements Workload {
         const answer = await cluster.ask(cluster.any(draw), {
           client: CLIENT,
           what: `migrate to ${count}`,
-          run: ({ db }) => db.database(SHARED).migrate(folder),
+          run: ({ db }) => db.database(MIGRATED).migrate(folder),
         });
         world.count(`migrate ${answer.kind}`);
         if (answer.kind === 'done') this.#owed = count;
@@ -46,7 +48,7 @@ export class Migrations implements Workload {
       client: CLIENT,
       what: 'read the migrations',
       run: async ({ db }) => {
-        const [, read] = await db.database(SHARED).batch([CREATE, 'SELECT number FROM migrated']);
+        const [, read] = await db.database(MIGRATED).batch([CREATE, 'SELECT number FROM migrated']);
         const numbers = read?.rows.map(({ number }) => number) ?? [];
         if (numbers.length < this.#owed || numbers.some((number, at) => number !== at + 1))
           world.violate('migrations', `${numbers.join()} ran, and ${this.#owed} were reported`);

@@ -7,7 +7,7 @@ import { Faults } from './faults.ts';
 import { Ledger, LEDGER_TABLE } from './ledger.ts';
 import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
-import { Migrations } from './migrations.ts';
+import { MIGRATED, Migrations } from './migrations.ts';
 import { Names } from './names.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
@@ -99,7 +99,7 @@ async function setUp(cluster: Cluster): Promise<void> {
     await insist(machine, 'list', ({ db }) => db.databases.list());
   const first = cluster.machines[0] as Machine;
   await insist(first, 'add root', ({ db }) => db.users.add('*', { perms: ['all'] }));
-  for (const name of [...RECORDED.slice(1), LIMITED, SHARED])
+  for (const name of [...RECORDED.slice(1), LIMITED, MIGRATED, SHARED])
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
   await insist(first, 'create tables', ({ db }) =>
     db.database(SHARED).execute(`${SESSION_TABLES}; ${LEDGER_TABLE}`),
