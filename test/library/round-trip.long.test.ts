@@ -1,5 +1,5 @@
 // Random databases go through every backup format and every way in, and come back equal.
-// ROUND_TRIPS sets how many.
+// ROUND_TRIPS sets how many, and PROPERTY_SEED selects others.
 
 import assert from 'node:assert/strict';
 import { createReadStream, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -23,6 +23,7 @@ import { LibraryCluster } from './nodes.ts';
 const PAGE_SIZES = [512, 1024, 2048, 4096, 8192, 16_384, 32_768, 65_536];
 const ENCODINGS = ['UTF-8', 'UTF-16le', 'UTF-8', 'UTF-16be', 'UTF-8'];
 const ROUNDS = Number(process.env['ROUND_TRIPS'] ?? PAGE_SIZES.length);
+const seed = Number(process.env['PROPERTY_SEED'] ?? 1);
 
 const cluster = await LibraryCluster.start(1);
 after(() => cluster[Symbol.asyncDispose]());
@@ -161,7 +162,7 @@ async function described(from: Quorlite, showsBytes: boolean): Promise<unknown> 
 
 test('a database survives its conversion, each backup format and each way in', async () => {
   let trip = 0;
-  for (const [round, content] of fc.sample(CONTENT, ROUNDS).entries()) {
+  for (const [round, content] of fc.sample(CONTENT, { numRuns: ROUNDS, seed }).entries()) {
     const showsBytes = ENCODINGS[round % ENCODINGS.length] === 'UTF-8';
     let file = join(folder, `${round}.db`);
     write(file, content, round);
@@ -181,7 +182,7 @@ test('a database survives its conversion, each backup format and each way in', a
 });
 
 test('a new cluster starts from a compressed dump', async () => {
-  const [content] = fc.sample(CONTENT, 1) as [Content];
+  const [content] = fc.sample(CONTENT, { numRuns: 1, seed }) as [Content];
   write(join(folder, 'first.db'), content, 0);
   await db.databases.load('first', join(folder, 'first.db'));
   await db.database('first').backup(join(folder, 'first.gz'), { format: 'sql', compress: true });

@@ -113,6 +113,18 @@ test('dump() terminates a statement that ends in a comment', () => {
   assert.deepEqual({ ...loaded.prepare('SELECT * FROM a, b').get() }, { one: 1, two: 2 });
 });
 
+test('dump() adds nothing to a statement whose names or strings look like comments', () => {
+  const source = openEmpty();
+  source.exec(`CREATE TABLE "/*"(a); CREATE INDEX i ON "/*"(a); CREATE INDEX j ON "/*"('--' || a);
+    CREATE VIEW v AS SELECT 1 /* /* */; CREATE VIEW w AS SELECT 1 -- /*\n;
+    CREATE VIEW x AS SELECT '*/' /*/`);
+  const rows = load(dumpOf(source)).prepare('SELECT sql FROM sqlite_schema ORDER BY name').all();
+  assert.deepEqual(
+    rows.map(({ sql }) => String(sql).slice(-6)),
+    ['/*"(a)', '/*"(a)', ' || a)', ' /* */', ' -- /*', ' /*/*/'],
+  );
+});
+
 test('dump() can write selected tables, along with their indexes and shadow tables', () => {
   const source = openEmpty();
   source.exec(SCHEMA);

@@ -15,7 +15,7 @@ import type { Value } from '../../base/pure/value.ts';
 import { columnsOf } from '../load/rebuild.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
-import { literal, quoted } from '../text/names.ts';
+import { closingOfComment, literal, quoted } from '../text/names.ts';
 import type { Connection } from '../wasm/connection.ts';
 import type { Statement } from '../wasm/statement.ts';
 
@@ -219,8 +219,7 @@ class Dump {
 
 /** Appends a semicolon. The SQL of a view may end inside a comment, which must be closed first. */
 function statement(sql: string): string {
-  if (sql.lastIndexOf('/*') > sql.lastIndexOf('*/')) return `${sql}\n/**/;\n`;
-  return sql.includes('--') ? `${sql}\n;\n` : `${sql};\n`;
+  return `${sql}${closingOfComment(sql)};\n`;
 }
 
 function integerText(row: Statement, column: number): string {

@@ -55,6 +55,14 @@ export function tokensIn(sql: string): readonly Token[] {
   return tokens;
 }
 
+/** Returns the text that closes the comment in which `sql` ends, or '' if it ends outside one. */
+export function closingOfComment(sql: string): string {
+  let last = 0;
+  for (let at = 0; at < sql.length; at = endOfToken(sql, at, sql.charCodeAt(at))) last = at;
+  if (sql.startsWith('--', last)) return sql.endsWith('\n') ? '' : '\n';
+  return sql.startsWith('/*', last) && !sql.includes('*/', last + 2) ? '*/' : '';
+}
+
 /** Returns a token without its quotes. */
 export function unquote(text: string): string {
   const quote = text.charAt(0);
