@@ -13,6 +13,7 @@ const FILES = [
   'test/cluster/kill.test.ts',
   'test/fault/power.test.ts',
   'test/releases/upgrade.long.test.ts',
+  'test/services/django.test.ts',
 ];
 
 const list = (path: string): string[] =>
@@ -49,4 +50,10 @@ test('planTests() with --long selects the integration tests that npm test leaves
 test('planTests() includes a long test when a path contains it', () => {
   const { integration } = planTests(['test/releases'], list);
   assert.deepEqual(integration, ['test/releases/upgrade.long.test.ts']);
+});
+
+test('planTests() includes the tests of services only when a path names them', () => {
+  assert.equal(planTests(['test'], list).integration.length, 3);
+  const { integration } = planTests(['test/services'], list);
+  assert.deepEqual(integration, ['test/services/django.test.ts']);
 });

@@ -41,6 +41,9 @@ const LONG_FILES: ReadonlySet<string> = new Set([
   'test/releases/0.1/crash.test.ts',
 ]);
 
+/** Tests of real applications and servers, which must be installed. Only a path selects them. */
+const SERVICES = 'test/services';
+
 /** This flag selects the tests under `test/` that `npm test` leaves out. */
 const LONG = '--long';
 
@@ -63,7 +66,10 @@ export function planTests(
     .flatMap((path) => list(path))
     .filter((file) => paths.length > 0 || !(file.endsWith(LONG_FILE) || LONG_FILES.has(file)));
   const files = args.includes(LONG) ? list('test').filter((file) => !named.includes(file)) : named;
-  const tests = [...new Set(files)].filter((file) => file.endsWith('.test.ts'));
+  const hasServices = paths.some((path) => path.startsWith(SERVICES));
+  const tests = [...new Set(files)].filter(
+    (file) => file.endsWith('.test.ts') && (hasServices || !file.startsWith(SERVICES)),
+  );
   const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
   return {
     simulated: tests.filter((file) => SIMULATED.test(file)),
