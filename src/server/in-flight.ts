@@ -15,15 +15,24 @@ export class InFlight {
 
   /** Runs `ask` unless the limit is reached. @throws {QuorliteError} `overloaded` */
   async run<T>(ask: () => Promise<T>): Promise<T> {
+    this.enter();
+    try {
+      return await ask();
+    } finally {
+      this.leave();
+    }
+  }
+
+  /** Counts a request until `leave`. @throws {QuorliteError} `overloaded` */
+  enter(): void {
     if (this.#count >= this.#max) {
       const message = `too many requests in flight (limit ${this.#max}), try again later`;
       throw new QuorliteError('overloaded', message);
     }
     this.#count++;
-    try {
-      return await ask();
-    } finally {
-      this.#count--;
-    }
+  }
+
+  leave(): void {
+    this.#count--;
   }
 }

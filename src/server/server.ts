@@ -334,14 +334,15 @@ export class HttpServer {
     });
     if (entered) return;
     const text = `too many pipelined requests (limit ${this.#options.limits.pipelinedMax})`;
-    this.#answers.error(response, { status: 503, text, code: 'overloaded' });
+    this.#answers.error(new NodeAnswer(response, null), { status: 503, text, code: 'overloaded' });
   }
 
   #start(request: IncomingMessage, response: ServerResponse): void {
     const { method = '', url = '/', headers } = request;
+    const answer = new NodeAnswer(response, this.#tracker);
     if (!this.#takesWebSockets && isWebSocket(request)) {
       const text = `WebSocket needs Node 24.9 or newer, but this node runs on ${process.version}. Use an http:// URL`;
-      this.#answers.error(response, { status: 501, text, code: 'configuration' });
+      this.#answers.error(answer, { status: 501, text, code: 'configuration' });
       return;
     }
     const key = headers['idempotency-key'];
@@ -356,11 +357,8 @@ export class HttpServer {
       lastEventId: String(headers['last-event-id'] ?? ''),
       acceptEncoding: headers['accept-encoding'] ?? '',
       trace: traceIn(request),
-      response: new NodeAnswer(response, this.#tracker),
-      readBody: (then) => {
-        this.#bodies.read(request, then);
-      },
-      pieces: () => request,
+      response: answer,
+      body: { read: (then) => this.#bodies.read(request, then), pieces: () => request },
     });
   }
 
@@ -372,7 +370,8 @@ export class HttpServer {
     if (declared > bytesMax && this.#router.find(path)?.hasLongBody !== true) {
       // The client may or may not send the body anyway, so the connection cannot be reused.
       response.shouldKeepAlive = false;
-      this.#answers.error(response, refuse(bodyError({ kind: 'too-large', bytesMax })));
+      const refusal = refuse(bodyError({ kind: 'too-large', bytesMax }));
+      this.#answers.error(new NodeAnswer(response, null), refusal);
       return;
     }
     response.writeContinue();

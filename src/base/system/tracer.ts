@@ -27,6 +27,9 @@ export interface Span {
   end(failure: string | null, attributes?: Attributes): void;
 }
 
+/** The API's own provider has this method, which finds nothing until another is registered. */
+type Provider = Api.TracerProvider & { getDelegateTracer?: (name: string) => unknown };
+
 /** Creates spans with the tracer provider that the application has registered. */
 export class Tracer {
   readonly #api: typeof Api;
@@ -35,6 +38,12 @@ export class Tracer {
   constructor(api: typeof Api) {
     this.#api = api;
     this.#tracer = api.trace.getTracer('quorlite', VERSION);
+  }
+
+  /** Whether the application has registered a tracer provider. Other spans are not recorded. */
+  get isOn(): boolean {
+    const provider: Provider = this.#api.trace.getTracerProvider();
+    return provider.getDelegateTracer === undefined || !!provider.getDelegateTracer('quorlite');
   }
 
   /** Starts a client span for a request to a database. */

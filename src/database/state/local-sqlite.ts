@@ -76,6 +76,13 @@ interface Step {
 /** How a request runs once more. `clockMs` is the time that it used for 'now'. */
 type TrialStep = Pick<Step, 'settings' | 'continues'> & Pick<Stepped, 'clockMs'>;
 
+/** A request's PRAGMA values, where it resumes, and its fixed time for 'now'. */
+interface RunOptions {
+  readonly settings: number;
+  readonly from?: Unfinished | null;
+  readonly clockMs?: number;
+}
+
 /** The outcome of a `Step`, and the time that it used for 'now'. */
 interface Stepped {
   readonly outcome: Done | Unfinished;
@@ -269,11 +276,11 @@ export class LocalSqlite {
     runner: LazyRunner,
     work: ConnectionWork,
     limits: Limits,
-    { settings, from = null, clockMs }: Pick<Step, 'settings'> & Partial<Step & Stepped>,
+    { settings, from = null, clockMs }: RunOptions,
   ): Done | Unfinished | null {
-    const { length, 0: first } = work.statements;
-    const text = length === 1 ? first?.sql : undefined;
-    if (text !== undefined && this.#forThreads.has(text)) return null;
+    const { statements } = work;
+    const text = statements.length === 1 ? statements[0]?.sql : undefined;
+    if (text !== undefined && this.#forThreads.size > 0 && this.#forThreads.has(text)) return null;
     const { functionCalls } = this.#sqlite;
     this.#base.setLimit(REQUEST_MS);
     this.#sqlite.calendar = clockMs === undefined ? this.#calendar : (): number => clockMs;

@@ -6,7 +6,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
 import type { Finished, Machine, SnapshotOutcome } from '../../replication/replica/machine.ts';
-import type { ConnectionWork } from '../../sqlite/execute/work.ts';
+import { onConnection } from '../../sqlite/execute/work.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
@@ -169,7 +169,7 @@ export class DatabaseMachine implements Machine {
     const known = key === null ? null : this.#replies.find(key);
     if (known !== null) return known;
     if (!this.#long.isOpen && !this.accepts(epoch)) return moved();
-    const request: ConnectionWork = { ...work, mode: 'write', mayStayOpen };
+    const request = onConnection(work, 'write', mayStayOpen);
     if (!this.#long.isOpen) this.#abandon();
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
     // statements could commit separately, run it on a worker thread, which commits them together.

@@ -1,6 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
-import type { Unfinished } from '../../sqlite/execute/work.ts';
+import { onConnection, type Unfinished } from '../../sqlite/execute/work.ts';
 import { type KeptState, plainState } from '../../sqlite/pages/readers.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
@@ -49,7 +49,7 @@ export class Queries {
   /** Runs `query` with the PRAGMA values encoded in `settings`. Returns a cancel function. */
   run(query: Query, settings: number, settle: Settle<Uint8Array>): () => void {
     const { at = null, channel = null, timeoutMs, statementTimeoutMs } = query;
-    const work = { ...query.work, mode: 'read' } as const;
+    const work = onConnection(query.work, 'read', false);
     let from: Unfinished | null;
     try {
       const outcome = this.#sqlite.read(work, settings, at);

@@ -52,6 +52,7 @@ export class SharedSqlite {
   #names = 0;
   /** Owners of open connections, least recently used first. */
   readonly #owners = new Set<ConnectionOwner>();
+  #newest: ConnectionOwner | null = null;
   #build: Omit<SqliteFacts, 'functionNames'> | null = null;
 
   constructor({ functions = null, random, timeZone }: SharedSqliteOptions = {}) {
@@ -86,6 +87,7 @@ export class SharedSqlite {
       },
       closed: (owner) => {
         this.#owners.delete(owner);
+        this.#newest = null;
       },
     };
   }
@@ -129,6 +131,8 @@ export class SharedSqlite {
   }
 
   #used(owner: ConnectionOwner): void {
+    if (owner === this.#newest) return;
+    this.#newest = owner;
     this.#owners.delete(owner);
     this.#owners.add(owner);
   }

@@ -17,7 +17,6 @@ import { Contacts } from './membership/contacts.ts';
 import { Entrance, newClusterId } from './membership/entrance.ts';
 import { foundedGroup, foundersOfCopy } from './membership/founding.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
-import { memberOf } from './membership/member.ts';
 import { Reaper } from './membership/reaper.ts';
 import { type MemberContext, ClusterRequests } from './membership/requests.ts';
 import { Roster } from './membership/roster.ts';
@@ -114,7 +113,8 @@ export class NodeHost implements TransportEvents {
   }
 
   get self(): Member {
-    return memberOf({ ...this.#options, peerAddress: this.#peerAddress });
+    const { id, incarnation, clientAddress, role, zone } = this.#options;
+    return { id, incarnation, peerAddress: this.#peerAddress, clientAddress, role, zone };
   }
 
   get cluster(): ClusterId | null {

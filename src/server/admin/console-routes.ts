@@ -70,7 +70,7 @@ export function consoleRoutes(options: ConsoleRoutesOptions): Readonly<Record<st
 }
 
 function fileHandler({ answers }: ConsoleRoutesOptions): Handler {
-  return async ({ response, target, acceptEncoding = '' }) => {
+  return async ({ response, target, acceptEncoding }) => {
     const [path, name = 'index.html', type = 'html'] = FILE.exec(target.path) ?? [];
     const isGzip = /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/.test(acceptEncoding);
     const file = path === undefined ? null : await readBuilt(isGzip ? `${name}.gz` : name);

@@ -36,8 +36,11 @@ test('/readyz fails before users are loaded and while the node is stopping', asy
       trace: null,
       since: 0,
       name: 'main',
-      readBody: () => assert.fail('a health check must not read the request body'),
-      pieces: () => assert.fail('a health check must not read the request body'),
+      acceptEncoding: '',
+      body: {
+        read: () => assert.fail('a health check must not read the request body'),
+        pieces: () => assert.fail('a health check must not read the request body'),
+      },
       response,
       parameters,
       database: new FakeDatabase(),

@@ -19,8 +19,11 @@ export interface AnswerPort {
    * sign-in dialog.
    */
   omitsChallenge?: boolean;
-  /** `fields` is a flat list of alternating header names and values. */
-  writeHead(status: number, fields: string[]): unknown;
+  /**
+   * `fields` is a flat list of alternating header names and values. Passing the same list again is
+   * faster than an equal one. `contentLength` is null for a response without that header.
+   */
+  writeHead(status: number, fields: readonly string[], contentLength: number | null): unknown;
   /** Writes a chunk of the body. Strings must be ASCII. Chunks are buffered until `uncork`. */
   write(piece: string | Uint8Array): unknown;
   /** Writes the rest of the body and ends the response. Each character is sent as one byte. */

@@ -75,9 +75,9 @@ export class BodyBudget {
 
   /** Releases the memory reserved for a body. */
   release(body: ArrivingBody): void {
+    if (body.bytes > UNCOUNTED_BYTES) this.#counted.delete(body);
     this.#bytes -= countedOf(body.bytes);
     body.bytes = 0;
-    this.#counted.delete(body);
   }
 
   #freeSpace(bytes: number, forBody: ArrivingBody): boolean {

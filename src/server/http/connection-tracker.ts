@@ -38,6 +38,8 @@ interface Connection {
   readonly waiting: QueuedRequest[];
   /** Called if the client disconnects before the current request finishes. */
   left: (() => void) | null;
+  /** When the connection was opened or last finished a request, as a running number. */
+  usedAt: number;
 }
 
 /**
@@ -46,9 +48,9 @@ interface Connection {
  * itself, Node would run pipelined requests concurrently and only send the responses in order.
  */
 export class ConnectionTracker {
-  /** Open connections, ordered from least to most recently used. */
   readonly #connections = new Map<Socket, Connection>();
   readonly #waitingMax: number;
+  #uses = 0;
 
   /** `waitingMax` is the maximum number of queued requests per connection. */
   constructor(waitingMax: number) {
@@ -63,6 +65,7 @@ export class ConnectionTracker {
       broken: false,
       waiting: [],
       left: null,
+      usedAt: this.#uses++,
     };
     this.#connections.set(socket, connection);
     socket.once('close', () => {
@@ -115,12 +118,12 @@ export class ConnectionTracker {
    */
   closeLongestIdle(): boolean {
     let socket: Socket | undefined;
-    for (const [other, { current }] of this.#connections) {
-      if (current === null && other.writableLength === 0) {
-        socket = other;
-        break;
-      }
-      if (current?.complete === false) socket ??= other;
+    let rankMin = Infinity;
+    for (const [other, { current, usedAt }] of this.#connections) {
+      const isIdle = current === null && other.writableLength === 0;
+      if (!isIdle && current?.complete !== false) continue;
+      const rank = isIdle ? usedAt : this.#uses + usedAt;
+      if (rank < rankMin) [socket, rankMin] = [other, rank];
     }
     if (socket === undefined) return false;
     // Stop counting the connection now. Its `close` event fires too late for the caller, which is
@@ -180,8 +183,7 @@ export class ConnectionTracker {
     connection.current = null;
     connection.stream = null;
     connection.left = null;
-    this.#connections.delete(socket);
-    this.#connections.set(socket, connection);
+    connection.usedAt = this.#uses++;
     // No more responses can be sent, so drop the queued requests.
     if (socket.writableEnded) connection.waiting.length = 0;
     const next = connection.waiting.shift();

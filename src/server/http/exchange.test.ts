@@ -13,11 +13,7 @@ test('concurrent large bodies are returned in separate event loop iterations', a
   let counting = setImmediate(count);
   const read = async (length: number): Promise<number> => {
     const bytes = Buffer.alloc(length);
-    const body = await receiveBody({
-      readBody: (then) => {
-        then({ kind: 'body', bytes });
-      },
-    });
+    const body = await receiveBody({ body: bytes });
     assert.equal(body, bytes);
     return turn;
   };
@@ -30,12 +26,7 @@ test('concurrent large bodies are returned in separate event loop iterations', a
 
 test('large bodies waiting to be parsed use bounded memory', async () => {
   const bytes = Buffer.alloc(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax / 4);
-  const read = (): Promise<Buffer> =>
-    receiveBody({
-      readBody: (then) => {
-        then({ kind: 'body', bytes });
-      },
-    });
+  const read = (): Promise<Buffer> => receiveBody({ body: bytes });
   const waiting = Promise.all([read(), read(), read(), read()]);
   await assert.rejects(read(), { code: 'overloaded' });
   await waiting;

@@ -22,6 +22,17 @@ export interface Target {
   readonly query: string;
 }
 
+/** The body of a request that has none. */
+export const NO_BODY: Buffer = Buffer.alloc(0);
+
+/** A request body that is still to be read. Use only one of the methods. */
+export interface BodySource {
+  /** Reads the whole body and calls `then` exactly once, possibly synchronously. */
+  readonly read: (then: (outcome: BodyOutcome) => void) => void;
+  /** Streams the body without a size limit. */
+  readonly pieces: () => AsyncIterable<Uint8Array>;
+}
+
 /** A request and its response, independent of which HTTP parser read the request. */
 export interface Exchange {
   readonly method: string;
@@ -37,14 +48,12 @@ export interface Exchange {
   readonly namespace: string;
   /** The `Last-Event-ID` header, sent to resume an event stream, or empty if absent. */
   readonly lastEventId: string;
-  /** The `Accept-Encoding` header. Not set for requests that our own fast HTTP parser reads. */
-  readonly acceptEncoding?: string;
+  /** The `Accept-Encoding` header, or empty if absent or not needed by the route. */
+  readonly acceptEncoding: string;
   /** The request's trace context, or null. */
   readonly trace: TraceFields | null;
-  /** Reads the whole body and calls `then` exactly once, possibly synchronously. */
-  readonly readBody: (then: (outcome: BodyOutcome) => void) => void;
-  /** Streams the request body without a size limit. Cannot be combined with `readBody`. */
-  readonly pieces: () => AsyncIterable<Uint8Array>;
+  /** The whole body, if it arrived before the request was admitted. Otherwise its source. */
+  readonly body: Buffer | BodySource;
   readonly response: StreamPort & Caller;
 }
 
@@ -133,9 +142,16 @@ let waitingBytes = 0;
  * @throws {QuorliteError} `too-large`, `overloaded`, `unauthorized`
  */
 export async function bodyOf(exchange: Admitted): Promise<Buffer> {
+  const ready = readyBody(exchange);
+  if (ready !== null) return ready;
   const bytes = await receiveBody(exchange);
   exchange.access = await exchange.admitAgain();
   return bytes;
+}
+
+/** Returns the request body if `bodyOf` would not have to wait for anything, otherwise null. */
+export function readyBody({ body }: Admitted): Buffer | null {
+  return body instanceof Uint8Array && body.length < LONG_BODY_BYTES ? body : null;
 }
 
 /**
@@ -143,8 +159,8 @@ export async function bodyOf(exchange: Admitted): Promise<Buffer> {
  *
  * @throws {QuorliteError} `unauthorized` at the end of the body, if access was revoked meanwhile
  */
-export async function* uploadOf({ pieces, admitAgain }: Admitted): AsyncGenerator<Uint8Array> {
-  yield* pieces();
+export async function* uploadOf({ body, admitAgain }: Admitted): AsyncGenerator<Uint8Array> {
+  yield* body instanceof Uint8Array ? [body] : body.pieces();
   await admitAgain();
 }
 
@@ -155,12 +171,14 @@ export async function* uploadOf({ pieces, admitAgain }: Admitted): AsyncGenerato
  *
  * @throws {QuorliteError} `too-large`, `overloaded`
  */
-export async function receiveBody({ readBody }: Pick<Exchange, 'readBody'>): Promise<Buffer> {
+export async function receiveBody({ body }: Pick<Exchange, 'body'>): Promise<Buffer> {
   const bytes = await new Promise<Buffer>((resolve, reject) => {
-    readBody((outcome) => {
-      if (outcome.kind === 'body') resolve(outcome.bytes);
-      else reject(bodyError(outcome));
-    });
+    if (body instanceof Uint8Array) resolve(body);
+    else
+      body.read((outcome) => {
+        if (outcome.kind === 'body') resolve(outcome.bytes);
+        else reject(bodyError(outcome));
+      });
   });
   await waitToParse(bytes.length);
   return bytes;

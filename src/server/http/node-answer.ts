@@ -15,9 +15,10 @@ export class NodeAnswer implements StreamPort, Caller {
   isError = false;
   readonly #response: ServerResponse;
   readonly #socket: Socket;
-  readonly #tracker: ConnectionTracker;
+  readonly #tracker: ConnectionTracker | null;
 
-  constructor(response: ServerResponse, tracker: ConnectionTracker) {
+  /** `tracker` is null if it does not count this request as its connection's current one. */
+  constructor(response: ServerResponse, tracker: ConnectionTracker | null) {
     this.#response = response;
     this.#socket = response.req.socket;
     this.#tracker = tracker;
@@ -45,8 +46,9 @@ export class NodeAnswer implements StreamPort, Caller {
     return this.#response.writableEnded || (this.#response.headersSent && this.#response.destroyed);
   }
 
-  writeHead(status: number, fields: string[]): void {
-    this.#response.writeHead(status, fields);
+  writeHead(status: number, fields: readonly string[], contentLength: number | null): void {
+    const length = contentLength === null ? [] : ['Content-Length', String(contentLength)];
+    this.#response.writeHead(status, [...fields, ...length]);
   }
 
   write(piece: string | Uint8Array): void {
@@ -55,15 +57,15 @@ export class NodeAnswer implements StreamPort, Caller {
 
   end(rest: string, encoding: 'latin1'): void {
     this.#response.end(rest, encoding);
-    this.#tracker.leave(this.#socket);
+    this.#tracker?.leave(this.#socket);
   }
 
   async stream(pieces: Readable, kind: StreamKind): Promise<void> {
-    this.#tracker.beginStream(this.#socket, kind);
+    this.#tracker?.beginStream(this.#socket, kind);
     try {
       await pipeline(pieces, this.#response);
     } finally {
-      this.#tracker.leave(this.#socket);
+      this.#tracker?.leave(this.#socket);
     }
   }
 
@@ -80,7 +82,7 @@ export class NodeAnswer implements StreamPort, Caller {
   }
 
   onDisconnect(left: () => void): void {
-    this.#tracker.onDisconnect(this.#socket, left);
+    this.#tracker?.onDisconnect(this.#socket, left);
   }
 
   setTimeout(ms: number): void {

@@ -1,5 +1,6 @@
 import { parseDuration } from '../../base/pure/duration.ts';
 import type { ReadLevel } from '../../base/pure/read-level.ts';
+import { Recent } from '../../base/pure/recent.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { ReadBounds, WriteRequest } from '../../database/requests/request.ts';
 import {
@@ -77,7 +78,7 @@ export const TIMEOUT_MS_MAX = 3_600_000;
 
 /**
  * Maximum number of parsed query strings in the cache. Clients repeat the same few query strings,
- * except for those that carry SQL in `q`, which are not cached.
+ * apart from the SQL in `q`.
  */
 const REMEMBERED_MAX = 256;
 const REMEMBERED_LENGTH_MAX = 160;
@@ -86,17 +87,32 @@ const DURATIONS = ['timeout', 'freshness', 'db_timeout', 'linearizable_timeout']
 const INTEGERS = ['retries', 'trailing_logs', 'min_index', 'max_lag'];
 const INT64_MAX = 2n ** 63n - 1n;
 
-const remembered = new Map<string, ParsedParameters>();
+const [PLUS, SPACE, PERCENT] = [0x2b, 0x20, 0x25];
+/** Scratch space for decoding a parameter. */
+const DECODED = Buffer.alloc(1024);
+
+const remembered = new Recent<ParsedParameters>(REMEMBERED_MAX);
 
 /** Parses a query string, given without the leading `?`. */
 export function parseParameters(query: string): ParsedParameters {
+  const start = query.startsWith('q=') ? 0 : query.indexOf('&q=') + 1 || -1;
+  if (start < 0) return parseRepeated(query);
+  const next = query.indexOf('&', start);
+  const end = next < 0 ? query.length : next;
+  const encoded = query.slice(start + 2, end);
+  const sql = encoded.includes(';') ? null : unescapeQuery(encoded);
+  const { parameters } = parseRepeated(query.slice(0, start) + query.slice(end));
+  // With an error or a second `q`, the order of the parameters decides.
+  if (sql === null || sql === '' || parameters?.query !== null) return parseAnew(query);
+  return { parameters: { ...parameters, query: sql } };
+}
+
+function parseRepeated(query: string): ParsedParameters {
+  if (query.length > REMEMBERED_LENGTH_MAX) return parseAnew(query);
   const known = remembered.get(query);
   if (known !== undefined) return known;
   const parsed = parseAnew(query);
-  if (query.length <= REMEMBERED_LENGTH_MAX && parsed.parameters?.query === null) {
-    if (remembered.size >= REMEMBERED_MAX) remembered.clear();
-    remembered.set(query, parsed);
-  }
+  remembered.set(query, parsed);
   return parsed;
 }
 
@@ -127,25 +143,27 @@ function splitQuery(query: string, values: Map<string, string>): string | null {
 
 /** Decodes form encoding. Returns null if a `%` is not followed by two hexadecimal digits. */
 function unescapeQuery(text: string): string | null {
-  // A client may send non-ASCII bytes without escaping them. node:http decodes those as latin1, so
-  // they must be decoded again as UTF-8 below.
-  // oxlint-disable-next-line no-control-regex -- the control characters are ASCII, too
-  const ascii = /^[\x00-\x7f]*$/.test(text);
-  const escaped = text.includes('%');
-  if (ascii && !escaped) return text.includes('+') ? text.replaceAll('+', ' ') : text;
-  if (escaped && /%(?![\da-fA-F]{2})/.test(text)) return null;
-  const spaced = text.replaceAll('+', ' ');
-  if (ascii) {
-    try {
-      return decodeURIComponent(spaced);
-    } catch {
-      // Invalid UTF-8. The code below replaces it with U+FFFD, as rqlite's JSON output does.
+  // The characters of `text` are bytes, since a client may send UTF-8 without escaping it. Invalid
+  // UTF-8 becomes U+FFFD, as in rqlite's JSON output.
+  const bytes = text.length > DECODED.length ? Buffer.alloc(text.length) : DECODED;
+  let length = 0;
+  for (let at = 0; at < text.length; at++) {
+    let byte = text.charCodeAt(at);
+    if (byte === PLUS) byte = SPACE;
+    else if (byte === PERCENT) {
+      byte = (hexDigit(text.charCodeAt(++at)) << 4) | hexDigit(text.charCodeAt(++at));
+      if (byte < 0) return null;
     }
+    bytes[length++] = byte;
   }
-  const bytes = spaced.replaceAll(/%([\da-fA-F]{2})/g, (_, digits: string) =>
-    String.fromCharCode(Number.parseInt(digits, 16)),
-  );
-  return Buffer.from(bytes, 'latin1').toString('utf8');
+  return bytes.toString('utf8', 0, length);
+}
+
+/** Returns the value of a hexadecimal digit, or -1. */
+function hexDigit(code: number): number {
+  if (code >= 0x30 && code <= 0x39) return code - 0x30;
+  const lower = code | 0x20;
+  return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
 /** Returns the same message as Go's `url.EscapeError`. */

@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 import { assert } from '../../base/pure/assert.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import type { StreamPort } from './answer-port.ts';
-import { WriteBatch } from './write-batch.ts';
 
 /**
  * Matches a valid header value (RFC 9110 5.5). Characters above 0xFF are excluded too, because
@@ -32,29 +31,18 @@ export class PlainAnswer implements StreamPort, Caller {
   isError = false;
   writableEnded = false;
   readonly #options: PlainAnswerOptions;
-  readonly #batch: WriteBatch | null;
   #head = '';
   #left: (() => void) | null = null;
 
   constructor(options: PlainAnswerOptions) {
     this.#options = options;
-    this.#batch = WriteBatch.for(options.socket);
   }
 
-  writeHead(status: number, fields: string[]): void {
+  writeHead(status: number, fields: readonly string[], contentLength: number | null): void {
     this.statusCode = status;
-    let head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? 'unknown'}\r\n`;
-    for (let at = 0; at + 1 < fields.length; at += 2) {
-      const value = fields[at + 1] ?? '';
-      // A line break in a value would allow header or response injection.
-      assert(VALUE.test(value), () => `Invalid character in the header value ${value}`);
-      head += `${fields[at]}: ${value}\r\n`;
-    }
-    head += `Date: ${httpDate()}\r\n`;
-    head += this.shouldKeepAlive
-      ? `Connection: keep-alive\r\nKeep-Alive: timeout=${this.#keepAliveSeconds}\r\n\r\n`
-      : 'Connection: close\r\n\r\n';
-    this.#head = head;
+    const length = contentLength === null ? '' : `Content-Length: ${contentLength}\r\n`;
+    const keepAliveMs = this.shouldKeepAlive ? this.#options.keepAliveTimeoutMs : null;
+    this.#head = beginningOf(status, fields) + length + endOfHead(keepAliveMs);
   }
 
   write(piece: string | Uint8Array): void {
@@ -67,7 +55,6 @@ export class PlainAnswer implements StreamPort, Caller {
   end(rest: string): void {
     const { socket, onEnd } = this.#options;
     this.writableEnded = true;
-    this.#batch?.join(socket);
     // If this response has a 'close' listener (`#left`), call it once the data has been written or
     // the socket has closed.
     if (this.#left === null) socket.write(this.#takeHead() + rest, 'latin1');
@@ -107,10 +94,6 @@ export class PlainAnswer implements StreamPort, Caller {
     this.#options.socket.destroy();
   }
 
-  get #keepAliveSeconds(): number {
-    return Math.floor(this.#options.keepAliveTimeoutMs / 1000);
-  }
-
   #takeHead(): string {
     const head = this.#head;
     this.#head = '';
@@ -118,15 +101,34 @@ export class PlainAnswer implements StreamPort, Caller {
   }
 }
 
-let dateSecond = 0;
-let dateText = '';
+// Most responses have the same headers as the previous one. `join` makes a string in one piece,
+// which is copied faster than the result of `+`.
+let beginning = { status: 0, fields: [] as readonly string[], text: '' };
+let ending = { second: 0, keepAliveMs: null as number | null, text: '' };
 
-/** Returns the `Date` header value (RFC 9110 5.6.7), cached for one second. */
-function httpDate(): string {
-  const second = Math.floor(Date.now() / 1000);
-  if (second !== dateSecond) {
-    dateSecond = second;
-    dateText = new Date(second * 1000).toUTCString();
+/** Returns the status line and the header lines for `fields`. */
+function beginningOf(status: number, fields: readonly string[]): string {
+  if (fields === beginning.fields && status === beginning.status) return beginning.text;
+  const lines = [`HTTP/1.1 ${status} ${STATUS_CODES[status] ?? 'unknown'}`];
+  for (let at = 0; at + 1 < fields.length; at += 2) {
+    const value = fields[at + 1] ?? '';
+    // A line break in a value would allow header or response injection.
+    assert(VALUE.test(value), () => `Invalid character in the header value ${value}`);
+    lines.push(`${fields[at]}: ${value}`);
   }
-  return dateText;
+  beginning = { status, fields, text: [...lines, ''].join('\r\n') };
+  return beginning.text;
+}
+
+/** Returns `Date` (RFC 9110 5.6.7), the connection's headers, and the empty line. */
+function endOfHead(keepAliveMs: number | null): string {
+  const second = Math.floor(Date.now() / 1000);
+  if (second === ending.second && keepAliveMs === ending.keepAliveMs) return ending.text;
+  const connection =
+    keepAliveMs === null
+      ? ['Connection: close']
+      : ['Connection: keep-alive', `Keep-Alive: timeout=${Math.floor(keepAliveMs / 1000)}`];
+  const lines = [`Date: ${new Date(second * 1000).toUTCString()}`, ...connection, '', ''];
+  ending = { second, keepAliveMs, text: lines.join('\r\n') };
+  return ending.text;
 }

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
-import { Readable } from 'node:stream';
 
 import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from './body-budget.ts';
 import { joined } from './body.ts';
 import { answerLate } from './client-error.ts';
 import type { ConnectionTracker } from './connection-tracker.ts';
-import type { Exchange } from './exchange.ts';
+import { type Exchange, NO_BODY } from './exchange.ts';
 import type { HttpLimits } from './limits.ts';
-import { PlainAnswer } from './plain-answer.ts';
+import { PlainAnswer, type PlainAnswerOptions } from './plain-answer.ts';
 import { type PlainHead, parsePlainHead } from './plain-head.ts';
+import type { RequestBatch } from './request-batch.ts';
 import { SLOW_READER_MS } from './unread-responses.ts';
 
 /** The server components needed to serve requests directly from a socket, without `node:http`. */
@@ -25,6 +25,7 @@ export interface PlainConnectionsOptions {
 
 /** Options for a connection whose requests are served directly, bypassing Node's HTTP server. */
 export interface PlainConnectionOptions extends PlainConnectionsOptions {
+  readonly batch: RequestBatch;
   /** Called when the connection closes or is handed over to Node's HTTP server. */
   readonly onGone: () => void;
 }
@@ -53,6 +54,7 @@ const KEEP_ALIVE_GRACE_MS = 1_000;
 export class PlainConnection {
   readonly #socket: Socket;
   readonly #options: PlainConnectionOptions;
+  readonly #answerOptions: PlainAnswerOptions;
   #gathering: Gathering | null = null;
   /** The most recent response. */
   #last: PlainAnswer | null = null;
@@ -69,6 +71,12 @@ export class PlainConnection {
   constructor(socket: Socket, options: PlainConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
+    this.#answerOptions = {
+      socket,
+      keepAliveTimeoutMs: options.limits.keepAliveTimeoutMs,
+      onDisconnect: (left) => options.tracker.onDisconnect(socket, left),
+      onEnd: (keepsAlive) => this.#onAnswered(keepsAlive),
+    };
     socket.on('data', this.#onData);
     socket.on('end', this.#onEnd);
     socket.on('error', ignore);
@@ -144,7 +152,7 @@ export class PlainConnection {
       return;
     }
     const bytes = head.headBytes + head.bodyBytes;
-    const chunk = piece.subarray(0, bytes);
+    const chunk = piece.length > bytes ? piece.subarray(0, bytes) : piece;
     const body = new ArrivingBody(this.#giveUp);
     if (!this.#options.budget.hold(body, chunk.length - head.headBytes)) {
       this.#handOver(piece);
@@ -153,11 +161,14 @@ export class PlainConnection {
     if (piece.length > bytes) this.#defer(piece.subarray(bytes));
     this.#isNew = false;
     const gathering: Gathering = { head, chunks: [chunk], body };
+    if (body.bytes === head.bodyBytes) {
+      this.#answer(gathering);
+      return;
+    }
     this.#gathering = gathering;
     this.#sinceMs = performance.now();
     tracker.begin(this.#socket);
-    if (body.bytes === head.bodyBytes) this.#answer(gathering);
-    else if (this.#halfClosed) this.#socket.destroy();
+    if (this.#halfClosed) this.#socket.destroy();
   }
 
   #gather(gathering: Gathering, piece: Buffer): void {
@@ -174,49 +185,41 @@ export class PlainConnection {
   }
 
   /** Passes a fully received request to the handler. */
-  #answer(gathering: Gathering): void {
-    const { head } = gathering;
-    const whole = joined(gathering.chunks);
+  #answer({ head, chunks, body: arrived }: Gathering): void {
+    const { tracker, batch, handle, budget } = this.#options;
+    const body = head.bodyBytes === 0 ? NO_BODY : joined(chunks).subarray(head.headBytes);
+    const response = new PlainAnswer(this.#answerOptions);
     this.#gathering = null;
-    this.#options.tracker.complete(this.#socket);
-    try {
-      this.#options.handle({
-        method: head.method,
-        target: head.target,
-        sender: head.sender,
-        contentType: head.contentType,
-        level: head.level,
-        key: head.key,
-        namespace: head.namespace,
-        lastEventId: '',
-        trace: head.trace,
-        response: this.#response(),
-        readBody: (then) => {
-          then({ kind: 'body', bytes: whole.subarray(head.headBytes) });
-        },
-        pieces: () => Readable.from([whole.subarray(head.headBytes)]),
-      });
-    } finally {
-      this.#options.budget.release(gathering.body);
-    }
+    this.#last = response;
+    tracker.complete(this.#socket);
+    batch.add(this, () => {
+      try {
+        handle({
+          method: head.method,
+          target: head.target,
+          sender: head.sender,
+          contentType: head.contentType,
+          level: head.level,
+          key: head.key,
+          namespace: head.namespace,
+          lastEventId: '',
+          acceptEncoding: '',
+          trace: head.trace,
+          response,
+          body,
+        });
+      } finally {
+        budget.release(arrived);
+      }
+    });
   }
 
-  #response(): PlainAnswer {
-    this.#last = new PlainAnswer({
-      socket: this.#socket,
-      keepAliveTimeoutMs: this.#options.limits.keepAliveTimeoutMs,
-      onDisconnect: (left) => {
-        this.#options.tracker.onDisconnect(this.#socket, left);
-      },
-      onEnd: (keepsAlive) => {
-        this.#sinceMs = performance.now();
-        if (!keepsAlive || this.#isDone) this.#finish();
-        else if (this.#socket.writableNeedDrain) this.#waitForReader();
-        else if (this.#unread.length > 0) process.nextTick(this.#resume);
-        this.#options.tracker.leave(this.#socket);
-      },
-    });
-    return this.#last;
+  #onAnswered(keepsAlive: boolean): void {
+    this.#sinceMs = performance.now();
+    if (!keepsAlive || this.#isDone) this.#finish();
+    else if (this.#socket.writableNeedDrain) this.#waitForReader();
+    else if (this.#unread.length > 0) process.nextTick(this.#resume);
+    this.#options.tracker.leave(this.#socket);
   }
 
   /** Waits for the write buffer to drain, and disconnects a client that stops reading. */

@@ -7,7 +7,9 @@
 
 import type { Socket } from 'node:net';
 
+import { shareReads } from '../../base/net/shared-reads.ts';
 import { PlainConnection, type PlainConnectionsOptions } from './plain-connection.ts';
+import { RequestBatch } from './request-batch.ts';
 
 /** How often connections are checked for idle and request timeouts. */
 const CHECK_INTERVAL_MS = 1_000;
@@ -16,6 +18,7 @@ const CHECK_INTERVAL_MS = 1_000;
 export class PlainConnections {
   readonly #options: PlainConnectionsOptions;
   readonly #connections = new Set<PlainConnection>();
+  readonly #batch = new RequestBatch();
   #timer: NodeJS.Timeout | null = null;
 
   constructor(options: PlainConnectionsOptions) {
@@ -24,8 +27,10 @@ export class PlainConnections {
 
   /** Begins to read a connection that was just accepted. */
   open(socket: Socket): void {
+    shareReads(socket);
     const connection = new PlainConnection(socket, {
       ...this.#options,
+      batch: this.#batch,
       onGone: () => {
         this.#connections.delete(connection);
       },

@@ -9,6 +9,7 @@
  * changes message framing or connection handling.
  */
 
+import { Recent } from '../../base/pure/recent.ts';
 import type { TraceFields } from '../../base/system/tracer.ts';
 import type { Sender } from '../gate.ts';
 import { parseTarget, type Target } from './exchange.ts';
@@ -43,10 +44,14 @@ interface Fields {
   readonly contentLength: number | null;
 }
 
-const END = Buffer.from('\r\n\r\n');
+const END = '\r\n\r\n';
+const VERSION = ' HTTP/1.1';
 
-/** Matches the request line, without its CRLF. */
-const LINE = /^(GET|POST) (\/[!-~]*) HTTP\/1\.1$/;
+/** A chunk up to this size is decoded whole, which is faster than to search it first. */
+const SHORT_BYTES = 1024;
+
+/** Matches the request line and its CRLF. */
+const LINE = /(?:GET|POST) \/[!-~]* HTTP\/1\.1\r\n/y;
 
 /** Matches a header line: a name (RFC 9110 5.6.2) and an untrimmed value (5.5). */
 const FIELD = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):([\t\x20-\x7e\x80-\xff]*)$/;
@@ -66,29 +71,36 @@ const NOT_PLAIN = new Set([
 const REMEMBERED_MAX = 256;
 const REMEMBERED_LENGTH_MAX = 512;
 
-const remembered = new Map<string, Fields>();
+const remembered = new Recent<Fields>(REMEMBERED_MAX);
 
 /**
  * Parses the request line and headers at the start of `bytes`. Returns null if they are incomplete,
  * or if the request is not simple enough for the fast path.
  */
 export function parsePlainHead(bytes: Buffer, headBytesMax: number): PlainHead | null {
-  const end = bytes.indexOf(END);
-  if (end < 0 || end + END.length > headBytesMax) return null;
-  const text = bytes.toString('latin1', 0, end);
-  const lineEnd = text.indexOf('\r\n');
-  if (lineEnd < 0) return null;
-  const line = LINE.exec(text.slice(0, lineEnd));
-  const fields = line === null ? null : fieldsOf(text.slice(lineEnd + 2));
-  if (line === null || fields === null) return null;
-  const method = line[1] === 'GET' ? 'GET' : 'POST';
-  const target = parseTarget(line[2] ?? '/');
-  const { contentLength, ...said } = fields;
+  const length = bytes.length <= SHORT_BYTES ? bytes.length : bytes.indexOf(END) + END.length;
+  const text = bytes.toString('latin1', 0, Math.min(length, headBytesMax));
+  LINE.lastIndex = 0;
+  if (!LINE.test(text)) return null;
+  const start = LINE.lastIndex;
+  const end = text.indexOf(END, start);
+  const fields = end < 0 ? null : fieldsOf(text.slice(start, end));
+  if (fields === null) return null;
+  const method = text.startsWith('GET') ? 'GET' : 'POST';
   // Leave a POST without Content-Length, or a GET with one, to Node's server.
-  const hasBody = contentLength !== null;
-  if (hasBody !== (method === 'POST')) return null;
-  const bodyBytes = contentLength ?? 0;
-  return { ...said, method, target, headBytes: end + END.length, bodyBytes };
+  if ((fields.contentLength !== null) !== (method === 'POST')) return null;
+  return {
+    method,
+    target: parseTarget(text.slice(method.length + 1, start - VERSION.length - 2)),
+    sender: fields.sender,
+    contentType: fields.contentType,
+    level: fields.level,
+    namespace: fields.namespace,
+    key: fields.key,
+    trace: fields.trace,
+    headBytes: end + END.length,
+    bodyBytes: fields.contentLength ?? 0,
+  };
 }
 
 function fieldsOf(text: string): Fields | null {
@@ -96,10 +108,8 @@ function fieldsOf(text: string): Fields | null {
   if (known !== undefined) return known;
   const fields = parseFields(text);
   // Do not cache headers with an idempotency key or trace id, which differ for each request.
-  if (fields?.key === null && fields.trace === null && text.length <= REMEMBERED_LENGTH_MAX) {
-    if (remembered.size >= REMEMBERED_MAX) remembered.clear();
+  if (fields?.key === null && fields.trace === null && text.length <= REMEMBERED_LENGTH_MAX)
     remembered.set(text, fields);
-  }
   return fields;
 }
 

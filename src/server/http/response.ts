@@ -25,10 +25,9 @@ const PRETTY_BYTES_MAX = 1_048_576;
 /** The values of the response headers. */
 export interface HeadFields {
   readonly contentType: string | null;
-  readonly contentLength: number;
   readonly servedBy?: string;
   readonly location?: string;
-  readonly error?: ErrorCode;
+  readonly error?: ErrorCode | undefined;
   /** The log index that the response reflects, or 0 if unknown. */
   readonly index?: number;
   /** The position in the change stream that the response reflects. */
@@ -66,6 +65,16 @@ export interface ResultsAnswer {
   readonly pretty: boolean;
 }
 
+/** Alternating header names and values. */
+type HeaderList = readonly string[];
+
+/** The headers of a successful SQL request, and what they depend on. */
+interface UsualFields {
+  readonly asksUsers: boolean;
+  readonly servedBy: string | undefined;
+  readonly list: HeaderList;
+}
+
 const JSON_TYPE = 'application/json; charset=utf-8';
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 
@@ -78,6 +87,7 @@ export class Answers {
   readonly #unread: UnreadResponses;
   readonly #measures: RequestMeasures;
   #closing = false;
+  #usual: UsualFields | null = null;
 
   constructor(options: AnswerOptions) {
     const common = ['X-RQLITE-VERSION', API_VERSION];
@@ -144,17 +154,15 @@ export class Answers {
     if (answer.timeSeconds) tail += `,"time":${answer.timeSeconds}`;
     if (answer.raftIndex > 0) tail += `,"raft_index":${answer.raftIndex}`;
     tail += '}';
-    const fields: HeadFields = {
-      contentType: JSON_TYPE,
-      contentLength: head.length + body.length + tail.length,
-      servedBy,
-      ...(code === undefined ? undefined : { error: code }),
-    };
-    if (answer.pretty && fields.contentLength <= PRETTY_BYTES_MAX) {
-      const text = indentJson(head + latin1Of(body) + tail);
-      this.#oneWrite(response, 200, { ...fields, contentLength: text.length }, text);
-    } else {
-      this.#write(response, 200, fields, [head, body, tail]);
+    const fields = { contentType: JSON_TYPE, servedBy, error: code };
+    const length = head.length + body.length + tail.length;
+    if (answer.pretty && length <= PRETTY_BYTES_MAX)
+      this.#oneWrite(response, 200, fields, indentJson(head + latin1Of(body) + tail));
+    else if (length > ONE_WRITE_BYTES_MAX || code !== undefined)
+      this.pieces(response, 200, fields, [head, body, tail]);
+    else {
+      this.#send(response, 200, this.#usualFields(response, fields), length);
+      response.end(head + latin1Of(body) + tail, 'latin1');
     }
   }
 
@@ -162,20 +170,36 @@ export class Answers {
   pieces(
     response: AnswerPort,
     status: number,
-    fields: Omit<HeadFields, 'contentLength'>,
+    fields: HeadFields,
     pieces: readonly (string | Uint8Array)[],
   ): void {
     const contentLength = pieces.reduce((sum, { length }) => sum + length, 0);
-    this.#write(response, status, { ...fields, contentLength }, pieces);
+    if (contentLength <= ONE_WRITE_BYTES_MAX) {
+      let text = '';
+      for (const piece of pieces) text += typeof piece === 'string' ? piece : latin1Of(piece);
+      this.#oneWrite(response, status, fields, text);
+      return;
+    }
+    this.#unread.add(response, contentLength);
+    this.#head(response, status, fields, contentLength);
+    response.cork();
+    let small = '';
+    for (const piece of pieces) {
+      if (typeof piece === 'string') small += piece;
+      else if (piece.length <= ONE_WRITE_BYTES_MAX) small += latin1Of(piece);
+      else {
+        response.write(Buffer.from(small, 'latin1'));
+        response.write(bufferOf(piece));
+        small = '';
+      }
+    }
+    response.end(small, 'latin1');
+    response.uncork();
   }
 
   /** Streams a body of unknown length. Disconnects a client that stops reading. */
-  stream(
-    response: StreamPort,
-    fields: Omit<HeadFields, 'contentLength'>,
-    pieces: Readable,
-  ): Promise<void> {
-    this.#head(response, 200, fields);
+  stream(response: StreamPort, fields: HeadFields, pieces: Readable): Promise<void> {
+    this.#head(response, 200, fields, null);
     response.setTimeout(SLOW_READER_MS);
     return response.stream(
       pieces,
@@ -191,7 +215,7 @@ export class Answers {
   /** Sends JSON that is already serialized as compact ASCII text. */
   jsonText(response: AnswerPort, compact: string, pretty: boolean): void {
     const text = pretty ? indentJson(compact) : compact;
-    this.#oneWrite(response, 200, { contentType: JSON_TYPE, contentLength: text.length }, text);
+    this.#oneWrite(response, 200, { contentType: JSON_TYPE }, text);
   }
 
   /** Sends a plain text error in the format of Go's `http.Error`. */
@@ -221,7 +245,6 @@ export class Answers {
   empty(response: AnswerPort, status: number, servedBy?: string): void {
     const fields: HeadFields = {
       contentType: null,
-      contentLength: 0,
       ...(servedBy === undefined ? undefined : { servedBy }),
     };
     this.#oneWrite(response, status, fields, '');
@@ -229,65 +252,59 @@ export class Answers {
 
   /** Sends a 301 redirect to `location`. */
   redirect(response: AnswerPort, location: string): void {
-    this.#oneWrite(response, 301, { contentType: null, contentLength: 0, location }, '');
+    this.#oneWrite(response, 301, { contentType: null, location }, '');
   }
 
   #text(response: AnswerPort, status: number, text: string, more: Partial<HeadFields>): void {
     const bytes = Buffer.from(text, 'utf8');
-    const fields = { contentType: TEXT_TYPE, contentLength: bytes.length, ...more };
+    const fields = { contentType: TEXT_TYPE, ...more };
     this.#oneWrite(response, status, fields, latin1Of(bytes));
-  }
-
-  #write(
-    response: AnswerPort,
-    status: number,
-    fields: HeadFields,
-    pieces: readonly (string | Uint8Array)[],
-  ): void {
-    if (fields.contentLength <= ONE_WRITE_BYTES_MAX) {
-      let text = '';
-      for (const piece of pieces) text += typeof piece === 'string' ? piece : latin1Of(piece);
-      this.#oneWrite(response, status, fields, text);
-      return;
-    }
-    this.#unread.add(response, fields.contentLength);
-    this.#head(response, status, fields);
-    response.cork();
-    let small = '';
-    for (const piece of pieces) {
-      if (typeof piece === 'string') small += piece;
-      else if (piece.length <= ONE_WRITE_BYTES_MAX) small += latin1Of(piece);
-      else {
-        response.write(Buffer.from(small, 'latin1'));
-        response.write(bufferOf(piece));
-        small = '';
-      }
-    }
-    response.end(small, 'latin1');
-    response.uncork();
   }
 
   #oneWrite(response: AnswerPort, status: number, fields: HeadFields, text: string): void {
     if (text.length > ONE_WRITE_BYTES_MAX) this.#unread.add(response, text.length);
-    this.#head(response, status, fields);
+    this.#head(response, status, fields, text.length);
     response.end(text, 'latin1');
   }
 
-  /** Writes the status line and headers. Streamed responses omit `contentLength`. */
+  /** Writes the status line and headers. `contentLength` is null for a streamed response. */
   #head(
     response: AnswerPort,
     status: number,
-    fields: HeadFields | Omit<HeadFields, 'contentLength'>,
+    fields: HeadFields,
+    contentLength: number | null,
   ): void {
+    if (status >= 400 || fields.error !== undefined) {
+      response.isError = true;
+      this.#measures.countError(status, fields.error ?? '');
+    }
+    // A 204 response must not have a Content-Length header (RFC 9110 8.6).
+    const length = status === 204 ? null : contentLength;
+    this.#send(response, status, this.#listOf(response, fields), length);
+  }
+
+  #send(response: AnswerPort, status: number, list: HeaderList, length: number | null): void {
+    if (this.#closing) response.shouldKeepAlive = false;
+    response.writeHead(status, list, length);
+  }
+
+  /** Returns the headers of a successful SQL request: the previous list, if they are the same. */
+  #usualFields(response: AnswerPort, fields: HeadFields): HeaderList {
+    if (response.omitsChallenge === true) return this.#listOf(response, fields);
+    const usual = this.#usual;
+    const asksUsers = this.#asksUsers();
+    const { servedBy } = fields;
+    if (usual?.asksUsers === asksUsers && usual.servedBy === servedBy) return usual.list;
+    this.#usual = { asksUsers, servedBy, list: this.#listOf(response, fields) };
+    return this.#usual.list;
+  }
+
+  #listOf(response: AnswerPort, fields: HeadFields): HeaderList {
     const asksUsers = this.#asksUsers();
     const head = [...(asksUsers ? this.#closed : this.#open)];
     if (asksUsers && response.omitsChallenge !== true)
       head.push('WWW-Authenticate', 'Basic realm="rqlite"');
     if (fields.more !== undefined) head.push(...fields.more);
-    if (status >= 400 || fields.error !== undefined) {
-      response.isError = true;
-      this.#measures.countError(status, fields.error ?? '');
-    }
     if (fields.contentType !== null) head.push('Content-Type', fields.contentType);
     if (fields.servedBy) head.push('X-RQLITE-SERVED-BY', withoutScheme(fields.servedBy));
     if (fields.noSniff === true) head.push('X-Content-Type-Options', 'nosniff');
@@ -299,11 +316,7 @@ export class Answers {
     if (fields.retryAfterSeconds !== undefined) {
       head.push('Retry-After', String(fields.retryAfterSeconds));
     }
-    // A 204 response must not have a Content-Length header (RFC 9110 8.6).
-    if (status !== 204 && 'contentLength' in fields)
-      head.push('Content-Length', String(fields.contentLength));
-    if (this.#closing) response.shouldKeepAlive = false;
-    response.writeHead(status, head);
+    return head;
   }
 }
 

@@ -64,7 +64,9 @@ export class Router {
     const { response } = exchange;
     // The `no_challenge` parameter omits the WWW-Authenticate header from the response. Look for it
     // in the raw query string, because authentication can fail before the parameters are parsed.
-    if (/(?:^|&)no_challenge(?:[=&]|$)/.test(target.query)) response.omitsChallenge = true;
+    const { query } = target;
+    if (query.includes('no_challenge') && /(?:^|&)no_challenge(?:[=&]|$)/.test(query))
+      response.omitsChallenge = true;
     const go = (access: Access): void => {
       this.#admit(exchange, { access, route, target, namespace, since });
     };
@@ -118,18 +120,34 @@ export class Router {
       checkPermissions(current, route.permissions, name ?? MAIN);
       return current;
     };
-    const admitted = { ...exchange, target, parameters, access, admitAgain, since };
     // A route that requires no permissions ignores the database name in the request.
-    if (name === null || route.permissions.length === 0)
-      this.#run(route, handler, { ...admitted, database: databases.main, name: MAIN });
-    else void this.#runOn(route, handler, { ...admitted, name });
+    const isMain = name === null || route.permissions.length === 0;
+    // The fields are listed, because spreading them takes as long as a small query.
+    const admitted: Admitted = {
+      method,
+      target,
+      sender: exchange.sender,
+      contentType: exchange.contentType,
+      level: exchange.level,
+      key: exchange.key,
+      namespace: exchange.namespace,
+      lastEventId: exchange.lastEventId,
+      acceptEncoding: exchange.acceptEncoding,
+      trace: exchange.trace,
+      body: exchange.body,
+      response,
+      parameters,
+      access,
+      admitAgain,
+      database: databases.main,
+      name: isMain ? MAIN : name,
+      since,
+    };
+    if (isMain) this.#run(route, handler, admitted);
+    else void this.#runOn(route, handler, admitted);
   }
 
-  async #runOn(
-    route: Route,
-    handler: Handler,
-    exchange: Omit<Admitted, 'database'>,
-  ): Promise<void> {
+  async #runOn(route: Route, handler: Handler, exchange: Admitted): Promise<void> {
     let database: Database;
     try {
       database = await findDatabase(this.#options.databases, exchange.name, exchange.access);

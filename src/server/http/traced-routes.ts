@@ -23,7 +23,7 @@ export function tracedRoutes(routes: Routes): Routes {
  * https://opentelemetry.io/docs/specs/semconv/http/http-spans
  */
 function tracedHandler(handler: Handler, path: string, tracer: Tracer): Handler {
-  return async (exchange) => {
+  const traced: Handler = async (exchange) => {
     const { method, target, trace, response } = exchange;
     const attributes = {
       'http.request.method': method,
@@ -45,4 +45,5 @@ function tracedHandler(handler: Handler, path: string, tracer: Tracer): Handler 
     }
     end(response.statusCode);
   };
+  return (exchange) => (tracer.isOn ? traced(exchange) : handler(exchange));
 }

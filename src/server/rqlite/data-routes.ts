@@ -7,11 +7,19 @@ import type { NodeView, Reply } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { replyFailure } from '../../sqlite/result/failure.ts';
 import { refuse } from '../http/error.ts';
-import { type Admitted, type Handler, MAIN, type Route } from '../http/exchange.ts';
+import {
+  type Admitted,
+  bodyOf,
+  type Handler,
+  MAIN,
+  NO_BODY,
+  readyBody,
+  type Route,
+} from '../http/exchange.ts';
 import { levelOf } from '../http/parameters.ts';
 import { type Answers, escapedJson } from '../http/response.ts';
 import type { InFlight } from '../in-flight.ts';
-import { type DataKind, readStatements, toRead, toWrite } from './request.ts';
+import { type DataKind, statementsOf, toRead, toWrite } from './request.ts';
 import type { WriteQueues } from './write-queues.ts';
 
 /** Dependencies of the data routes. */
@@ -48,17 +56,25 @@ export class DataRoutes {
   }
 
   #handler(kind: DataKind): Handler {
+    const { answers, inFlight } = this.#options;
     return async (exchange) => {
       try {
-        const statements = await readStatements(kind, exchange);
+        const body = exchange.method === 'POST' ? readyBody(exchange) : NO_BODY;
+        const statements = statementsOf(kind, exchange, body ?? (await bodyOf(exchange)));
         if (kind === 'execute' && exchange.parameters.queue) {
           await this.#queue(exchange, statements);
           return;
         }
-        const reply = await this.#options.inFlight.run(() => this.#ask(kind, exchange, statements));
+        let reply: Reply;
+        inFlight.enter();
+        try {
+          reply = await this.#ask(kind, exchange, statements);
+        } finally {
+          inFlight.leave();
+        }
         // If there is no memory to buffer the response, fail the request. This is done only for
         // reads, because a client can safely retry a read.
-        if (kind === 'query' && !this.#options.answers.hasSpace(reply.body.length)) {
+        if (kind === 'query' && !answers.hasSpace(reply.body.length)) {
           const text = 'too many large responses are waiting to be sent, try again later';
           throw new QuorliteError('overloaded', text);
         }
@@ -71,16 +87,13 @@ export class DataRoutes {
   }
 
   #ask(kind: DataKind, exchange: Admitted, statements: readonly Statement[]): Promise<Reply> {
-    const { parameters, response: caller, database } = exchange;
-    const write = (rows: boolean): Promise<Reply> =>
-      database.execute(toWrite(statements, exchange, rows));
-    if (kind === 'execute') return write(false);
-    const rights = exchange.access.rightsOn(exchange.name, 'execute');
-    if (kind === 'query' || database.onlyReads(statements, rights)) {
-      const read = toRead(statements, exchange, levelOf(parameters.level, database));
-      return database.query({ ...read, caller });
-    }
-    return write(true);
+    const { parameters, database, access, name } = exchange;
+    const isRead =
+      kind === 'query' ||
+      (kind === 'request' && database.onlyReads(statements, access.rightsOn(name, 'execute')));
+    return isRead
+      ? database.query(toRead(statements, exchange, levelOf(parameters.level, database)))
+      : database.execute(toWrite(statements, exchange, kind === 'request'));
   }
 
   /**

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import nodeModule from 'node:module';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { Handler, Route } from '../http/exchange.ts';
+import { bodyOf, NO_BODY, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import { readStatements } from './request.ts';
+import { statementsOf } from './request.ts';
 
 const LANDING = `quorlite keeps a SQLite database alive on several machines.
 
@@ -43,7 +43,8 @@ export function otherRoutes(answers: Answers): Readonly<Record<string, Route>> {
     const { parameters, response } = exchange;
     if (exchange.method !== 'POST' && parameters.query === null)
       throw new QuorliteError('invalid-request', 'query not specified');
-    const results = (await readStatements('request', exchange)).map((statement) => {
+    const body = exchange.method === 'POST' ? await bodyOf(exchange) : NO_BODY;
+    const results = statementsOf('request', exchange, body).map((statement) => {
       return { original: statement.sql, rewritten: statement.sql };
     });
     answers.json(response, { results }, parameters.pretty);

@@ -3,7 +3,7 @@ import type { ReadRequest, WriteRequest } from '../../database/requests/request.
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { formatToNumber } from '../../sqlite/result/format.ts';
-import { type Admitted, bodyOf } from '../http/exchange.ts';
+import type { Admitted } from '../http/exchange.ts';
 import type { Parameters } from '../http/parameters.ts';
 import { requestKey } from '../idempotency.ts';
 import { parseStatements, plainStatement } from './statements.ts';
@@ -14,15 +14,16 @@ export type DataKind = 'execute' | 'query' | 'request';
 /**
  * Reads the statements from the `q` parameter of a GET, or from a plain text or JSON body.
  *
- * @throws {QuorliteError} `invalid-request`, `too-large`, `overloaded`
+ * @throws {QuorliteError} `invalid-request`, `too-large`
  */
-export async function readStatements(
+export function statementsOf(
   kind: DataKind,
   exchange: Admitted,
-): Promise<readonly Statement[]> {
+  body: Buffer,
+): readonly Statement[] {
   const { method, parameters, contentType } = exchange;
   if (method !== 'POST') return parameters.query === null ? [] : plainStatement(parameters.query);
-  const text = (await bodyOf(exchange)).toString('utf8');
+  const text = body.toString('utf8');
   const isPlain = kind !== 'request' && contentType.startsWith('text/plain');
   if (isPlain) return plainStatement(text);
   // Accept an empty statement list if the request has the `queue` and `wait` parameters. A client
@@ -39,17 +40,22 @@ export function toWrite(
 ): WriteRequest {
   const work = workOf(statements, parameters, { rows, rights: access.rightsOn(name, 'execute') });
   const { timeoutMs, redirect } = parameters;
-  const request = { work, timeoutMs, forward: !redirect, ...parameters.promise };
+  const request = {
+    work,
+    timeoutMs,
+    forward: !redirect,
+    acknowledge: parameters.promise.acknowledge,
+  };
   return key === null ? request : { ...request, key: requestKey(key, work) };
 }
 
 /** Converts an HTTP request to a `ReadRequest` with the read consistency level `level`. */
 export function toRead(
   statements: readonly Statement[],
-  { parameters, access, name }: Pick<Admitted, 'parameters' | 'access' | 'name'>,
+  { parameters, access, name, response }: Admitted,
   level: ReadLevel,
 ): ReadRequest {
-  const { linearizableTimeoutMs } = parameters;
+  const { linearizableTimeoutMs, bounds } = parameters;
   const bounded = level === 'linearizable' && linearizableTimeoutMs !== null;
   return {
     work: workOf(statements, parameters, { rows: true, rights: access.rightsOn(name, 'query') }),
@@ -57,7 +63,12 @@ export function toRead(
     timeoutMs: bounded
       ? Math.min(parameters.timeoutMs, linearizableTimeoutMs)
       : parameters.timeoutMs,
-    ...parameters.bounds,
+    statementTimeoutMs: bounds.statementTimeoutMs,
+    freshnessMs: bounds.freshnessMs,
+    isFreshnessStrict: bounds.isFreshnessStrict,
+    maxLag: bounds.maxLag,
+    minIndex: bounds.minIndex,
+    caller: response,
     forward: !parameters.redirect,
   };
 }

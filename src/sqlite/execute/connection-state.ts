@@ -219,7 +219,7 @@ export class ConnectionState {
   leave(): void {
     if (this.guard.isStale) this.statements.clear();
     this.guard.isStale = false;
-    this.restorePragmas(NO_PRAGMAS);
+    if (this.#pragmas.length > 0) this.restorePragmas(NO_PRAGMAS);
     if (!this.#hasTemporary) return;
     this.#hasTemporary = false;
     // SQLite drops all temporary objects when `temp_store` changes, so change it and restore it.
@@ -248,7 +248,8 @@ export class ConnectionState {
   }
 
   #applySettings(isWrite: boolean): void {
-    const [own, stored] = [this.#session, this.settings];
+    const own = this.#session;
+    const stored = this.settings;
     const keys = own?.foreignKeys ?? stored.foreignKeys ?? own?.isLibsql ?? false;
     const triggers = own?.recursiveTriggers ?? stored.recursiveTriggers;
     if (keys !== this.#checksForeignKeys || triggers !== this.#hasRecursiveTriggers) {

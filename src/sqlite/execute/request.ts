@@ -125,7 +125,8 @@ export class Request {
       return this.#giveUp();
     }
     const results = this.#withSession(this.#writer.finish());
-    const [isOpen, { settings }] = [this.#opened !== null, this.#executor];
+    const isOpen = this.#opened !== null;
+    const { settings } = this.#executor;
     if (!isOpen || this.#work.mode === 'write') return { kind: 'done', results, settings, isOpen };
     // The snapshot is what stays open, and this connection has no part in that.
     const marked = new ByteWriter(results.length + 1).u8(OPEN_MARK).raw(results).view();

@@ -60,6 +60,8 @@ export class Statements {
   #recent = new Map<string, Compiled>();
   #older = new Map<string, Compiled>();
   #recentBytes = 0;
+  /** The latest hit in `#recent`. */
+  #last: { readonly sql: string; readonly compiled: Compiled } | null = null;
 
   constructor(connection: Connection, guard: Guard, watch: Watch) {
     this.#connection = connection;
@@ -83,8 +85,14 @@ export class Statements {
     if (this.#schema.isDue) this.#checkSchema();
     if (this.#guard.rights !== null) return this.#compileRestricted(sql, from);
     if (from > 0) return this.#compile(sql, from);
+    // A comparison is cheaper than the hash of a text that has just been decoded.
+    if (sql === this.#last?.sql) return this.#last.compiled;
     const recent = this.#recent.get(sql);
-    if (recent !== undefined) return recent;
+    if (recent !== undefined) {
+      this.#last = { sql, compiled: recent };
+      return recent;
+    }
+    this.#last = null;
     const older = this.#older.get(sql);
     if (older !== undefined) this.#older.delete(sql);
     const compiled = older ?? this.#compile(sql, 0);
@@ -104,6 +112,7 @@ export class Statements {
       for (const { statement } of kept.values()) statement.finalize();
       kept.clear();
     }
+    this.#last = null;
     this.#recentBytes = 0;
   }
 

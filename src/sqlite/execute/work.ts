@@ -11,6 +11,29 @@ export interface ConnectionWork extends Work {
   readonly mayStayOpen?: boolean;
 }
 
+/** Adds the mode to `work`. The result always has the same fields, which keeps its users fast. */
+export function onConnection(
+  work: Work,
+  mode: ConnectionWork['mode'],
+  mayStayOpen: boolean,
+): ConnectionWork {
+  const { statements, transaction, rows, format } = work;
+  const { describes, isInside, isScript, rights, session } = work;
+  return {
+    statements,
+    transaction,
+    rows,
+    format,
+    describes,
+    isInside,
+    isScript,
+    rights,
+    session,
+    mode,
+    mayStayOpen,
+  } satisfies Record<keyof ConnectionWork, unknown>;
+}
+
 /** Resource limits of a request. A statement that exceeds one fails and is rolled back. */
 export interface Limits {
   /** Time limit of one statement. */

@@ -33,18 +33,18 @@ export interface Work {
   /** Whether results include the rows that the statements return. */
   readonly rows: boolean;
   /** If true, the statements are only prepared and described, not executed. */
-  readonly describes?: boolean;
+  readonly describes?: boolean | undefined;
   /**
    * For a read that may have BEGIN, COMMIT and ROLLBACK: whether a transaction is open before it.
    * Those statements then decide whether its snapshot is kept.
    */
-  readonly isInside?: boolean;
+  readonly isInside?: boolean | undefined;
   /** If true, the request carries a part of a script; see script-part.ts. */
-  readonly isScript?: boolean;
+  readonly isScript?: boolean | undefined;
   /** The format of the results (client protocol and output options), packed into a number. */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */
-  readonly rights?: TableRights;
+  readonly rights?: TableRights | undefined;
   /** The state of the client's session. Absent if the request belongs to none. */
   readonly session?: SessionState | undefined;
 }

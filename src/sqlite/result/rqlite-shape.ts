@@ -1,4 +1,5 @@
 import { encodeText } from '../../base/pure/bytes.ts';
+import { Recent } from '../../base/pure/recent.ts';
 import type { ResultColumn } from './rows-writer.ts';
 
 /** How a column's values are converted to JSON. It depends on the declared type of the column. */
@@ -11,6 +12,10 @@ export interface Key {
   readonly json: Uint8Array;
 }
 
+/** Statements that differ only in their literals share a shape, which then stays in the cache. */
+const byText = new Recent<Shape>(64);
+const SHARED_LENGTH_MAX = 4096;
+
 const shapes = new WeakMap<readonly ResultColumn[], Shape>();
 const qualifiedShapes = new WeakMap<readonly ResultColumn[], Shape>();
 
@@ -22,7 +27,10 @@ export function shapeOf(columns: readonly ResultColumn[], isQualified: boolean):
   const known = isQualified ? qualifiedShapes : shapes;
   let shape = known.get(columns);
   if (shape === undefined) {
-    shape = new Shape(isQualified ? columns.map(qualified) : columns);
+    const named = isQualified ? columns.map(qualified) : columns;
+    const text = JSON.stringify(named);
+    shape = byText.get(text) ?? new Shape(named);
+    if (text.length <= SHARED_LENGTH_MAX) byText.set(text, shape);
     known.set(columns, shape);
   }
   return shape;
@@ -32,7 +40,7 @@ function qualified({ name, type, table }: ResultColumn): ResultColumn {
   return { name: table === null ? name : `${table}.${name}`, type, table };
 }
 
-/** Pre-encoded column metadata, computed once per prepared statement. */
+/** Pre-encoded column metadata, computed at most once per prepared statement. */
 export class Shape {
   readonly kinds: readonly ColumnKind[];
   /** The encoded start of a result: `"columns":[…],"types":[`. */
