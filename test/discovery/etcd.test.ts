@@ -42,6 +42,7 @@ test('the etcd client supports TLS and password authentication', async () => {
   const trusting = { endpoints, tls_config: { ca_file: closed.certificate } };
   await assert.rejects(open('a', { endpoints }).find(signal), /self-signed certificate/);
   await open('a', trusting).find(signal);
+  await open('a', { ...trusting, username: 'root', password: 'not yet needed' }).find(signal);
   await protect(closed, 'secret');
   await assert.rejects(open('a', trusting).find(signal), /user name is empty/);
   const root = { ...trusting, username: 'root', password: 'secret' };

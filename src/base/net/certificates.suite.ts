@@ -146,6 +146,8 @@ function der(
 ): Buffer {
   const content = Buffer.concat(parts.map((part) => Uint8Array.from(part)));
   const { length } = content;
-  const size = length < 128 ? [length] : [0x82, length >> 8, length & 255];
+  // Go's parser accepts only the shortest form of a length.
+  const long = length < 256 ? [0x81, length] : [0x82, length >> 8, length & 255];
+  const size = length < 128 ? [length] : long;
   return Buffer.concat([Uint8Array.from([TAGS[tag], ...size]), content]);
 }

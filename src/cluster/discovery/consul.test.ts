@@ -55,6 +55,15 @@ test('a token comes from the configuration or a file, and errors do not show it'
   const { address } = closed;
   await open('a', { address, token: '$T' }, { T: 'secret' }).find(signal);
   await open('a', { address, token_file: file }).find(signal);
+  await open('a', { address, token_file: file, token: 'no' }, { CONSUL_HTTP_TOKEN: 'no' }).find(
+    signal,
+  );
+  await open('a', { address }, { CONSUL_HTTP_TOKEN_FILE: file, CONSUL_HTTP_TOKEN: 'no' }).find(
+    signal,
+  );
+  const secure = open('a', { address: `http://${address}` }, { CONSUL_HTTP_SSL: 'true' });
+  await assert.rejects(secure.find(signal), /SSL routines/);
+  assert.throws(() => open('a', {}, { CONSUL_HTTP_SSL: 'yes' }), /must be true or false/);
   const basicAuth = { username: 'me', password: 'hidden' };
   const refused = open('a', { address, token: 'hidden', basic_auth: basicAuth });
   await assert.rejects(refused.find(signal), {

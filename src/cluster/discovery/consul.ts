@@ -1,4 +1,4 @@
-import { messageOf } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Environment, Fields } from '../../base/pure/fields.ts';
 import { readSettingsFile } from '../../base/system/settings-file.ts';
 import { ask, serverUrl, type TlsOptions } from './http.ts';
@@ -21,8 +21,11 @@ interface ConsulOptions {
 export function consulIn(fields: Fields, key: string, environment: Environment): Store {
   const text = (name: string, variable: string): string =>
     fields.text(name, (environment[variable] ?? '') === '' ? '' : `$${variable}`);
-  const scheme = fields.text('scheme', 'http');
-  const server = serverUrl(text('address', 'CONSUL_HTTP_ADDR') || '127.0.0.1:8500', scheme);
+  const scheme =
+    fields.text('scheme', '') || (flagIn(environment, 'CONSUL_HTTP_SSL') ? 'https' : 'http');
+  const address = text('address', 'CONSUL_HTTP_ADDR') || '127.0.0.1:8500';
+  // As in Consul's client, an address with `http://` does not switch TLS off again.
+  const server = serverUrl(address.replace(/^http:\/\//, ''), scheme);
   if (server === null)
     throw fields.refusal('address', 'it must be an HTTP or HTTPS address such as 10.0.0.1:8500');
   const scope = {
@@ -30,13 +33,19 @@ export function consulIn(fields: Fields, key: string, environment: Environment):
     ns: text('namespace', 'CONSUL_NAMESPACE'),
     partition: text('partition', 'CONSUL_PARTITION'),
   };
-  const file = text('token_file', 'CONSUL_HTTP_TOKEN_FILE');
-  const token = text('token', 'CONSUL_HTTP_TOKEN') || (file === '' ? '' : tokenIn(fields, file));
+  const token = tokenIn(fields, environment);
   const headers = {
     ...(token === '' ? {} : { 'X-Consul-Token': token }),
-    ...basicAuthIn(fields),
+    ...basicAuthIn(fields, environment),
   };
-  const tls = tlsIn(fields, server.protocol === 'https:');
+  const tls = tlsIn(fields, server.protocol === 'https:', {
+    ca_file: environment['CONSUL_CACERT'],
+    ca_path: environment['CONSUL_CAPATH'],
+    cert_file: environment['CONSUL_CLIENT_CERT'],
+    key_file: environment['CONSUL_CLIENT_KEY'],
+    address: environment['CONSUL_TLS_SERVER_NAME'],
+    isInsecure: flagIn(environment, 'CONSUL_HTTP_SSL_VERIFY') === false,
+  });
   return new ConsulStore({ key: `${key}/leader`, server, headers, scope, tls });
 }
 
@@ -96,20 +105,33 @@ class ConsulStore implements Store {
   }
 }
 
-function tokenIn(fields: Fields, file: string): string {
+/** Returns the first token in Consul's order: fields before variables, and files before values. */
+function tokenIn(fields: Fields, environment: Environment): string {
+  const [file, token] = [fields.text('token_file', ''), fields.text('token', '')];
+  const read = (path = ''): string => (path === '' ? '' : readSettingsFile(path).trim());
   try {
-    return readSettingsFile(file).trim();
+    const { CONSUL_HTTP_TOKEN_FILE: otherFile, CONSUL_HTTP_TOKEN: other = '' } = environment;
+    return read(file) || token || read(otherFile) || other;
   } catch (error) {
     throw fields.refusal('token_file', messageOf(error));
   }
 }
 
-function basicAuthIn(fields: Fields): Readonly<Record<string, string>> {
+function basicAuthIn(fields: Fields, environment: Environment): Readonly<Record<string, string>> {
   const sub = fields.fields('basic_auth', {});
   const [username, password] = [sub.text('username', ''), sub.text('password', '')];
   sub.finish();
-  if (username === '') return {};
-  return {
-    Authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`,
-  };
+  const login =
+    username === '' ? (environment['CONSUL_HTTP_AUTH'] ?? '') : `${username}:${password}`;
+  if (login === '') return {};
+  const whole = login.includes(':') ? login : `${login}:`;
+  return { Authorization: `Basic ${Buffer.from(whole).toString('base64')}` };
+}
+
+/** Reads a boolean as Go spells it, or returns null. A typing error must not switch TLS off. */
+function flagIn(environment: Environment, variable: string): boolean | null {
+  const value = environment[variable] ?? '';
+  if (value === '') return null;
+  if (/^(?:[10tf]|true|false)$/i.test(value)) return /^[1t]/i.test(value);
+  throw new QuorliteError('configuration', `Cannot use ${variable}: it must be true or false`);
 }

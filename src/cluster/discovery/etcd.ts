@@ -15,6 +15,9 @@ const CONNECTION_FIELDS = [
   'dial-keep-alive-timeout',
   'permit-without-stream',
   'reject-old-cluster',
+  'max-unary-retries',
+  'backoff-wait-between',
+  'backoff-jitter-fraction',
 ];
 
 interface EtcdOptions {
@@ -49,7 +52,7 @@ export function etcdIn(fields: Fields, key: string): Store {
   const username = fields.text('username', '');
   const password = fields.text('password', '');
   const isSecure = endpoints.some(({ protocol }) => protocol === 'https:');
-  const tls = tlsIn(fields, isSecure);
+  const tls = tlsIn(fields, isSecure, {});
   fields.ignore(...CONNECTION_FIELDS);
   return new EtcdStore({ key: `/${key}/leader`, endpoints, username, password, tls });
 }
@@ -118,8 +121,14 @@ class EtcdStore implements Store {
     const { username: name, password } = this.#options;
     if (name === '') return {};
     const login = { path: 'auth/authenticate', body: { name, password }, authorization: {} };
-    const { token = '' } = (await this.#post(endpoint, login, signal)) as { token?: string };
-    return { Authorization: token };
+    try {
+      const { token = '' } = (await this.#post(endpoint, login, signal)) as { token?: string };
+      return { Authorization: token };
+    } catch (error) {
+      // etcd's own client does the same, so that clients can get their passwords before it is on.
+      if (messageOf(error).includes('authentication is not enabled')) return {};
+      throw error;
+    }
   }
 
   async #post(
@@ -135,10 +144,19 @@ class EtcdStore implements Store {
     const headers = { 'Content-Type': 'application/json', ...call.authorization };
     const { tls } = this.#options;
     const body = JSON.stringify(call.body);
-    const text = await ask({ url, method: 'POST', headers, body, tls }, signal);
+    const text = await ask({ url, method: 'POST', headers, body, tls }, signal).catch(explain);
     if (text !== null) return JSON.parse(text);
-    throw new Error('the server has no /v3 API over HTTP (etcd 3.4 or later is required)');
+    throw new Error(
+      'the server has no /v3 API over HTTP. It needs etcd 3.4 or later, and ' +
+        '"enable-grpc-gateway: true" if etcd has a configuration file',
+    );
   }
+}
+
+function explain(cause: unknown): never {
+  if (!messageOf(cause).includes('CommonName of client')) throw cause;
+  const text = "with authentication on, etcd's JSON API refuses a certificate with a common name";
+  throw new Error(`${text}. Use a client certificate without one, and a password`, { cause });
 }
 
 function valueIn({ kvs }: Range): string | null {
