@@ -256,3 +256,19 @@ test('on a node without data, a new query fails at once and others after a minut
   assert.equal(await failedAtMs(), 120_000);
   assert.equal(await failedAtMs(), 160_000);
 });
+
+test('a query with a result outlasts a passing read error, but not a lasting one', async (t) => {
+  const scene = new Scene(t);
+  const failures = [new QuorliteError('overloaded', 'too many requests')];
+  scene.add();
+  await scene.until(() => scene.told.length === 1);
+  scene.onRead = () => {
+    const failure = failures.shift();
+    return failure === undefined ? Promise.resolve() : Promise.reject(failure);
+  };
+  await scene.change([2], insertInto('a'));
+  assert.deepEqual([scene.told[1]?.added, scene.errors], [[{ v: 2 }], []]);
+  failures.push(new QuorliteError('sql', 'no such table'));
+  await scene.tell(insertInto('a'));
+  await scene.until(() => scene.errors.length === 1);
+});

@@ -1,5 +1,6 @@
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import type { Clock } from '../../base/pure/clock.ts';
+import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { foldName } from '../../base/pure/text.ts';
 import type { Value } from '../../base/pure/value.ts';
@@ -19,11 +20,14 @@ const PAUSE_MS = 20;
 /** Minimum delay between two runs of the same query. */
 const RERUN_DELAY_MS = 50;
 
+/** Delay before a query runs again after a read that failed for a passing reason. */
+const RETRY_MS = 500;
+
 /**
- * If this node drops out of the replication chain, live queries wait this long for it to rejoin
- * before they fail.
+ * How long a query that has a result outlasts passing errors, such as an overload, or a node that
+ * drops out of the replication chain.
  */
-const REJOIN_MS = 60_000;
+const PATIENCE_MS = 60_000;
 
 /** Maximum number of queries that run concurrently. */
 const RUNNING_MAX = 4;
@@ -112,6 +116,8 @@ interface WatchedQuery<Parameters> {
   /** Whether the query must run again, because a table that it reads may have changed. */
   isStale: boolean;
   isRunning: boolean;
+  /** When the query ends, if its reads have failed since the last success. */
+  giveUpAtMs?: number | undefined;
 }
 
 /**
@@ -159,7 +165,7 @@ export class LiveQueries<Parameters> {
         if (isRefused || (code === 'not-kept' && after === null))
           for (const followed of this.#followed) this.#fail(followed, error);
         if (code === 'no-data') {
-          giveUpAtMs ??= this.#source.clock.now() + REJOIN_MS;
+          giveUpAtMs ??= this.#source.clock.now() + PATIENCE_MS;
           const isLate = this.#source.clock.now() >= giveUpAtMs;
           for (const followed of this.#followed)
             if (isLate || followed.rows === null) this.#fail(followed, error);
@@ -213,6 +219,7 @@ export class LiveQueries<Parameters> {
     followed.isRunning = true;
     followed.isStale = false;
     followed.tables ??= ALL_TABLES;
+    let isRead = false;
     try {
       const rows = rowsOf(await this.#source.read(sql, parameters, index), key);
       if (followed.tables === ALL_TABLES) {
@@ -223,15 +230,25 @@ export class LiveQueries<Parameters> {
       }
       const change = differenceOf(followed.rows, rows);
       followed.rows = rows;
+      followed.giveUpAtMs = undefined;
+      isRead = true;
       if (change !== null && this.#followed.has(followed)) onChange(change);
     } catch (error) {
-      this.#fail(followed, error);
+      const now = this.#source.clock.now();
+      followed.giveUpAtMs ??= now + PATIENCE_MS;
+      followed.isStale = true;
+      const isPassing = !isRead && isWorthRetry(error, 'soon', 'elsewhere', 'later');
+      if (!isPassing || followed.rows === null || now >= followed.giveUpAtMs)
+        this.#fail(followed, error);
     }
     // Move the query to the end of the queue, so that the other queries are not starved.
     if (this.#followed.delete(followed)) this.#followed.add(followed);
     this.#running--;
     this.#runSome();
-    await sleep(this.#source.clock, RERUN_DELAY_MS);
+    await sleep(
+      this.#source.clock,
+      isRead || !this.#followed.has(followed) ? RERUN_DELAY_MS : RETRY_MS,
+    );
     followed.isRunning = false;
     this.#runSome();
   }

@@ -4,7 +4,13 @@ import { type Change, ChangesReader } from '../../sqlite/rows/reader.ts';
 import type { ChangeRecord } from './record.ts';
 
 /** Maximum number of changes per part. Larger transactions are split into several parts. */
-const PART_CHANGES_MAX = 1000;
+export const PART_CHANGES_MAX = 1000;
+
+/**
+ * Maximum size of a part with several changes, in characters. A character has at most three bytes,
+ * so the part fits the 4 MiB that gRPC clients accept.
+ */
+const PART_SIZE_MAX = 1_048_576;
 
 /** The changes made by a transaction. A large transaction is split over several such objects. */
 export interface ChangedTransaction {
@@ -30,6 +36,7 @@ export class TransactionReader {
   readonly #start: Start;
   readonly #bigints: boolean;
   #changes: Change[] = [];
+  #size = 0;
   #isInTransaction = false;
 
   /** Reads from `start`, a result of `parsePosition`. Skips changes for which `wants` is false. */
@@ -64,15 +71,32 @@ export class TransactionReader {
         count++;
         last = this.#changes;
         this.#changes = [];
+        this.#size = 0;
       } else if (count >= known && this.#wants(change)) {
-        if (this.#changes.length >= PART_CHANGES_MAX)
+        const [size, { length }] = [sizeOf(change), this.#changes];
+        if (length >= PART_CHANGES_MAX || (length > 0 && this.#size + size > PART_SIZE_MAX)) {
+          this.#size = 0;
           yield { id: null, timeMs, changes: this.#changes.splice(0) };
+        }
+        this.#size += size;
         this.#changes.push(change);
       }
     }
     if (last !== null && last.length > 0)
       yield { id: positionId(generation, index), timeMs, changes: last };
   }
+}
+
+/** Estimates the encoded size of a change, with the names of its table and columns. */
+function sizeOf(change: Change): number {
+  if (change.kind === 'schema') return change.sql.length;
+  const { table, before, after } = change;
+  let size = table.name.length;
+  for (const { name } of table.columns) size += name.length + 16;
+  for (const row of [before, after])
+    for (const value of row?.values ?? [])
+      if (typeof value === 'string' || value instanceof Uint8Array) size += value.length;
+  return size;
 }
 
 /**

@@ -18,6 +18,9 @@ const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 /** Time limit for one run of a live query. */
 const READ_MS = 10_000;
 
+/** Maximum wait for the first result of a live query. */
+export const FIRST_MS = 30_000;
+
 /** Maximum number of updates queued for one client. Beyond this, its subscription fails. */
 const WAITING_MAX = 1000;
 /** Maximum total size of the updates queued for one client. */
@@ -63,10 +66,11 @@ export class LiveResult {
   #isOver = false;
   readonly #end: () => void;
 
-  constructor(database: Database, sql: string, key: readonly string[]) {
+  /** `key` lists the columns that identify a row, separated by commas. */
+  constructor(database: Database, sql: string, key: string) {
     this.#end = queriesOf(database).add({
       sql,
-      key,
+      key: key.split(',').filter((column) => column !== ''),
       parameters: [],
       onChange: (change) => {
         const rows = [...change.added, ...change.changed, ...change.removed];

@@ -3,6 +3,9 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 
+import { WebSocket } from 'ws';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
 import { parseUser } from '../../cluster/users/user.ts';
 import { Users } from '../../cluster/users/users.ts';
 import type { LiveChange } from '../../database/changes/live.ts';
@@ -63,4 +66,33 @@ test('a long poll without results fails if the node has no leader', async () => 
   assert.equal(await poll(9), 200);
   setup.database.leaderNode = null;
   assert.deepEqual([await poll(8), await poll(9)], [200, 503]);
+});
+
+test('an EventSource is told to reconnect after a passing error, and only then', async () => {
+  await using setup = await setUp();
+  const ask = (code: 'not-ready' | 'not-kept', accept: string): Promise<Response> => {
+    setup.database.changes = () => Promise.reject(new QuorliteError(code, 'no'));
+    return fetch(`http://${setup.server.address}/db/changes`, { headers: { accept } });
+  };
+  const again = await ask('not-ready', 'text/event-stream');
+  const headers = ['content-type', 'x-accel-buffering'].map((name) => again.headers.get(name));
+  assert.deepEqual([again.status, ...headers], [200, 'text/event-stream', 'no']);
+  assert.equal(await again.text(), ': "store not ready"\nretry: 1000\n\n');
+  assert.equal((await ask('not-kept', 'text/event-stream')).status, 410);
+  assert.equal((await ask('not-ready', '*/*')).status, 503);
+});
+
+test('a live query works over WebSocket, and ends with its connection', async (t) => {
+  await using setup = await setUp();
+  setup.database.changes = () => new Promise(() => {});
+  t.mock.method(LiveResult.prototype, 'next', () => Promise.resolve(CHANGE), { times: 1 });
+  const left = Promise.withResolvers<void>();
+  const { leave } = LiveResult.prototype;
+  t.mock.method(LiveResult.prototype, 'leave', function (this: LiveResult) {
+    left.resolve(leave.call(this));
+  });
+  const client = new WebSocket(`ws://${setup.server.address}/db/changes?q=SELECT+1`);
+  assert.deepEqual(JSON.parse(String(await once(client, 'message').then(([one]) => one))), CHANGE);
+  client.terminate();
+  await left.promise;
 });

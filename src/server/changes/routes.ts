@@ -8,15 +8,9 @@ import type { LiveChange } from '../../database/changes/live.ts';
 import { encodeRecords } from '../../database/changes/record.ts';
 import type { Gate } from '../gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
-import type { Answers } from '../http/response.ts';
-import { liveJson, LiveResult } from './live.ts';
+import { type Answers, EVENT_STREAM, RETRY_EVENT } from '../http/response.ts';
+import { FIRST_MS, liveJson, LiveResult } from './live.ts';
 import { checkReadsAll, Subscriber, KEEP_ALIVE_MS, type ChangeBatch } from './subscriber.ts';
-
-/** How long a client should wait before it reconnects. */
-const RETRY_MS = 1000;
-
-/** Maximum wait for the first result of a live query (a query that streams result updates). */
-const FIRST_MS = 30_000;
 
 /** Dependencies of the change routes. */
 export interface ChangeRoutesOptions {
@@ -67,7 +61,7 @@ function eventsHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Han
     }
     subscribers.add(subscriber);
     try {
-      const fields = { contentType: 'text/event-stream', index: first?.index ?? 0 };
+      const fields = { ...EVENT_STREAM, index: first?.index ?? 0 };
       await answers.stream(response, fields, Readable.from(eventsOf(subscriber, first)));
     } catch {
       // The client disconnected.
@@ -82,8 +76,7 @@ function eventsHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Han
 function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handler {
   return async ({ access, database, method, name, parameters, response, sender }) => {
     checkReadsAll(access, name);
-    const key = parameters.key.split(',').filter((column) => column !== '');
-    const result = new LiveResult(database, parameters.query ?? '', key);
+    const result = new LiveResult(database, parameters.query ?? '', parameters.key);
     response.onDisconnect(() => {
       result.leave();
     });
@@ -95,11 +88,9 @@ function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handl
         const events = liveEventsOf(result, first, async () => {
           checkReadsAll(await gate.admit(sender, false), name);
         });
-        await answers
-          .stream(response, { contentType: 'text/event-stream' }, Readable.from(events))
-          .catch(() => {
-            // The client disconnected.
-          });
+        await answers.stream(response, EVENT_STREAM, Readable.from(events)).catch(() => {
+          // The client disconnected.
+        });
       }
     } finally {
       result.leave();
@@ -132,7 +123,7 @@ async function* eventsOf(
   subscriber: Subscriber,
   first: ChangeBatch | null,
 ): AsyncGenerator<string> {
-  yield `retry: ${RETRY_MS}\n\n`;
+  yield RETRY_EVENT;
   try {
     for (let batch = first; batch !== null; batch = await subscriber.next()) {
       for (const transaction of batch.transactions) {

@@ -15,7 +15,8 @@ import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
 import { answerPings } from '../pings.ts';
 import { socketServer } from '../socket-server.ts';
-import { checkReadsAll, Subscriber, type ChangeBatch } from './subscriber.ts';
+import { FIRST_MS, liveJson, LiveResult } from './live.ts';
+import { checkReadsAll, KEEP_ALIVE_MS, Subscriber } from './subscriber.ts';
 
 /** Maximum size of a client's message. It is small because the server ignores these messages. */
 const MESSAGE_BYTES_MAX = 1024;
@@ -32,7 +33,14 @@ export interface ChangeSocketsOptions {
   readonly subscribers: Set<{ leave(): void }>;
 }
 
-/** Serves `GET /db/changes` over WebSocket, and sends one message for each transaction. */
+/** The messages for one client: transactions, or the updates of a live query. */
+interface Feed {
+  /** Waits for the next messages. Returns none on timeout, and null after `leave`. */
+  next(isFirst: boolean): Promise<readonly string[] | null>;
+  leave(): void;
+}
+
+/** Serves `GET /db/changes` over WebSocket, with one message for each transaction or update. */
 export class ChangeSockets {
   readonly #options: ChangeSocketsOptions;
   readonly #server = socketServer({
@@ -54,29 +62,26 @@ export class ChangeSockets {
   /** Upgrades the connection to a WebSocket, or closes it with an HTTP error. */
   async accept(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
     try {
-      const subscriber = await this.#follow(request);
-      const first = await subscriber.next(0);
+      const feed = await this.#follow(request);
+      if (socket.destroyed) feed.leave();
+      socket.once('close', () => feed.leave());
+      const first = await feed.next(true);
       this.#server.handleUpgrade(request, socket, head, (client) => {
         answerPings(client);
-        void this.#run(client, subscriber, first);
+        void this.#run(client, feed, first);
       });
     } catch (cause) {
       endWith(socket, refuse(QuorliteError.from(cause, 'not-ready')));
     }
   }
 
-  async #follow(request: IncomingMessage): Promise<Subscriber> {
+  async #follow(request: IncomingMessage): Promise<Feed> {
     const { databases, gate } = this.#options;
     const asked = { target: parseTarget(request.url ?? '/'), namespace: namespaceIn(request) };
     const { target, namespace } = namespaceOf(asked);
     const { parameters, error } = parseParameters(target.query);
     if (parameters === undefined) throw new QuorliteError('invalid-request', error);
-    if (parameters.query !== null)
-      throw new QuorliteError(
-        'invalid-request',
-        'live queries are not available over WebSocket: use server-sent events',
-      );
-    const { since, tables, database: named } = parameters;
+    const { since, tables, query, key, database: named } = parameters;
     const name = named ?? (namespace || MAIN);
     const sender = senderOf(request);
     const access = (): ReturnType<Gate['admit']> => gate.admit(sender, false);
@@ -84,31 +89,55 @@ export class ChangeSockets {
     checkReadsAll(now, name);
     const { main } = databases;
     const database = name === MAIN ? main : await findDatabase(databases, name, now);
-    return new Subscriber({ database, name, since, tables, access });
+    if (query === null)
+      return transactionFeed(new Subscriber({ database, name, since, tables, access }));
+    return liveFeed(new LiveResult(database, query, key), async () => {
+      checkReadsAll(await access(), name);
+    });
   }
 
-  async #run(client: WebSocket, subscriber: Subscriber, first: ChangeBatch | null): Promise<void> {
+  async #run(client: WebSocket, feed: Feed, first: readonly string[] | null): Promise<void> {
     const { subscribers } = this.#options;
-    subscribers.add(subscriber);
-    client.on('close', () => {
-      subscriber.leave();
-    });
+    subscribers.add(feed);
+    client.on('close', () => feed.leave());
     // An error needs no handling, because the WebSocket then closes itself.
     client.on('error', () => {});
     try {
-      for (let batch = first; batch !== null; batch = await subscriber.next()) {
-        for (const transaction of batch.transactions)
-          await send(client, transactionJson(transaction));
-        if (batch.transactions.length === 0) client.ping();
+      for (let texts = first; texts !== null; texts = await feed.next(false)) {
+        for (const text of texts) await send(client, text);
+        if (texts.length === 0) client.ping();
       }
       client.close(GOING_AWAY);
     } catch (cause) {
       const { code } = QuorliteError.from(cause, 'not-ready');
       client.close(INTERNAL_ERROR, code);
     } finally {
-      subscribers.delete(subscriber);
+      feed.leave();
+      subscribers.delete(feed);
     }
   }
+}
+
+function transactionFeed(subscriber: Subscriber): Feed {
+  return {
+    next: async (isFirst) => {
+      const batch = await subscriber.next(isFirst ? 0 : KEEP_ALIVE_MS);
+      return batch && batch.transactions.map(transactionJson);
+    },
+    leave: () => subscriber.leave(),
+  };
+}
+
+function liveFeed(result: LiveResult, checkRights: () => Promise<void>): Feed {
+  return {
+    next: async (isFirst) => {
+      const change = await result.next(isFirst ? FIRST_MS : KEEP_ALIVE_MS);
+      if (result.isOver) return null;
+      await checkRights();
+      return change === null ? [] : [liveJson(change)];
+    },
+    leave: () => result.leave(),
+  };
 }
 
 /** Sends a message and resolves once it is written to the socket, which provides backpressure. */

@@ -19,6 +19,8 @@ export interface AnswerPort {
    * sign-in dialog.
    */
   omitsChallenge?: boolean;
+  /** Whether the client is an `EventSource`, which gives up after any status but 200. */
+  readonly wantsEvents?: boolean;
   /**
    * `fields` is a flat list of alternating header names and values. Passing the same list again is
    * faster than an equal one. `contentLength` is null for a response without that header.

@@ -32,6 +32,11 @@ export class NodeAnswer implements StreamPort, Caller {
     this.#response.shouldKeepAlive = keeps;
   }
 
+  get wantsEvents(): boolean {
+    const { method, headers } = this.#response.req;
+    return method === 'GET' && headers.accept === 'text/event-stream';
+  }
+
   get statusCode(): number {
     return this.#response.statusCode;
   }

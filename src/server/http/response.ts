@@ -75,6 +75,15 @@ interface UsualFields {
   readonly list: HeaderList;
 }
 
+/** The headers of server-sent events. Without them, proxies such as nginx hold events back. */
+export const EVENT_STREAM = {
+  contentType: 'text/event-stream',
+  more: ['Cache-Control', 'no-cache', 'X-Accel-Buffering', 'no'],
+} as const;
+
+/** Tells an `EventSource` to reconnect one second after the stream ends. */
+export const RETRY_EVENT = 'retry: 1000\n\n';
+
 const JSON_TYPE = 'application/json; charset=utf-8';
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 
@@ -218,7 +227,10 @@ export class Answers {
     this.#oneWrite(response, 200, { contentType: JSON_TYPE }, text);
   }
 
-  /** Sends a plain text error in the format of Go's `http.Error`. */
+  /**
+   * Sends a plain text error in the format of Go's `http.Error`. For a passing error, an
+   * `EventSource` gets an empty stream instead, after which it reconnects.
+   */
   error(
     response: AnswerPort,
     refused: Pick<HeadFields, 'reason'> & {
@@ -228,6 +240,11 @@ export class Answers {
     },
   ): void {
     const { status, text, code, reason } = refused;
+    if (response.wantsEvents === true && (status === 503 || reason === 'unreachable')) {
+      const fields = { ...EVENT_STREAM, reason, error: code ?? 'not-ready' };
+      this.pieces(response, 200, fields, [`: ${escapedJson(text)}\n${RETRY_EVENT}`]);
+      return;
+    }
     this.#text(response, status, `${text}\n`, {
       noSniff: true,
       reason,
