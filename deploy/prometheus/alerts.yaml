@@ -100,3 +100,23 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} lacks a current copy of database {{ $labels.database }}'
           runbook: docs/runbook/QuorliteCopyMissing.md
+      - alert: QuorliteSinkLostChanges
+        expr: sum by (database, sink) (increase(quorlite_sink_lost_total[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The sink {{ $labels.sink }} of database {{ $labels.database }} has lost changes'
+          runbook: docs/runbook/QuorliteSinkLostChanges.md
+      - alert: QuorliteSinkFails
+        expr: max by (database, sink) (quorlite_sink_failing) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The sink {{ $labels.sink }} of database {{ $labels.database }} fails'
+          runbook: docs/runbook/QuorliteSinkFails.md
+      - alert: QuorliteSinkBehind
+        expr: max by (database, sink) (quorlite_sink_lag_seconds) > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The sink {{ $labels.sink }} of database {{ $labels.database }} is {{ $value | humanizeDuration }} behind'
+          runbook: docs/runbook/QuorliteSinkBehind.md

@@ -21,6 +21,8 @@ import { Users } from '../cluster/users/users.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
+import type { Exposition } from '../server/metrics/exposition.ts';
+import { writeSinks } from '../server/metrics/sinks.ts';
 import { authenticatesPeers } from './check.ts';
 import { guide } from './guide.ts';
 import { guardOf } from './join-guard.ts';
@@ -76,7 +78,10 @@ export async function assembleNode(
     logger,
     sections,
     backupCounts,
-    writeMetrics: sidecar?.writeMetrics.bind(sidecar),
+    writeMetrics: (out: Exposition): void => {
+      writeSinks(out, sinks.reports);
+      sidecar?.writeMetrics(out);
+    },
   };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;

@@ -92,8 +92,8 @@ test('a position is saved only if its sink and its database are still the same',
   await set(null);
   assert.equal(await save(), undefined);
   for (const other of [{ ...out, position: '1' }, { url: 'file:other' }]) {
-    await set(other);
-    assert.deepEqual(await save(), other);
+    const { settings } = await set(other);
+    assert.deepEqual(await save(), { ...other, stamp: settings.sinks['out']?.stamp });
     await set(null);
   }
   await databases.drop('a', 20_000);

@@ -34,7 +34,8 @@ async function fileOf(database: Database) {
 test('a rename keeps the group, the history, the position of a sink and the replies', async () => {
   const before = await make('before');
   const sinks = { out: { url: 'stdout:', position: '2' } };
-  const { id } = await databases.configure('before', { sinks }, MS);
+  const { id, settings } = await databases.configure('before', { sinks }, MS);
+  assert.partialDeepStrictEqual(settings.sinks, sinks);
   const key = { client: 'c', number: 1, received: 0, since: 0, digest: '' };
   const write = { work: workOf(['INSERT INTO t VALUES (1)']), timeoutMs: MS, forward: true, key };
   const first = await before.execute(write);
@@ -46,7 +47,7 @@ test('a rename keeps the group, the history, the position of a sink and the repl
   const part = await renamed.changes({ after: first.index - 1, generation, timeoutMs: MS });
   assert.equal(part.records[0]?.index, first.index);
   const info = other.known().find(({ name }) => name === 'after');
-  assert.deepEqual([info?.id, info?.settings.sinks], [id, sinks]);
+  assert.deepEqual([info?.id, info?.settings.sinks], [id, settings.sinks]);
 });
 
 test('a position of one database is refused by the next one with its name', async () => {
@@ -169,7 +170,7 @@ test('settings are checked as a whole, before anything is stored', async () => {
   }
   await databases.configure('checked', { sinks: { out: { url: 'stdout:' } } }, MS);
   const { settings } = await other.configure('checked', { sinks: { out: { batchSize: 5 } } }, MS);
-  assert.deepEqual(settings.sinks, { out: { url: 'stdout:', batchSize: 5 } });
+  assert.partialDeepStrictEqual(settings.sinks, { out: { url: 'stdout:', batchSize: 5 } });
 });
 
 test('a new limit holds for the next write, through any node', async () => {

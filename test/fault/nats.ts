@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect as connectTcp } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { type Connection, loadNats } from '../../src/cluster/sinks/nats-target.ts';
+import { type Connection, loadNats } from '../../src/cluster/sinks/nats-client.ts';
 import { until } from '../cluster/nodes.ts';
 
 interface Message<Body> {
@@ -26,15 +27,22 @@ export class NatsServer implements AsyncDisposable {
   readonly #port: number;
   #process: ChildProcess;
 
-  constructor(port: number) {
+  /** `config` is the text of the server's configuration file. */
+  constructor(port: number, config: string) {
+    writeFileSync(join(this.#directory, 'nats.conf'), `${config}\n`);
     this.#port = port;
     this.#process = this.#spawn();
   }
 
-  static async start(): Promise<NatsServer> {
+  static async start(config = ''): Promise<NatsServer> {
     const [port = 0] = await findFreePorts(1);
-    const server = new NatsServer(port);
-    await (await server.#connect()).close();
+    const server = new NatsServer(port, config);
+    await until('NATS', async () => {
+      const socket = connectTcp(port, '127.0.0.1');
+      return once(socket, 'data')
+        .catch(() => null)
+        .finally(() => socket.destroy());
+    });
     return server;
   }
 
@@ -48,21 +56,36 @@ export class NatsServer implements AsyncDisposable {
     this.#process = this.#spawn();
   }
 
+  /** Creates a stream. */
+  async define(config: { readonly name: string } & Record<string, unknown>): Promise<void> {
+    const connection = await this.#connect();
+    const { streams } = await (await loadNats()).jetstreamManager(connection);
+    await streams.add(config).finally(() => void connection.close());
+  }
+
   /** Yields the messages of a stream from the beginning, waiting for each to arrive. */
   async *messages<Body>(stream: string): AsyncGenerator<Message<Body>> {
-    const { jetstreamManager } = await loadNats();
-    const connection = await this.#connect();
+    let connection = await this.#connect();
+    const read = async (seq: number): Promise<Message<Body> | null> => {
+      if ((connection as unknown as { isClosed(): boolean }).isClosed())
+        connection = await this.#connect();
+      const manager = await (await loadNats()).jetstreamManager(connection);
+      return (manager as unknown as StreamReader<Body>).streams.getMessage(stream, { seq });
+    };
     try {
-      const { streams } = (await jetstreamManager(connection)) as unknown as StreamReader<Body>;
       for (let seq = 1; ; seq++)
-        yield await until(
-          `message ${seq}`,
-          () => streams.getMessage(stream, { seq }).catch(() => null),
-          60_000,
-        );
+        yield await until(`message ${seq}`, () => read(seq).catch(() => null), 60_000);
     } finally {
       await connection.close();
     }
+  }
+
+  /** Returns the number of messages in a stream. */
+  async count(stream: string): Promise<number> {
+    const connection = await this.#connect();
+    const { streams } = await (await loadNats()).jetstreamManager(connection);
+    const info = await streams.info(stream).finally(() => void connection.close());
+    return (info as unknown as { state: { messages: number } }).state.messages;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -72,15 +95,18 @@ export class NatsServer implements AsyncDisposable {
 
   async #connect(): Promise<Connection> {
     const { connect } = await loadNats();
-    return until('NATS', () => connect({ servers: this.url }).catch(() => null));
+    return until('NATS', () => connect({ servers: this.url, reconnect: false }).catch(() => null));
   }
 
   #spawn(): ChildProcess {
     const args = ['-a', '127.0.0.1', '-p', String(this.#port), '-js', '-sd', this.#directory];
-    return spawn('nats-server', args, { stdio: 'ignore' });
+    return spawn('nats-server', [...args, '-c', join(this.#directory, 'nats.conf')], {
+      stdio: 'ignore',
+    });
   }
 
   async #kill(): Promise<void> {
+    if (this.#process.exitCode !== null) return;
     const ended = once(this.#process, 'exit');
     this.#process.kill('SIGKILL');
     await ended;

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
-import { openNats } from '../../src/cluster/sinks/nats-target.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
@@ -127,27 +126,4 @@ test('NATS JetStream receives every row once, even across an outage', async () =
   }
   received.requireAll();
   assert.equal(received.repeated, 0);
-});
-
-test('NATS JetStream does not discard the message of another sink as a duplicate', async () => {
-  await using nats = await NatsServer.start();
-  for (const [sinkId, id] of [
-    ['a', '1'],
-    ['a', '1'],
-    ['b', '1'],
-    ['last', '2'],
-  ] as const) {
-    const target = await openNats(`${nats.url}/shop`, { database: 'main', sinkId, directory: '' });
-    await target.send(
-      { body: '', messages: [{ id, table: null, text: JSON.stringify(sinkId) }] },
-      new AbortController().signal,
-    );
-    await target.close();
-  }
-  const senders: string[] = [];
-  for await (const message of nats.messages<string>('shop')) {
-    senders.push(message.json());
-    if (message.json() === 'last') break;
-  }
-  assert.deepEqual(senders, ['a', 'b', 'last']);
 });

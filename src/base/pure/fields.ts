@@ -129,6 +129,11 @@ export class Fields {
     return Object.hasOwn(this.#values, name);
   }
 
+  /** Whether the field is a number. Does not mark it as read. */
+  isNumber(name: string): boolean {
+    return typeof this.#values[name] === 'number';
+  }
+
   /** Marks fields as read, so that they are accepted but have no effect. */
   ignore(...names: readonly string[]): void {
     for (const name of names) this.#take(name);

@@ -16,6 +16,7 @@ import {
   limitsOf,
   mergeSettings,
 } from '../../sqlite/request/database-settings.ts';
+import { withStamps } from '../../sqlite/request/sink-settings.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
@@ -197,7 +198,10 @@ export class NodeDatabases implements DatabaseRegistry {
         return this.#convert(name, { ...patch, protocol });
       const isInHeader = !isDeepStrictEqual(limitsOf(after), record.header.limits);
       if (isInHeader) await operations.upgrade();
-      const [row] = (await table.change(configure(record, patch, isInHeader), timeoutMs)).rows;
+      const stamp = String(Math.floor(this.#ports.clock.calendar()));
+      const sinks = patch.sinks && withStamps(patch.sinks, record.settings.sinks, stamp);
+      const change = configure(record, { ...patch, sinks }, isInHeader);
+      const [row] = (await table.change(change, timeoutMs)).rows;
       if (row === undefined) continue;
       const changed = recordOf(row, agent.catalog.isUpgraded);
       await agent.catchUp(timeoutMs).catch(() => {});

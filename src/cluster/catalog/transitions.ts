@@ -68,7 +68,11 @@ function isFree(name: string): string {
 /** The settings of the database `id`, for a copy. Only a successor keeps the sinks. */
 function settingsLike(id: string, isSuccessor: boolean): string {
   const left = `'$.chain.restartEpoch'${isSuccessor ? '' : ", '$.sinks'"}`;
-  return `ifnull((SELECT json_remove(settings, ${left}) FROM databases WHERE id = ${id}), '{}')`;
+  // A sink without a position gets one in the old database, and so reports what it has missed.
+  const unstarted = `SELECT json_group_object(key, json_object('position', '1'))
+    FROM json_each(settings, '$.sinks') WHERE ifnull(value ->> 'position', '') IN ('', '0')`;
+  const placed = `json_patch(settings, json_object('sinks', json((${unstarted}))))`;
+  return `ifnull((SELECT json_remove(${placed}, ${left}) FROM databases WHERE id = ${id}), '{}')`;
 }
 
 function integer(value: number | null): bigint | null {

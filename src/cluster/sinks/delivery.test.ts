@@ -4,14 +4,20 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { recordingLogger } from '../../base/pure/logger.suite.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import { splitChanges } from '../../database/changes/records.suite.ts';
 import { DEFAULT_SINK } from '../../sqlite/request/sink-settings.ts';
 import { ChangesWriter } from '../../sqlite/rows/writer.ts';
 import { Delivery } from './delivery.ts';
-import { ENVELOPES } from './envelopes.ts';
 import { openTarget } from './open-target.ts';
+import { Progress } from './progress.ts';
+import { BusyError, type Target } from './target.ts';
+
+function progressOf(lines: string[] = []): Progress {
+  return new Progress(recordingLogger(lines), { database: 'main', sink: 'out' });
+}
 
 test('run() sends all rows of a transaction that spans several log entries', async (t) => {
   const directory = await mkdtemp(`${tmpdir()}/quorlite-delivery-`);
@@ -21,6 +27,7 @@ test('run() sends all rows of a transaction that spans several log entries', asy
   await new Delivery({
     clock: SYSTEM_CLOCK,
     open: openTarget,
+    progress: progressOf(),
     changes: (request) => {
       if (request.after === 3) end.abort();
       return splitChanges(request);
@@ -45,6 +52,7 @@ test('run() ends a batch after 4 MiB of changes', async () => {
   const delivery = new Delivery({
     clock: SYSTEM_CLOCK,
     open: openTarget,
+    progress: progressOf(),
     changes: ({ after }) => {
       const indexes = [1, 2, 3].map((offset) => (after ?? 0) + offset);
       const records = indexes.map((index) => ({ index, clockMs: 0, compression: 0, bytes }));
@@ -53,8 +61,8 @@ test('run() ends a batch after 4 MiB of changes', async () => {
     sink: { ...sink, batchSize: 9, batchDelayMs: 600_000 },
     source: { database: 'main', node: 'a', sink },
     place: { database: 'main', sinkId: 'a', directory: '' },
-    save: () => {
-      end.abort();
+    save: (position) => {
+      if (position !== '0') end.abort();
       return Promise.resolve();
     },
   });
@@ -71,6 +79,7 @@ test('run() waits a minute for an unreachable node before it skips changes', asy
   await new Delivery({
     clock: SYSTEM_CLOCK,
     open: openTarget,
+    progress: progressOf(),
     changes: ({ after }) => {
       asked.push(after);
       nowMs += 40_000;
@@ -96,14 +105,18 @@ function historyOf(count: number): HistoryPart {
   return { records, through: count };
 }
 
-test('run() splits a backlog into batches of batchSize, and reads it only once', async (t) => {
-  const encode = t.mock.method(ENVELOPES, 'rqlite');
+test('run() splits a backlog into batches of batchSize, and reads it only once', async () => {
+  const batches: number[][] = [];
+  const target = targetOf(
+    ({ messages }) => void batches.push(messages.map(({ id }) => parseInt(id))),
+  );
   const end = new AbortController();
-  const sink = { ...DEFAULT_SINK, url: 'stdout:', envelope: 'rqlite', batchSize: 2 } as const;
+  const sink = { ...DEFAULT_SINK, url: 'stdout:', batchSize: 2 };
   const asked: (number | null)[] = [];
   await new Delivery({
     clock: SYSTEM_CLOCK,
-    open: openTarget,
+    open: () => Promise.resolve(target),
+    progress: progressOf(),
     changes: ({ after }) => {
       if (asked.push(after) > 1) end.abort();
       return Promise.resolve(historyOf(after === 0 ? 5 : 0));
@@ -113,7 +126,6 @@ test('run() splits a backlog into batches of batchSize, and reads it only once',
     place: { database: 'main', sinkId: 'a', directory: '' },
     save: () => Promise.resolve(),
   }).run(end.signal);
-  const batches = encode.mock.calls.map((call) => call.arguments[0].map(({ index }) => index));
   assert.deepEqual(batches, [[1, 2], [3, 4], [5]]);
   assert.deepEqual(asked, [0, 5]);
 });
@@ -126,6 +138,7 @@ test('run() does not count database errors as attempts to send a batch', async (
   await new Delivery({
     clock: SYSTEM_CLOCK,
     open: openTarget,
+    progress: progressOf(),
     changes: () =>
       reads++ < 2 ? Promise.reject(new Error('not ready')) : Promise.resolve(historyOf(1)),
     sink,
@@ -138,10 +151,60 @@ test('run() does not count database errors as attempts to send a batch', async (
         throw new Error('the target cannot be opened');
       },
     },
-    save: () => {
-      end.abort();
+    save: (position) => {
+      if (position !== '0') end.abort();
       return Promise.resolve();
     },
   }).run(end.signal);
   assert.equal(attempts, 3);
+});
+
+function targetOf(take: (parcel: Parameters<Target['send']>[0]) => void): Target {
+  return { send: (parcel) => Promise.try(take, parcel), close: () => Promise.resolve() };
+}
+
+/** Delivers three entries, one message at a time. Returns the status, the pauses and the log. */
+async function deliver(settings: object, take: (id: string) => void) {
+  const [end, lines, pauses] = [new AbortController(), [] as string[], [] as number[]];
+  const sink = { ...DEFAULT_SINK, url: 'stdout:', retryMs: 1, ...settings };
+  const target = targetOf(({ messages }) => messages.forEach(({ id }) => take(id)));
+  const delivery = new Delivery({
+    clock: {
+      now: () => SYSTEM_CLOCK.now(),
+      calendar: () => SYSTEM_CLOCK.calendar(),
+      after: (ms, then) => {
+        if (ms !== sink.timeoutMs) pauses.push(ms);
+        return SYSTEM_CLOCK.after(ms === sink.timeoutMs ? 60_000 : 0, then);
+      },
+    },
+    open: () => Promise.resolve({ ...target, shape: { bytesMax: 8192, isBatched: false } }),
+    progress: progressOf(lines),
+    changes: ({ after }) => {
+      if (after !== 0) end.abort();
+      return Promise.resolve(historyOf(after === 0 ? 3 : 0));
+    },
+    sink,
+    source: { database: 'main', node: 'a', sink },
+    place: { database: 'main', sinkId: 'a', directory: '' },
+    save: () => Promise.resolve(),
+  });
+  await delivery.run(end.signal);
+  return { status: delivery.status, pauses, log: lines.join('\n') };
+}
+
+test('run() sends nothing after a refused message, and pauses as long as it is asked', async () => {
+  const ids: string[] = [];
+  const { status, pauses, log } = await deliver({}, (id) => {
+    if (ids.push(id) === 2) throw new BusyError('busy', 60_000);
+  });
+  assert.deepEqual(ids, ['1-0', '2-0', '2-0', '3-0']);
+  assert.deepEqual(pauses, [60_000]);
+  assert.partialDeepStrictEqual(status, { sent: 3, failed: 1, failures: 0, lost: 0, lagMs: 0 });
+  assert.match(log, /^warn Cannot send changes to a sink .*"busy".*\ninfo A sink works again/);
+});
+
+test('run() reports a dropped batch as lost, and not as sent', async () => {
+  const { status, log } = await deliver({ triesMax: 2 }, () => assert.fail('refused'));
+  assert.partialDeepStrictEqual(status, { sent: 0, lost: 1, index: 3 });
+  assert.match(log, /^error A sink has lost changes .*entries 1 to 3 after 2 attempts: refused/m);
 });

@@ -5,16 +5,13 @@ import { pauseAfter } from '../../base/pure/polling.ts';
 import { parsePosition, type StreamPosition } from '../../base/pure/stream-position.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
 import { ChangeCursor, type ChangesPart } from '../../database/changes/cursor.ts';
-import {
-  type ChangedTransaction,
-  TransactionReader,
-  wantsTables,
-} from '../../database/changes/transactions.ts';
+import { TransactionReader, wantsTables } from '../../database/changes/transactions.ts';
 import type { Database } from '../../database/requests/database.ts';
-import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
+import { patternOf, type SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import type { Change } from '../../sqlite/rows/reader.ts';
-import { type Encoded, ENVELOPES, type EntryChanges, type Source } from './envelopes.ts';
-import type { OpenTarget, Place, Target } from './target.ts';
+import { encode, type Encoded, type EntryChanges, type Shape, type Source } from './envelopes.ts';
+import type { Progress, SinkTotals } from './progress.ts';
+import { BusyError, type OpenTarget, type Place, type Target } from './target.ts';
 
 /** Timeout for each database request that waits for new changes or saves the sink's position. */
 const WAIT_MS = 5000;
@@ -33,9 +30,12 @@ const SAVE_IDLE_MS = 60_000;
 
 /**
  * Once a batch of changes reaches this size, no further transaction is added to it. The limit is
- * needed because a batch is held in memory and encoded as one string.
+ * needed because a batch is held in memory.
  */
 const BATCH_BYTES = 4_194_304;
+
+/** The shape of a receiver that names no limit. A parcel is one string, whose length is limited. */
+const ANY_SHAPE: Shape = { bytesMax: 268_435_456, isBatched: true };
 
 /**
  * The changes that a sink needs next may be stored only on an unreachable node. The sink waits this
@@ -46,9 +46,11 @@ const UNREACHABLE_MS = 60_000;
 /** The start position that makes a sink receive all changes that are still stored. */
 const ALL: StreamPosition = { index: 1, count: 0, generation: 0 };
 
-/** Changes that are sent together. `encoded` is null if none matched the sink's filters. */
+/** Changes that are sent together. `entries` is empty if none matched the sink's filters. */
 interface Batch {
-  readonly encoded: Encoded | null;
+  readonly entries: readonly EntryChanges[];
+  /** The log index at which the batch begins. */
+  readonly from: number;
   readonly through: number;
   readonly generation: number;
 }
@@ -61,102 +63,78 @@ export interface DeliveryOptions {
   readonly sink: SinkSettings;
   readonly source: Source;
   readonly place: Place;
+  readonly progress: Progress;
   /** Saves the sink's position, so that the next leader can resume there. */
   readonly save: (position: string, timeoutMs: number) => Promise<void>;
 }
 
 /** The progress of a delivery, as shown in `/status`. */
-export interface DeliveryStatus {
+export interface DeliveryStatus extends SinkTotals {
   /** The sink has received all changes up to this log index. */
   readonly index: number;
-  readonly sent: number;
+  /** The age of the oldest change that is being sent, or 0. */
+  readonly lagMs: number;
   /** The number of failures since the last success. */
   readonly failures: number;
   readonly error: string;
-  /**
-   * How many times changes were skipped, either because a batch failed on its last attempt or
-   * because changes were removed from the history before they were sent.
-   */
-  readonly lost: number;
 }
 
 /** Sends the changes of a database to one sink, in order, each at least once. */
 export class Delivery {
   readonly #options: DeliveryOptions;
   readonly #caller = new WaitingCaller();
-  readonly #wants: (change: Change) => boolean;
   /** Delivery resumes after the first `count` transactions of log entry `index`. */
   #position: StreamPosition;
   /** The changes that were read but did not fit into the previous batch. */
   #rest: ChangesPart | null = null;
+  #target: Target | null = null;
   #saved: string;
   #savedMs = -SAVE_IDLE_MS;
+  /** Whether changes were sent after the saved position. */
+  #hasSent = false;
   /** When the sink stops waiting for an unreachable node, or null if it is not waiting. */
   #skipAtMs: number | null = null;
-  readonly #counts = { sent: 0, failures: 0, error: '', lost: 0 };
+  /** When the first change of the batch that is being sent was made. */
+  #oldestMs = Infinity;
 
   constructor(options: DeliveryOptions) {
-    const { tables, match, position } = options.sink;
-    const isNamed = wantsTables(tables);
-    const pattern = new RegExp(match);
     this.#options = options;
-    this.#wants = (change) =>
-      isNamed(change) && (change.kind === 'schema' || pattern.test(change.table.name));
-    this.#position = parsePosition(position) ?? ALL;
-    this.#saved = position;
+    this.#position = parsePosition(options.sink.position) ?? ALL;
+    this.#saved = options.sink.position;
   }
 
   get status(): DeliveryStatus {
-    return { index: this.#position.index - 1, ...this.#counts };
+    const { clock, progress } = this.#options;
+    const { totals, failures, error } = progress;
+    const lagMs = Math.max(0, Math.round(clock.calendar() - this.#oldestMs));
+    return { index: this.#position.index - 1, lagMs, failures, error, ...totals };
   }
 
   /** Delivers changes until `signal` is aborted. Never rejects. */
   async run(signal: AbortSignal): Promise<void> {
-    const leave = (): void => {
-      this.#caller.leave();
-    };
-    signal.addEventListener('abort', leave, { once: true });
-    let target: Target | null = null;
+    signal.addEventListener('abort', () => this.#caller.leave(), { once: true });
     while (!signal.aborted) {
       try {
         const batch = await this.#collect(signal);
         this.#skipAtMs = null;
-        for (let attempt = 1; batch.encoded !== null && !signal.aborted; attempt++) {
-          const { clock, open, sink, place } = this.#options;
-          try {
-            const [opened, encoded] = [(target ??= await open(sink, place)), batch.encoded];
-            const limit = { clock, timeoutMs: sink.timeoutMs, signal };
-            await withTimeout(limit, (limited) => opened.send(encoded, limited));
-            break;
-          } catch (error) {
-            await target?.close().catch(() => {});
-            target = null;
-            if (signal.aborted) break;
-            if (await this.#fails(error, attempt, signal)) break;
-          }
-        }
-        if (!signal.aborted) await this.#onSent(batch);
+        await this.#deliver(batch, signal);
       } catch (error) {
+        this.#rest = null;
         if (!signal.aborted) await this.#onDatabaseError(error, signal);
       }
     }
     await this.#save(0, LAST_SAVE_MS).catch(() => {});
-    await target?.close().catch(() => {});
+    await this.#close();
   }
 
   /** Collects the next batch of whole transactions. It is empty if no change arrives in time. */
   async #collect(signal: AbortSignal): Promise<Batch> {
-    const { changes, clock, sink, source } = this.#options;
-    const transactions = new TransactionReader(this.#position, this.#wants);
+    const { changes, clock, sink } = this.#options;
+    const reader = new TransactionReader(this.#position, filterOf(sink));
     const entries: EntryChanges[] = [];
-    /** The parts of the current transaction, collected until its last part has been read. */
-    let parts: ChangedTransaction[] = [];
-    let until = Infinity;
-    let bytes = 0;
-    const finish = (through: number): Batch => {
-      const encoded = entries.length === 0 ? null : ENVELOPES[sink.envelope](entries, source);
-      return { encoded, through, generation: cursor.generation };
-    };
+    /** The changes of the current transaction, collected until its last part has been read. */
+    let parts: Change[] = [];
+    let [from, until, bytes] = [Infinity, Infinity, 0];
     const cursor = new ChangeCursor(async (request) => {
       const part = this.#rest ?? (await changes({ ...request, caller: this.#caller }));
       this.#rest = null;
@@ -165,45 +143,88 @@ export class Delivery {
     for (;;) {
       const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - clock.now())));
       const records = await cursor.records(leftMs);
-      const through = cursor.after ?? 0;
+      const [through, { generation }] = [cursor.after ?? 0, cursor];
+      from = Math.min(from, records[0]?.index ?? through + 1);
       for (const [at, record] of records.entries()) {
         bytes += record.bytes.length;
-        parts.push(...transactions.read(record, cursor.generation));
-        if (parts.length === 0 || parts.at(-1)?.id === null) continue;
-        entries.push({ index: record.index, timeMs: record.clockMs, transactions: parts });
-        parts = [];
+        const transactions = [];
+        for (const { id, changes: part } of reader.read(record, generation)) {
+          parts.push(...part);
+          if (id === null) continue;
+          transactions.push({ id, changes: parts });
+          parts = [];
+        }
+        if (transactions.length === 0) continue;
+        entries.push({ index: record.index, timeMs: record.clockMs, transactions });
         const hasRoom = bytes < BATCH_BYTES && entries.length < sink.batchSize;
-        if (hasRoom || transactions.isInTransaction) continue;
-        // Call `finish` before setting `#rest`. Otherwise, if `finish` threw, the next attempt
-        // would start from `#rest` and skip this batch.
-        const batch = finish(record.index);
+        if (hasRoom || reader.isInTransaction) continue;
         if (at + 1 < records.length) this.#rest = { records: records.slice(at + 1), through };
-        return batch;
+        return { entries, from, through: record.index, generation };
       }
       if (until === Infinity) until = clock.now() + sink.batchDelayMs;
       const isFull = entries.length >= sink.batchSize || clock.now() >= until;
       // Never end a batch in the middle of a transaction. The history holds only complete
       // transactions, so the rest of this one is available immediately.
-      if (transactions.isInTransaction && records.length > 0) continue;
+      if (reader.isInTransaction && records.length > 0) continue;
       if (entries.length > 0 && !isFull && !signal.aborted) continue;
-      return finish(through);
+      return { entries, from, through, generation };
     }
   }
 
-  async #onSent({ encoded, through, generation }: Batch): Promise<void> {
+  async #deliver(batch: Batch, signal: AbortSignal): Promise<void> {
+    const { entries, from, through, generation } = batch;
+    this.#oldestMs = entries[0]?.timeMs ?? Infinity;
+    if (entries.length === 0) this.#options.progress.succeed(0);
+    else {
+      // "The oldest change" moves on when the history expires. From a position, that is a loss.
+      if (this.#position.index <= ALL.index) {
+        this.#position = { index: from, count: 0, generation };
+        await this.#save(0);
+        this.#savedMs = -SAVE_IDLE_MS;
+      }
+      await this.#send(batch, signal);
+      this.#hasSent = true;
+    }
+    if (signal.aborted) return;
+    this.#oldestMs = Infinity;
     this.#position = { index: Math.max(through + 1, this.#position.index), count: 0, generation };
-    this.#counts.sent += encoded?.messages.length ?? 0;
-    this.#counts.failures = 0;
-    this.#counts.error = '';
-    await this.#save(encoded === null ? SAVE_IDLE_MS : SAVE_MS);
+    await this.#save(this.#hasSent ? SAVE_MS : SAVE_IDLE_MS);
   }
 
-  /** Pauses after a failed send. Returns true if that was the last attempt for the batch. */
-  async #fails(error: unknown, attempt: number, signal: AbortSignal): Promise<boolean> {
-    const isLast = attempt === this.#options.sink.triesMax;
-    await this.#pause(error, signal);
-    if (isLast) this.#counts.lost++;
-    return isLast;
+  /** Sends the parcels of a batch, each only after the receiver has accepted the one before. */
+  async #send({ entries, from, through }: Batch, signal: AbortSignal): Promise<void> {
+    const { clock, open, place, progress, sink, source } = this.#options;
+    let [encoded, bytesMax, next]: [Encoded | null, number, number] = [null, 0, 0];
+    for (let failures = 0; !signal.aborted;) {
+      try {
+        const target = this.#target ?? (await open(sink, place));
+        this.#target = target;
+        const shape = shapeOf(target, sink);
+        if (encoded === null || shape.bytesMax !== bytesMax)
+          [encoded, bytesMax, next] = [encode(entries, source, shape), shape.bytesMax, 0];
+        for (const parcel of encoded.parcels.slice(next)) {
+          const limit = { clock, timeoutMs: sink.timeoutMs, signal };
+          await withTimeout(limit, (limited) => target.send(parcel, limited));
+          progress.succeed(parcel.messages.length);
+          [next, failures] = [next + 1, 0];
+        }
+        for (const reason of encoded.lost) progress.lose(reason);
+        return;
+      } catch (error) {
+        await this.#close();
+        if (signal.aborted) return;
+        await this.#pause(error, signal);
+        if (++failures !== sink.triesMax || signal.aborted) continue;
+        const what = `Dropped the batch of entries ${from} to ${through}`;
+        progress.lose(`${what} after ${failures} attempts: ${messageOf(error)}`);
+        return;
+      }
+    }
+  }
+
+  async #close(): Promise<void> {
+    await this.#target?.close().catch(() => {});
+    this.#target = null;
   }
 
   /** Handles a failure to read the changes or to save the sink's position. */
@@ -211,7 +232,8 @@ export class Delivery {
     const isGone = error instanceof QuorliteError && error.code === 'not-kept';
     if (isGone && this.#position.index > ALL.index && !this.#waitsForNode(error)) {
       // The history no longer has the next changes. Continue with the oldest one that it has.
-      this.#counts.lost++;
+      const what = `Skipped changes after entry ${this.#position.index - 1}`;
+      this.#options.progress.lose(`${what} (${error.reason ?? 'expired'}). ${error.message}`);
       this.#position = ALL;
     } else await this.#pause(error, signal);
   }
@@ -227,13 +249,13 @@ export class Delivery {
   }
 
   async #pause(error: unknown, signal: AbortSignal): Promise<void> {
-    const { clock, sink } = this.#options;
-    const pauseMs = pauseAfter(this.#counts.failures++, {
+    const { clock, progress, sink } = this.#options;
+    const pauseMs = pauseAfter(progress.failures, {
       pauseMs: sink.retryMs,
       pauseMsMax: sink.retryMaxMs,
     });
-    this.#counts.error = messageOf(error);
-    await sleep(clock, pauseMs, signal);
+    progress.fail(messageOf(error));
+    await sleep(clock, Math.max(pauseMs, error instanceof BusyError ? error.pauseMs : 0), signal);
   }
 
   async #save(everyMs: number, timeoutMs: number = WAIT_MS): Promise<void> {
@@ -243,5 +265,17 @@ export class Delivery {
     this.#savedMs = now;
     await this.#options.save(position, timeoutMs);
     this.#saved = position;
+    this.#hasSent = false;
   }
+}
+
+/** @throws {SyntaxError} if release 0.2 has stored a malformed pattern */
+function filterOf({ tables, match }: SinkSettings): (change: Change) => boolean {
+  const [isNamed, pattern] = [wantsTables(tables), patternOf(match)];
+  return (change) =>
+    isNamed(change) && (change.kind === 'schema' || pattern.test(change.table.name));
+}
+
+function shapeOf({ shape = ANY_SHAPE }: Target, sink: SinkSettings): Shape {
+  return { ...shape, bytesMax: Math.min(shape.bytesMax, sink.bytesMax || Infinity) };
 }

@@ -1,52 +1,79 @@
-import { Agent as HttpAgent, request as httpRequest } from 'node:http';
+import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import { finished } from 'node:stream/promises';
 
-import { readPemFile } from '../../base/system/settings-file.ts';
 import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
-import type { Target } from './target.ts';
+import { BusyError, type Target } from './target.ts';
+import { tlsOf } from './tls.ts';
 
 /** How much of an error response is quoted in the error message. */
 const REASON_LENGTH_MAX = 200;
 
-/** Posts each batch to `url`. A 2xx response acknowledges the batch. */
+/** The most redirects that one attempt follows, as in Go's HTTP client. */
+const REDIRECTS_MAX = 10;
+
+/** The longest pause that a receiver can ask for. */
+const RETRY_AFTER_MS_MAX = 3_600_000;
+
+/** Posts each parcel to `url`. A 2xx response acknowledges it. */
 export function openHttp(url: string, sink: SinkSettings): Target {
-  const isSecure = url.startsWith('https:');
-  const read = (file: string): string | undefined => (file === '' ? undefined : readPemFile(file));
-  const agent = isSecure
-    ? new HttpsAgent({
-        keepAlive: true,
-        ca: read(sink.caFile),
-        cert: read(sink.certFile),
-        key: read(sink.keyFile || sink.certFile),
-        rejectUnauthorized: !sink.insecure,
-        ...(sink.serverName === '' ? {} : { servername: sink.serverName }),
-      })
-    : new HttpAgent({ keepAlive: true });
+  const first = new URL(url);
+  const agents = new Map<string, HttpAgent>();
+  const post = (to: URL, body: string, signal: AbortSignal): Promise<IncomingMessage> =>
+    new Promise((resolve, reject) => {
+      const agent = agents.get(to.origin) ?? agentFor(to, first, sink);
+      agents.set(to.origin, agent);
+      const length = Buffer.byteLength(body);
+      const headers = { 'Content-Type': 'application/json', 'Content-Length': length };
+      const request = to.protocol === 'https:' ? httpsRequest : httpRequest;
+      request(to, { method: 'POST', agent, headers, signal }, resolve)
+        .on('error', reject)
+        .end(body);
+    });
   return {
     async send({ body }, signal) {
-      const headers = {
-        'Content-Type': 'application/json',
-        'Content-Length': Buffer.byteLength(body),
-      };
-      const { promise, resolve, reject } = Promise.withResolvers<string | null>();
-      const post = isSecure ? httpsRequest : httpRequest;
-      const request = post(url, { method: 'POST', agent, headers, signal }, (response) => {
-        const { statusCode = 0 } = response;
-        const isAccepted = statusCode >= 200 && statusCode < 300;
-        let said = '';
-        response.setEncoding('utf8').on('data', (piece: string) => {
-          said += piece.slice(0, REASON_LENGTH_MAX - said.length);
-        });
-        finished(response).then(() => resolve(isAccepted ? null : `${statusCode} ${said}`), reject);
-      });
-      request.once('error', reject).end(body);
-      const refusal = await promise;
-      if (refusal !== null) throw new Error(`The receiver answered ${refusal.trim()}`);
+      for (let [to, redirects] = [first, 0]; redirects <= REDIRECTS_MAX; redirects++) {
+        const response = await post(to, body, signal);
+        const { statusCode = 0, headers } = response;
+        const said = await startOf(response);
+        if (statusCode >= 200 && statusCode < 300) return;
+        // Other redirects turn a POST into a GET, whose success would not mean delivery.
+        if ((statusCode !== 307 && statusCode !== 308) || headers.location === undefined)
+          throw refusalOf(response, said);
+        const next = new URL(headers.location, to);
+        if (next.protocol !== 'https:' && next.protocol !== to.protocol)
+          throw new Error(`The receiver redirects to ${next.origin}, which is not encrypted`);
+        if (next.origin === to.origin) [next.username, next.password] = [to.username, to.password];
+        to = next;
+      }
+      throw new Error(`The receiver redirects more than ${REDIRECTS_MAX} times`);
     },
     close: () => {
-      agent.destroy();
+      for (const agent of agents.values()) agent.destroy();
       return Promise.resolve();
     },
   };
+}
+
+function agentFor(to: URL, first: URL, sink: SinkSettings): HttpAgent {
+  if (to.protocol !== 'https:') return new HttpAgent({ keepAlive: true });
+  const serverName = to.hostname === first.hostname ? sink.serverName : '';
+  return new HttpsAgent({ keepAlive: true, ...tlsOf({ ...sink, serverName }) });
+}
+
+/** Reads the whole body, and returns its first characters. */
+async function startOf(response: IncomingMessage): Promise<string> {
+  let said = '';
+  for await (const piece of response.setEncoding('utf8') as AsyncIterable<string>)
+    said += piece.slice(0, REASON_LENGTH_MAX - said.length);
+  return said;
+}
+
+function refusalOf({ statusCode = 0, headers }: IncomingMessage, said: string): Error {
+  let text = `The receiver answered ${statusCode} ${said}`.trim();
+  if (statusCode === 413) text += '. Set "bytesMax" of the sink to the size that it accepts';
+  else if (statusCode < 400) text += '. Only 307 and 308 are followed: change "url" of the sink';
+  // The header has a number of seconds, or a date (RFC 9110, 10.2.3).
+  const asked = headers['retry-after'] ?? '';
+  const pauseMs = /^\d+$/.test(asked) ? 1000 * Number(asked) : Date.parse(asked) - Date.now();
+  return pauseMs > 0 ? new BusyError(text, Math.min(pauseMs, RETRY_AFTER_MS_MAX)) : new Error(text);
 }

@@ -12,7 +12,8 @@ export async function openTarget(sink: SinkSettings, place: Place): Promise<Targ
   const url = sink.url.replaceAll(VARIABLE, (_, name: string) => process.env[name] ?? '');
   switch (/^[a-z]+/.exec(url)?.[0]) {
     case 'nats':
-      return (await import('./nats-target.ts')).openNats(url, place);
+    case 'tls':
+      return (await import('./nats-target.ts')).openNats(url, sink, place);
     case 'file':
       return (await import('./file-target.ts')).openFile(url.slice('file:'.length), place);
     case 'stdout':

@@ -8,6 +8,11 @@ import type { RunningNode } from '../catalog/node-options.ts';
 import { openTarget } from './open-target.ts';
 import { Sinks } from './sinks.ts';
 
+function nodeOf(databases: object): RunningNode {
+  const database = { status: () => ({ clusterId: 'c' }) };
+  return { id: 'a', database, databases } as unknown as RunningNode;
+}
+
 test('run() saves no position for a sink that was removed', async (t) => {
   const end = new AbortController();
   let sinks: object = { out: { url: 'stdout:' } };
@@ -24,7 +29,7 @@ test('run() saves no position for a sink that was removed', async (t) => {
     find: () => ({ changes, leader: () => ({ id: 'a' }) }),
     saveSinkPosition: t.mock.fn(),
   };
-  const node = { id: 'a', databases } as unknown as RunningNode;
+  const node = nodeOf(databases);
   await new Sinks({
     clock: SYSTEM_CLOCK,
     open: openTarget,
@@ -52,7 +57,7 @@ test('run() starts the sinks of a database when another database has no leader',
     }),
     saveSinkPosition: t.mock.fn(),
   };
-  const node = { id: 'a', databases } as unknown as RunningNode;
+  const node = nodeOf(databases);
   await new Sinks({
     clock: SYSTEM_CLOCK,
     open: openTarget,
@@ -82,7 +87,7 @@ test('run() restarts a sink that was given another position between two checks',
     // The sink must not save its position in this test. If it does, stop early so the test fails.
     saveSinkPosition: () => end.abort(),
   };
-  const node = { id: 'a', databases } as unknown as RunningNode;
+  const node = nodeOf(databases);
   await new Sinks({
     clock: SYSTEM_CLOCK,
     open: openTarget,

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -6,6 +8,7 @@ import { DEFAULT_SINK, type SinkSettings } from '../../sqlite/request/sink-setti
 import type { RunningNode } from '../catalog/node-options.ts';
 import type { DatabaseInfo } from '../catalog/registry.ts';
 import { Delivery, type DeliveryStatus } from './delivery.ts';
+import { Progress, type SinkTotals } from './progress.ts';
 import type { OpenTarget } from './target.ts';
 
 /** How often to check which databases have sinks and whether this node leads them. */
@@ -31,6 +34,18 @@ export interface SinksOptions {
 /** The name of the sink that comes from the node's startup configuration. */
 const OWN = 'cdc';
 
+const WITHOUT_OPTION =
+  'The sink comes from --cdc-config, but the leader runs without that option. Add the option, ' +
+  'remove the sink, or set its "fromCommandLine" to false';
+
+/** The state of one sink on this node. Only the node that delivers to it has a `delivery`. */
+export interface SinkReport {
+  readonly database: string;
+  readonly sink: string;
+  readonly totals: SinkTotals;
+  readonly delivery: DeliveryStatus | null;
+}
+
 interface Running {
   readonly key: string;
   /** Whether the sink still exists, and its stored position has been changed only by `delivery`. */
@@ -44,6 +59,8 @@ interface Running {
 export class Sinks {
   readonly #options: SinksOptions;
   readonly #running = new Map<string, Running>();
+  /** Has every sink of the cluster, so that a counter exists before this node first raises it. */
+  readonly #known = new Map<string, readonly [database: string, sink: string, Progress]>();
 
   constructor(options: SinksOptions) {
     this.#options = options;
@@ -57,16 +74,16 @@ export class Sinks {
     );
   }
 
+  get reports(): readonly SinkReport[] {
+    return [...this.#known].map(([id, [database, sink, { totals }]]) => {
+      return { database, sink, totals, delivery: this.#running.get(id)?.delivery.status ?? null };
+    });
+  }
+
   /** Runs until `signal` is aborted and all deliveries have stopped. Never rejects. */
   async run(node: RunningNode, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const wanted = await this.#findWanted(node).catch((error: unknown) => {
-        this.#options.logger.debug?.('Cannot determine which sinks this node should deliver to', {
-          reason: messageOf(error),
-        });
-        return null;
-      });
-      if (wanted !== null) this.#follow(node, wanted);
+      this.#follow(node, await this.#findWanted(node));
       const hasSinks =
         this.#options.own !== null ||
         node.databases.known().some(({ settings }) => Object.keys(settings.sinks).length > 0);
@@ -81,26 +98,65 @@ export class Sinks {
     node: RunningNode,
   ): Promise<ReadonlyMap<string, readonly [DatabaseInfo, string]>> {
     const wanted = new Map<string, readonly [DatabaseInfo, string]>();
+    const existing = new Set<string>();
     for (const info of node.databases.known()) {
       const names = Object.keys(info.settings.sinks);
-      const isOwn = info.name === 'main' && this.#options.own !== null && !names.includes(OWN);
-      if (names.length === 0 && !isOwn) continue;
-      const database = await node.databases.find(info.name);
+      for (const name of names) {
+        existing.add(idOf(info, name));
+        this.#progressOf(info, name);
+      }
+      const own = info.name === 'main' ? this.#options.own : null;
+      if ((names.length === 0 && own === null) || !(await this.#leads(node, info))) continue;
+      const isApplied = own === null || (await this.#apply(node, info, own));
+      if (own !== null) existing.add(idOf(info, OWN));
+      for (const name of names)
+        if (isApplied || name !== OWN) wanted.set(idOf(info, name), [info, name]);
+    }
+    for (const id of this.#known.keys()) if (!existing.has(id)) this.#known.delete(id);
+    return wanted;
+  }
+
+  /** Never rejects, so that one database does not stop the sinks of the others. */
+  async #leads(node: RunningNode, { name }: DatabaseInfo): Promise<boolean> {
+    try {
+      const database = await node.databases.find(name);
       const leader = database.leader();
       // A database without a leader may have been closed for being idle. Reopen it, because it may
       // still have changes to deliver.
-      if (leader === null) {
-        await database.caughtUp(STEP_MS).catch((error: unknown) => {
-          // Continue, so that a database without a leader does not block the sinks of the others.
-          const fields = { database: info.name, reason: messageOf(error) };
-          this.#options.logger.debug?.('Cannot reopen a database to send changes to sinks', fields);
-        });
-      }
-      if (leader?.id !== node.id) continue;
-      if (isOwn) await this.#configure(node, OWN, this.#options.own ?? {});
-      for (const name of names) wanted.set(`${info.name}.${name}`, [info, name]);
+      if (leader === null) await database.caughtUp(STEP_MS);
+      return leader?.id === node.id;
+    } catch (error) {
+      const fields = { database: name, reason: messageOf(error) };
+      this.#options.logger.debug?.('Cannot open a database to send changes to sinks', fields);
+      return false;
     }
-    return wanted;
+  }
+
+  /** Stores the sink of the command line, and keeps its position. Returns whether `info` has it. */
+  async #apply(
+    node: RunningNode,
+    info: DatabaseInfo,
+    own: Partial<SinkSettings>,
+  ): Promise<boolean> {
+    const stored = sinkOf(info, OWN);
+    const wanted = { url: '', ...DEFAULT_SINK, ...own, fromCommandLine: true };
+    const { position: _position, stamp: _stamp, ...sink } = wanted;
+    if (isDeepStrictEqual(stored, { ...stored, ...sink })) return true;
+    try {
+      await node.databases.configure('main', { sinks: { [OWN]: sink } }, STEP_MS);
+      this.#options.logger.info?.('Stored the sink of --cdc-config', { sink: OWN });
+    } catch (error) {
+      this.#progressOf(info, OWN).fail(messageOf(error));
+    }
+    return false;
+  }
+
+  #progressOf(info: DatabaseInfo, sink: string): Progress {
+    const [id, database] = [idOf(info, sink), info.name];
+    const progress =
+      this.#known.get(id)?.[2] ?? new Progress(this.#options.logger, { database, sink });
+    this.#known.set(id, [database, sink, progress]);
+    return progress;
   }
 
   #follow(node: RunningNode, wanted: ReadonlyMap<string, readonly [DatabaseInfo, string]>): void {
@@ -120,7 +176,7 @@ export class Sinks {
   }
 
   #start(node: RunningNode, info: DatabaseInfo, name: string): Running {
-    const { clock, directory, logger, open } = this.#options;
+    const { clock, directory, logger, open, own } = this.#options;
     const sink = sinkOf(info, name);
     const end = new AbortController();
     const find = async () => node.databases.find(info.name);
@@ -130,13 +186,18 @@ export class Sinks {
       const settings = current?.settings.sinks[name];
       return settings !== undefined && [saved, saving].includes(settings.position ?? '');
     };
+    const { clusterId } = node.database.status();
+    const sinkId = JSON.stringify([clusterId, info.id, name, sink.stamp]);
+    // The sink keeps its position, so that a leader with the option can go on without a gap.
+    const isHeld = sink.fromCommandLine && (own === null || idOf(info, name) !== `main.${OWN}`);
     const delivery = new Delivery({
       clock,
-      open,
+      open: isHeld ? () => Promise.reject(new Error(WITHOUT_OPTION)) : open,
+      progress: this.#progressOf(info, name),
       changes: async (request) => (await find()).changes({ ...request, group: info.id }),
-      sink,
+      sink: isHeld ? { ...sink, triesMax: 0 } : sink,
       source: { database: info.name, node: node.id, sink },
-      place: { database: info.name, sinkId: `${info.id}/${name}`, directory },
+      place: { database: info.name, sinkId, directory },
       save: async (position, timeoutMs) => {
         if (!isCurrent(node.databases.known().find((known) => known.id === info.id))) return;
         // A user can still change the sink after the check above. `saveSinkPosition` therefore
@@ -149,10 +210,10 @@ export class Sinks {
     logger.info?.('Sending changes to a sink', { database: info.name, sink: name });
     return { key: keyOf(info, name), isCurrent, delivery, end, ended: delivery.run(end.signal) };
   }
+}
 
-  async #configure(node: RunningNode, name: string, sink: Partial<SinkSettings>): Promise<void> {
-    await node.databases.configure('main', { sinks: { [name]: sink } }, STEP_MS);
-  }
+function idOf(info: DatabaseInfo, name: string): string {
+  return `${info.name}.${name}`;
 }
 
 function sinkOf({ settings }: DatabaseInfo, name: string): SinkSettings {

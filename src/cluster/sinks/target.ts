@@ -1,17 +1,19 @@
 import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
-import type { Encoded } from './envelopes.ts';
+import type { Parcel, Shape } from './envelopes.ts';
 
 /** A destination for a database's row changes, such as an HTTP server or a file. */
 export interface Target {
-  /** Resolves when the receiver has accepted the whole batch. */
-  send(batch: Encoded, signal: AbortSignal): Promise<void>;
+  /** What the receiver accepts. Default: whole batches of any size. */
+  readonly shape?: Shape;
+  /** Resolves when the receiver has accepted the whole parcel. */
+  send(parcel: Parcel, signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
 /** Where the changes come from: the database's name and the node's data directory. */
 export interface Place {
   readonly database: string;
-  /** Identifies the sink in the cluster. It changes when the database is recreated. */
+  /** Differs between clusters, between databases, and between sinks that had the same name. */
   readonly sinkId: string;
   /** The node's data directory, used by file sinks. */
   readonly directory: string;
@@ -19,3 +21,13 @@ export interface Place {
 
 /** Opens the target for a sink's settings. */
 export type OpenTarget = (sink: SinkSettings, place: Place) => Promise<Target>;
+
+/** A receiver refused a parcel, and asked for a pause before the next attempt. */
+export class BusyError extends Error {
+  readonly pauseMs: number;
+
+  constructor(message: string, pauseMs: number) {
+    super(message);
+    this.pauseMs = pauseMs;
+  }
+}

@@ -12,11 +12,17 @@ import type { ChangedTransaction } from './transactions.ts';
  *   {"op":"update","table":"city","before":{"id":3,"name":"A"},"after":{"id":3,"name":"B"}}]}
  */
 export function transactionJson({ id, timeMs, changes }: ChangedTransaction): string {
-  const head = id === null ? '"isPart":true' : `"id":${JSON.stringify(id)}`;
-  return `{${head},"time":${timeMs},"changes":[${changes.map(changeJson).join()}]}`;
+  return transactionJsonOf(id, timeMs, changes.map(changeJson));
 }
 
-function changeJson(change: Change): string {
+/** Like `transactionJson`, for changes that are already encoded. */
+export function transactionJsonOf(id: string | null, timeMs: number, changes: string[]): string {
+  const head = id === null ? '"isPart":true' : `"id":${JSON.stringify(id)}`;
+  return `{${head},"time":${timeMs},"changes":[${changes.join()}]}`;
+}
+
+/** Encodes one element of a transaction's `changes`. */
+export function changeJson(change: Change): string {
   if (change.kind === 'schema') return `{"op":"schema","sql":${JSON.stringify(change.sql)}}`;
   const { kind, table, before, after } = change;
   const parts = [`"op":"${kind}"`, `"table":${JSON.stringify(table.name)}`];
@@ -41,6 +47,14 @@ export function rowJson(
     isGenerated ? [] : [`${JSON.stringify(name)}:${valueJson(values[at] ?? null, blobs)}`],
   );
   return `{${fields.join()}}`;
+}
+
+/** Encodes the primary key of a row like `rowJson`, or `{"rowid":…}` if the table has none. */
+export function keyJson(table: ChangedTable, row: ChangedRow, blobs: 'object' | 'text'): string {
+  const fields = table.columns.flatMap(({ name, keyPlace }, at) =>
+    keyPlace === 0 ? [] : [`${JSON.stringify(name)}:${valueJson(row.values[at] ?? null, blobs)}`],
+  );
+  return fields.length === 0 ? `{"rowid":${row.rowid}}` : `{${fields.join()}}`;
 }
 
 /**

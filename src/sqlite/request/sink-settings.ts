@@ -3,7 +3,7 @@ import { parsePosition } from '../../base/pure/stream-position.ts';
 
 /** Settings of a sink: an external destination for the changes of a database. */
 export interface SinkSettings {
-  /** The destination URL: `http://…`, `https://…`, `nats://…`, `file:NAME` or `stdout:`. */
+  /** The destination URL: `http://…`, `https://…`, `nats://…`, `tls://…`, `file:NAME` or `stdout:`. */
   readonly url: string;
   readonly envelope: Envelope;
   /** The tables whose changes are sent. Empty means all tables. */
@@ -18,7 +18,9 @@ export interface SinkSettings {
   readonly batchSize: number;
   /** How long to wait for more messages before sending a batch that is not full. */
   readonly batchDelayMs: number;
-  /** Time limit for one attempt to send a batch. */
+  /** The largest message or request body that the receiver accepts. 0 means no known limit. */
+  readonly bytesMax: number;
+  /** Time limit for one request to the receiver. */
   readonly timeoutMs: number;
   /** The delay before the first retry of a failed batch. It doubles with each failure. */
   readonly retryMs: number;
@@ -36,6 +38,12 @@ export interface SinkSettings {
   readonly serverName: string;
   /** Whether to skip verification of the receiver's certificate. */
   readonly insecure: boolean;
+  /** Path, on each node, of a NATS credentials file, or of a file with an NKey seed. */
+  readonly credentialsFile: string;
+  /** Whether `--cdc-config` maintains the sink. Only a node with that option delivers to it. */
+  readonly fromCommandLine: boolean;
+  /** Tells the sink from an earlier one of the same name. The cluster sets this field itself. */
+  readonly stamp: string;
   /**
    * The id of the last transaction delivered to this sink, or empty if there is none. The cluster
    * updates this field itself.
@@ -55,6 +63,7 @@ export const DEFAULT_SINK: Omit<SinkSettings, 'url'> = {
   service: '',
   batchSize: 100,
   batchDelayMs: 0,
+  bytesMax: 0,
   timeoutMs: 5000,
   retryMs: 100,
   retryMaxMs: 30_000,
@@ -64,12 +73,18 @@ export const DEFAULT_SINK: Omit<SinkSettings, 'url'> = {
   keyFile: '',
   serverName: '',
   insecure: false,
+  credentialsFile: '',
+  fromCommandLine: false,
+  stamp: '',
   position: '',
 };
 
 const ENVELOPES: readonly string[] = ['quorlite', 'rqlite', 'debezium'] satisfies Envelope[];
-const PROTOCOLS = /^(?:https?:\/\/[^/]|nats:\/\/[^/]|file:\w[\w.-]*$|stdout:$)/;
+const PROTOCOLS = /^(?:https?:\/\/[^/]|(?:nats|tls):\/\/[^/]|file:\w[\w.-]*$|stdout:$)/;
 const DAY_MS = 86_400_000;
+
+/** The smallest `bytesMax`. It leaves room for the report of a change that is too large. */
+const BYTES_LEAST = 8192;
 
 /**
  * Validates a request to change the sinks. `given` must map each sink name to its new settings, or
@@ -90,6 +105,28 @@ export function checkSinks(given: unknown): void {
 /** Checks what only a sink's complete settings can show. @throws {QuorliteError} */
 export function checkWholeSink(name: string, { url }: Partial<SinkSettings>): void {
   if (url === undefined) throw refusal(`the new sink "${name}" needs a "url"`);
+}
+
+/**
+ * Adds `stamp` to each sink in `patch` that is new or gets another position. Its messages then have
+ * new ids, so that the receiver does not drop the changes that are sent again.
+ */
+export function withStamps(patch: Sinks, stored: Sinks, stamp: string): Sinks {
+  const stamped = Object.entries(patch).map(([name, sink]) => {
+    const before = Object.hasOwn(stored, name) ? stored[name] : undefined;
+    const position = (sink as typeof sink | null)?.position ?? before?.position;
+    const isSame = sink === null || (before !== undefined && position === before.position);
+    return [name, isSame ? sink : { ...sink, stamp }] as const;
+  });
+  return Object.fromEntries(stamped);
+}
+
+type Sinks = Readonly<Record<string, Partial<SinkSettings>>>;
+
+/** Compiles `match`, which may begin with flags such as `(?i)`, as in Go. @throws {SyntaxError} */
+export function patternOf(match: string): RegExp {
+  const [prefix = '', flags = ''] = /^\(\?([ims]+)\)/.exec(match) ?? [];
+  return new RegExp(match.slice(prefix.length), flags);
 }
 
 function checkSink(name: string, given: unknown): void {
@@ -114,12 +151,16 @@ function problemOf(field: string, value: unknown, usual: unknown, sink: string):
     return isList ? null : `${option} must be a list of table names`;
   }
   if (typeof value !== typeof usual) return `${option} must be a ${typeof usual}`;
+  if (field === 'bytesMax')
+    return value === 0 || (Number.isSafeInteger(value) && Number(value) >= BYTES_LEAST)
+      ? null
+      : `${option} must be 0, or an integer of at least ${BYTES_LEAST}`;
   if (typeof value === 'number')
     return Number.isInteger(value) && value >= 0 && value <= DAY_MS
       ? null
       : `${option} must be an integer from 0 to ${DAY_MS}`;
   if (field === 'url' && !PROTOCOLS.test(String(value)))
-    return `${option} must begin with http://, https:// or nats://, or be "file:NAME" or "stdout:"`;
+    return `${option} must begin with http://, https://, nats:// or tls://, or be "file:NAME" or "stdout:"`;
   if (field === 'envelope' && !ENVELOPES.includes(String(value)))
     return `${option} must be one of ${ENVELOPES.join(', ')}`;
   if (field === 'position' && value !== '' && parsePosition(String(value)) === null)
@@ -129,7 +170,8 @@ function problemOf(field: string, value: unknown, usual: unknown, sink: string):
 
 function problemOfPattern(option: string, pattern: string): string | null {
   try {
-    return new RegExp(pattern).source === '' ? `${option} is empty` : null;
+    patternOf(pattern);
+    return null;
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : '';
     return `${option} is not a regular expression (${reason})`;
