@@ -88,6 +88,11 @@ test('a generic gRPC client finds and calls the service on the port that peers s
     return answers[0]?.['responseStatus'] === status.FAILED_PRECONDITION ? null : answers;
   });
   assert.equal(answer?.['queryResponse'], 'John\n');
+  using generic = new ReflectionClient(await findLeader());
+  for (const method of ['RequestVote', 'AppendEntries'])
+    await assert.rejects(generic.call(`proto_raft.Raft/${method}`, { term: 99 }), {
+      code: status.PERMISSION_DENIED,
+    });
 });
 
 test('2,000 random statements leave equal files, while a node is killed and replaced', async () => {

@@ -6,6 +6,9 @@ export const KEY_METADATA = 'quorlite-key';
 /** The gRPC response header that lists the addresses of all members, separated by commas. */
 export const MEMBERS_METADATA = 'quorlite-members';
 
+/** The header of a call between nodes: the ids of the caller's and receiver's data directories. */
+export const NODES_METADATA = 'quorlite-nodes';
+
 /** Matches `.remove host:port`, the only command that is not SQL. */
 export const REMOVE_COMMAND: RegExp = /^\.remove\s+([^\s;]+);?$/;
 

@@ -9,8 +9,11 @@ import { test } from 'node:test';
 import { listenGrpc } from '../../base/net/grpc-listener.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { silentLogger as logger } from '../../base/pure/logger.ts';
+import { TcpTransport } from '../../replication/peer/tcp.ts';
 import { resqliteServices } from '../../server/grpc/resqlite.ts';
+import { findFreePorts } from '../cli/ports.ts';
 import { ResqliteClient } from './client.ts';
+import { RaftTransport } from './raft-transport.ts';
 import { startServer } from './server.ts';
 
 const LOST = new QuorliteError('unknown-outcome', 'the reply was lost');
@@ -59,4 +62,33 @@ test('a command is not sent again to a server that ignores idempotency keys', as
   t.after(() => client.close());
   await assert.rejects(client.send({ command: 'DELETE FROM t' }), { code: 'unknown-outcome' });
   assert.equal(port.mock.callCount(), 1);
+});
+
+test('nodes elect a leader with RequestVote, and replicate with AppendEntries', async (t) => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-resqlite-'));
+  await using stack = new AsyncDisposableStack();
+  const calls = t.mock.method(RaftTransport.prototype, 'onCall');
+  const plain = t.mock.method(TcpTransport.prototype, 'send');
+  const founders = (await findFreePorts(2)).map((port) => `127.0.0.1:${port}`);
+  for (const address of founders) {
+    const own = { address, directory: join(directory.path, address), functions: null };
+    const server = await startServer({ ...own, founders, logger });
+    stack.defer(() => server.stop());
+    if (address === founders[1]) await server.node.read({ timeoutMs: 60_000 });
+  }
+  const client = new ResqliteClient(founders);
+  stack.defer(() => client.close());
+  await client.send({ command: "CREATE TABLE t AS SELECT 'carried by a call' AS a" });
+  const paths = new Set(calls.mock.calls.map(({ arguments: [call] }) => call.getPath()));
+  assert.deepEqual(
+    paths,
+    new Set(['/proto_raft.Raft/RequestVote', '/proto_raft.Raft/AppendEntries']),
+  );
+  const kinds = plain.mock.calls.map(
+    ({ arguments: [, one] }) => one.kind === 'raft' && one.message.kind,
+  );
+  assert.deepEqual([kinds.includes('append'), kinds.includes('vote')], [false, false]);
+  // This command is too large for a call.
+  await client.send({ command: `INSERT INTO t VALUES ('b') /* ${'x'.repeat(3_900_000)} */` });
+  assert.equal(await client.send({ query: 'SELECT a FROM t' }), 'carried by a call\nb\n');
 });

@@ -8,13 +8,13 @@ import { decodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { NodeDisk, RaftNode, type RaftNodeOptions } from '../../replication/standalone/index.ts';
-import { SharedTransport } from '../../replication/standalone/shared-transport.ts';
 import { limitCalls } from '../../server/grpc/limits.ts';
 import { type ResqliteRequest, resqliteServices } from '../../server/grpc/resqlite.ts';
 import { NotLeaderError } from '../../server/grpc/status.ts';
 import { BodyBudget } from '../../server/http/body-budget.ts';
 import { MachineWithFunctions } from './functions.ts';
 import { KEY_METADATA, MEMBERS_METADATA, REMOVE_COMMAND } from './protocol.ts';
+import { RaftTransport } from './raft-transport.ts';
 import type { Outcome } from './statement-machine.ts';
 
 /** Maximum number of concurrent calls. Further calls are rejected. */
@@ -43,9 +43,12 @@ export interface Server {
 /** Starts a node that serves other nodes and gRPC clients on one address. */
 export async function startServer(options: ServerOptions): Promise<Server> {
   const machine = await MachineWithFunctions.load(options.functions);
+  // The transport accepts the connections, so it exists before the first call.
+  let transport: RaftTransport;
   const services = resqliteServices(
     async (request) => answer(await opening, machine, request),
     options.logger,
+    (...call: Parameters<RaftTransport['onCall']>) => transport.onCall(...call),
   );
   const limited = limitCalls({
     callsMax: CALLS_MAX,
@@ -62,7 +65,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
   const opening: Promise<RaftNode> = RaftNode.open({
     ...options,
     machine,
-    ports: { transport: (tcp) => new SharedTransport(tcp, clients) },
+    ports: { transport: (tcp) => (transport = new RaftTransport(tcp, clients)) },
   });
   const node = await opening;
   const stop = async (): Promise<void> => {

@@ -3,7 +3,12 @@
  * caller supplies the function that runs the SQL.
  */
 
-import { type handleUnaryCall, type ServerUnaryCall, status } from '@grpc/grpc-js';
+import {
+  type handleUnaryCall,
+  type ServerUnaryCall,
+  status,
+  type UntypedHandleCall,
+} from '@grpc/grpc-js';
 
 import type { GrpcService } from '../../base/net/grpc-listener.ts';
 import type { ServiceName } from '../../base/net/proto.ts';
@@ -44,13 +49,18 @@ export interface ClientCommandResponse {
 }
 
 /**
- * Creates the gRPC services `proto_raft.Raft` and `proto_resqlite.ReSqlite`.
+ * Creates the gRPC services `proto_raft.Raft` and `proto_resqlite.ReSqlite`. `onRaft` handles
+ * `RequestVote` and `AppendEntries`, which are unimplemented without it.
  *
  * @example
  * const services = resqliteServices(async ({ sql }) => rowsOf(sql), logger);
  * const listener = await listenGrpc('localhost:50051', { services });
  */
-export function resqliteServices(port: ResqlitePort, logger: Logger): GrpcService[] {
+export function resqliteServices(
+  port: ResqlitePort,
+  logger: Logger,
+  onRaft: UntypedHandleCall | null = null,
+): GrpcService[] {
   const run = async (request: ResqliteRequest): Promise<string> => {
     if (request.sql.trim() === '')
       throw new QuorliteError('invalid-request', 'the request contains no SQL');
@@ -83,7 +93,10 @@ export function resqliteServices(port: ResqlitePort, logger: Logger): GrpcServic
     );
   };
   return [
-    { ...RAFT_SERVICE, handlers: { ClientCommand } },
+    {
+      ...RAFT_SERVICE,
+      handlers: { ClientCommand, ...(onRaft && { RequestVote: onRaft, AppendEntries: onRaft }) },
+    },
     { ...SQL_SERVICE, handlers: { SendSqlCommand } },
   ];
 }
