@@ -16,7 +16,7 @@ export const VALUE_BYTES_MAX: number = 1024 * 1024;
  * Maximum length of each of a transaction's three lists: comparisons, writes and reads. With this
  * limit, the largest reply fits in one message between nodes.
  */
-const SET_MAX = 16;
+export const SET_MAX = 16;
 
 /** Limits on one page of a listing: the number of objects, and the total size of their values. */
 export const PAGE: { readonly items: number; readonly bytes: number } = {

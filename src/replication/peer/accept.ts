@@ -27,7 +27,7 @@ import {
   encodeRefusal,
   encodeWelcome,
 } from './handshake.ts';
-import { TunnelStream } from './tunnel.ts';
+import { type Tunnel, TunnelStream } from './tunnel.ts';
 
 /** Receives a connection after its handshake. Must set `connection.owner` before returning. */
 export type OnAccepted = (connection: Connection, identity: Identity) => void;
@@ -83,6 +83,12 @@ export class Acceptor {
         resolve(formatAddress({ host: target.host, port }));
       });
     });
+  }
+
+  /** Takes back a socket from `OnHttp2`, because a peer has opened a tunnel on it. */
+  adopt(socket: Socket, tunnel: Pick<Tunnel, 'accept'>): void {
+    if (this.#handshakes.size >= this.#context.limits.handshakesMax) this.#abortOldest();
+    this.#startHandshake(socket, null, tunnel);
   }
 
   /** Ends unfinished handshakes and resolves when the port is free. */
@@ -147,10 +153,14 @@ export class Acceptor {
   }
 
   /** Starts the peer handshake. `problem` is the certificate error, if there is one. */
-  #startHandshake(socket: Socket, problem: string | null): void {
+  #startHandshake(
+    socket: Socket,
+    problem: string | null,
+    tunnel: Incoming['tunnel'] = this.#context.tunnel,
+  ): void {
     const handshake = new IncomingHandshake(
       this.#context,
-      { socket, problem },
+      { socket, problem, tunnel },
       (connection, identity) => {
         this.#handshakes.delete(handshake);
         if (connection !== null && identity !== null) this.#onAccepted(connection, identity);
@@ -173,6 +183,12 @@ export class Acceptor {
   }
 }
 
+interface Incoming {
+  readonly socket: Socket;
+  readonly problem: string | null;
+  readonly tunnel: Pick<Tunnel, 'accept'> | null;
+}
+
 /** Runs the handshake on an accepted socket, until the peer is admitted or the socket closes. */
 class IncomingHandshake implements ConnectionOwner {
   readonly #context: PeerContext;
@@ -192,14 +208,14 @@ class IncomingHandshake implements ConnectionOwner {
 
   constructor(
     context: PeerContext,
-    { socket, problem }: { readonly socket: Socket; readonly problem: string | null },
+    { socket, problem, tunnel }: Incoming,
     onDone: (connection: Connection | null, identity: Identity | null) => void,
   ) {
     this.#context = context;
     this.#onDone = onDone;
     this.#problem = problem;
     this.#remote = `${socket.remoteAddress}:${socket.remotePort}`;
-    const { limits, tunnel } = context;
+    const { limits } = context;
     socket.setNoDelay(true);
     const stream = tunnel && new TunnelStream(socket);
     this.#connection = new Connection({

@@ -9,7 +9,9 @@ import {
   constants,
   type Http2Session,
   type Http2Stream,
+  type IncomingHttpHeaders,
   performServerHandshake,
+  type ServerHttp2Stream,
 } from 'node:http2';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -78,6 +80,23 @@ function accept(socket: Socket, stream: TunnelStream): void {
       attach(call, stream);
     } else call.respond({ ...CONTENT, 'grpc-status': UNIMPLEMENTED }, { endStream: true });
   });
+}
+
+/** Returns the tunnel in a call to another HTTP/2 server, or null if the call is not a peer's. */
+export function tunnelIn(
+  call: ServerHttp2Stream,
+  headers: IncomingHttpHeaders,
+): Pick<Tunnel, 'accept'> | null {
+  const { session } = call;
+  if (headers[':path'] !== METHOD.path || headers.origin !== undefined || !session) return null;
+  return {
+    accept: (_socket, stream) => {
+      session.settings({ initialWindowSize: WINDOW_BYTES });
+      watch(session, stream);
+      call.respond(CONTENT);
+      attach(call, stream);
+    },
+  };
 }
 
 function watch(session: Http2Session, stream: TunnelStream): void {

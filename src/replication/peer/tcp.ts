@@ -109,6 +109,12 @@ export class TcpTransport implements Transport {
     this.#watchLater();
   }
 
+  /** Takes back a socket from `onHttp2`, because a peer has opened a tunnel on it. */
+  adopt(...incoming: Parameters<Acceptor['adopt']>): void {
+    if (this.#state === 'started') this.#acceptor.adopt(...incoming);
+    else incoming[0].destroy();
+  }
+
   connect(peers: readonly { readonly id: NodeId | null; readonly address: Address }[]): void {
     if (this.#state !== 'started') return;
     const wanted = new Map(peers.map(({ id, address }) => [address, id]));

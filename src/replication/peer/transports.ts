@@ -38,7 +38,8 @@ export async function loadTransport(
   return (options) => new TcpTransport({ ...options, tunnel });
 }
 
-async function loadTunnel(name: 'grpc' | 'websocket'): Promise<Tunnel> {
+/** Loads the tunnel of a built-in transport. */
+export async function loadTunnel(name: 'grpc' | 'websocket'): Promise<Tunnel> {
   if (name === 'grpc') {
     checkPackageFiles('use the transport grpc');
     return (await import('./grpc.ts')).GRPC_TUNNEL;

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 
 import { type TcpOptions, TcpTransport } from '../peer/tcp.ts';
+import type { Tunnel } from '../peer/tunnel.ts';
 
 /** Maximum number of client connections. Further ones are closed immediately. */
 const CONNECTIONS_MAX = 1024;
@@ -10,7 +11,8 @@ const GRACE_MS = 1000;
 
 /** An HTTP/2 server that does not listen on a port itself, but is handed accepted sockets. */
 export interface Http2Clients {
-  accept(socket: Socket): void;
+  /** `giveBack` hands the socket to the transport, if a peer opens a tunnel on it. */
+  accept(socket: Socket, giveBack: (tunnel: Pick<Tunnel, 'accept'>) => void): void;
   /** Asks all connected clients to disconnect. */
   close(): void;
 }
@@ -25,7 +27,7 @@ export class SharedTransport extends TcpTransport {
     const onHttp2 = (socket: Socket): void => {
       sockets.add(socket.once('close', () => sockets.delete(socket)));
       if (sockets.size > CONNECTIONS_MAX) socket.destroy();
-      else clients.accept(socket);
+      else clients.accept(socket, (tunnel) => this.adopt(socket, tunnel));
     };
     super({ ...options, onHttp2 });
     this.#sockets = sockets;

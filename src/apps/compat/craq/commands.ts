@@ -12,10 +12,11 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
     summary: 'Manage a replication chain, and forward writes to its first node.',
     usage: '[flags]',
     notes: `Flags:
-  -a ADDRESS     listen address (default: :1234)
-  -p ADDRESS     advertised address (default: same as -a)
-  -c ADDRESS     an existing coordinator to join, for redundancy
-  -f DIRECTORY   data directory (default: craq-coordinator-<port>)
+  -a ADDRESS      listen address (default: :1234)
+  -p ADDRESS      advertised address (default: same as -a)
+  -c ADDRESS      an existing coordinator to join, for redundancy
+  -f DIRECTORY    data directory (default: craq-coordinator-<port>)
+  -transport NAME tcp (default), grpc or http; the same for all processes of a chain
 `,
     run: async (all) => (await import('./processes.ts')).runCoordinator(all),
   },
@@ -30,6 +31,8 @@ const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [
   -f DIRECTORY    data directory (default: craq.db)
   -store NAME     sqlite (default), lmdb, memory, or the path of a module
   -versions WHEN  load version numbers at "start" (default) or on "demand"
+  -transport NAME tcp (default), grpc or http; the same for all processes of a chain
+  -position N     join the chain at this place; 1 is the head (default: the tail)
 `,
     run: async (all) => (await import('./processes.ts')).runNode(all),
   },

@@ -25,9 +25,16 @@ const STORES = new Map<string, OpenStore>([
   ['memory', memoryStore],
 ]);
 
+const TRANSPORTS = new Map<string, CoordinatorOptions['transport']>([
+  ['tcp', 'tcp'],
+  ['grpc', 'grpc'],
+  ['http', 'websocket'],
+  ['websocket', 'websocket'],
+]);
+
 /** `quorlite craq coordinator`. Resolves with the exit code. */
 export function runCoordinator(given: readonly string[]): Promise<number> {
-  const parsed = parseFlags(given, ['a', 'p', 'c', 'f']);
+  const parsed = parseFlags(given, ['a', 'p', 'c', 'f', 'transport']);
   const { a = ':1234', c, f } = Object.fromEntries(parsed.flags);
   const directory = f ?? `craq-coordinator-${parseAddress(addressOf(a))?.port}`;
   const coordinator = c === undefined ? undefined : addressOf(c);
@@ -36,14 +43,27 @@ export function runCoordinator(given: readonly string[]): Promise<number> {
 
 /** `quorlite craq node`. Resolves with the exit code. */
 export async function runNode(given: readonly string[]): Promise<number> {
-  const parsed = parseFlags(given, ['a', 'p', 'c', 'f', 'store', 'versions']);
+  const parsed = parseFlags(given, [
+    'a',
+    'p',
+    'c',
+    'f',
+    'store',
+    'versions',
+    'transport',
+    'position',
+  ]);
   const flags = Object.fromEntries(parsed.flags);
   const { a = ':1235', c = ':1234', f = 'craq.db', versions = 'start' } = flags;
   if (versions !== 'start' && versions !== 'demand')
     refuse('-versions', 'expected "start" or "demand"');
   const store = await storeOf(flags['store'] ?? 'sqlite');
   const options = { ...optionsOf(parsed, a, f), coordinator: addressOf(c), store };
-  return await run(a, () => startNode({ ...options, versions }));
+  const { position: text } = flags;
+  if (text !== undefined && !/^[1-9]\d*$/.test(text))
+    refuse(`-position ${text}`, 'expected a number from 1, which is the head');
+  const position = text === undefined ? undefined : Number(text);
+  return await run(a, () => startNode({ ...options, versions, position }));
 }
 
 function optionsOf(
@@ -60,7 +80,10 @@ function optionsOf(
   const listen = isLoopback(address) ? addressOf(local) : addressOf(local, '0.0.0.0');
   const logger = createLogger({ level: 'info', format: 'auto' });
   if (!isLoopback(listen)) logger.warn?.('Everyone who can connect can read and write', { listen });
-  return { address, listen, directory, logger };
+  const name = flags.get('transport') ?? 'tcp';
+  const transport =
+    TRANSPORTS.get(name) ?? refuse(`-transport ${name}`, 'expected tcp, grpc or http');
+  return { address, listen, directory, logger, transport };
 }
 
 async function storeOf(name: string): Promise<OpenStore> {

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect, type IncomingHttpStatusHeader } from 'node:http2';
-import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
 import { isOutcomeUnknown, isWorthRetry } from '../../../base/pure/error-table.ts';
@@ -9,8 +8,8 @@ import type { Address } from '../../../base/pure/ids.ts';
 import { newKey } from '../../../replication/standalone/kept-results.ts';
 import { decodeJson, encodeJson } from '../formats.ts';
 import { KeyValue, pagesOf } from '../key-value.ts';
-import type { Item } from '../operations.ts';
-import { type ChainStatus, parseError, PATH, type Request } from './protocol.ts';
+import { type Item, SET_MAX } from '../operations.ts';
+import { type ChainStatus, parseError, PATH, replyBytesMax, type Request } from './protocol.ts';
 
 const RETRY_MS = 50;
 
@@ -139,10 +138,7 @@ class Connection {
     const stream = session.request({ ':method': 'POST', ':path': PATH }, { signal });
     try {
       const response = once(stream.end(encodeJson(request)), 'response', { signal });
-      const body = buffer(stream).then((bytes) => {
-        if (bytes.length === 0) throw new Error('the connection was closed');
-        return bytes;
-      });
+      const body = bodyOf(stream);
       const [headers, bytes] = await Promise.all([response, body]);
       if ((headers[0] as IncomingHttpStatusHeader)[':status'] === 200) return decodeJson(bytes);
       throw parseError(String(bytes));
@@ -168,4 +164,16 @@ class Connection {
     this.#session = session.on('error', () => session.destroy());
     return session;
   }
+}
+
+async function bodyOf(stream: AsyncIterable<Buffer>): Promise<Buffer> {
+  const pieces: Buffer[] = [];
+  let bytes = 0;
+  for await (const piece of stream) {
+    bytes += piece.length;
+    if (bytes > replyBytesMax(SET_MAX)) throw new Error('the reply is too large');
+    pieces.push(piece);
+  }
+  if (bytes === 0) throw new Error('the connection was closed');
+  return Buffer.concat(pieces);
 }

@@ -2,7 +2,7 @@
 
 import { type ErrorCode, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Consistency } from '../key-value.ts';
-import type { Sets } from '../operations.ts';
+import { KEY_BYTES_MAX, type Sets, VALUE_BYTES_MAX } from '../operations.ts';
 
 /** The URL path of all requests. It includes the protocol version. */
 export const PATH = '/craq/1';
@@ -26,6 +26,12 @@ export interface ChainStatus {
   readonly order: readonly string[];
   /** Nodes that are down or catching up. */
   readonly joining: readonly string[];
+}
+
+/** Returns the size of the largest reply with `items` objects, whose values are in Base64. */
+export function replyBytesMax(items: number): number {
+  // JSON needs up to six bytes for a byte of a key.
+  return 1024 + items * (Math.ceil(VALUE_BYTES_MAX / 3) * 4 + 6 * KEY_BYTES_MAX + 64);
 }
 
 /** Parses a string of the form `code: message` into an error. */

@@ -3,8 +3,15 @@ import type { Address } from '../../../base/pure/ids.ts';
 import { membersIn } from '../../../replication/host/groups/hosted-group.ts';
 import { CLUSTER_GROUP, FIRST_GROUP } from '../../../replication/host/node-ports.ts';
 import { type OpenedNode, openNode } from '../../../replication/host/open-node.ts';
+import {
+  loadTunnel,
+  TRANSPORT_NAMES,
+  type TransportFactory,
+  type TransportName,
+} from '../../../replication/peer/transports.ts';
 import { CommandMachine } from '../../../replication/standalone/command-machine.ts';
 import { FileState } from '../../../replication/standalone/file-state.ts';
+import { newKey } from '../../../replication/standalone/kept-results.ts';
 import { hostOptions, type RaftNodeOptions } from '../../../replication/standalone/options.ts';
 import { Proposer } from '../../../replication/standalone/proposer.ts';
 import { SharedTransport } from '../../../replication/standalone/shared-transport.ts';
@@ -31,6 +38,8 @@ export interface CoordinatorOptions extends Pick<
    * new chain is created.
    */
   readonly coordinator?: Address | undefined;
+  /** How the processes of the chain talk to each other. All need the same. Default: `tcp`. */
+  readonly transport?: TransportName | undefined;
 }
 
 /** The options of `startNode`. */
@@ -43,6 +52,8 @@ export interface NodeOptions extends CoordinatorOptions {
    * when each object is first used (`demand`).
    */
   readonly versions?: VersionLoading;
+  /** The place at which the node joins the chain; 1 is the head. Default: after the tail. */
+  readonly position?: number | undefined;
 }
 
 /** A running coordinator or node. */
@@ -73,7 +84,7 @@ export function startCoordinator(options: CoordinatorOptions): Promise<CraqProce
 
 /**
  * Starts a storage node. In the background, the node copies the existing objects and then joins the
- * chain as its tail.
+ * chain at `position`.
  *
  * @example
  * await startNode({ address: '127.0.0.1:1235', coordinator: '127.0.0.1:1234', directory: 'n' });
@@ -85,25 +96,20 @@ export function startNode(options: NodeOptions): Promise<CraqProcess> {
 
 interface Settings extends CoordinatorOptions, Required<Pick<NodeOptions, 'store' | 'versions'>> {
   readonly role: 'voter' | 'replica';
+  readonly position?: number | undefined;
 }
 
 async function start(options: Settings): Promise<CraqProcess> {
-  const { address, coordinator } = options;
+  const { coordinator, position } = options;
+  checkOptions(options);
   const ending = Promise.withResolvers<Error | null>();
   const catalog = new Catalog();
   let layouts: CommandMachine;
   let service: Service | null = null;
-  const clients = serveClients((request) => {
-    if (service !== null) return service.answer(request);
-    throw new QuorliteError(
-      'not-ready',
-      `Cannot use ${address}: the node has not joined a replication chain. ` +
-        'Check that the coordinator of the chain is running',
-    );
-  });
+  const transport = await transportOf(options, () => service);
   const node: OpenedNode = await openNode({
     ...hostOptions({ ...options, join: coordinator === undefined ? [] : [coordinator] }),
-    ports: { transport: (tcp) => new SharedTransport(tcp, clients) },
+    ports: { transport },
     openMachine: (group, place) => {
       if (group === FIRST_GROUP) return Promise.resolve(objects);
       layouts = new CommandMachine(new FileState(catalog, place));
@@ -111,7 +117,14 @@ async function start(options: Settings): Promise<CraqProcess> {
     },
     events: {
       onEntered: ({ replica }) => {
-        catalog.feed(node.host.chains, replica, new Proposer(node, replica, layouts));
+        const proposer = new Proposer(node, replica, layouts);
+        catalog.feed(node.host.chains, replica, proposer);
+        if (position !== undefined)
+          void catalog.ask(
+            { id: node.host.self.id, position, token: newKey() },
+            proposer,
+            node.clock,
+          );
         node.host.groups.add({ group: FIRST_GROUP, founders: [], staysAwake: true });
       },
       onAwake: ({ replica }) => {
@@ -149,6 +162,35 @@ async function start(options: Settings): Promise<CraqProcess> {
       await stopped;
     },
   };
+}
+
+/** Returns the transport, which shares its port with the clients of `service`. */
+async function transportOf(
+  { address, transport = 'tcp' }: Settings,
+  service: () => Service | null,
+): Promise<TransportFactory> {
+  const tunnel = transport === 'tcp' ? {} : { tunnel: await loadTunnel(transport) };
+  const grpc = transport === 'grpc' ? await import('../../../replication/peer/grpc.ts') : null;
+  const clients = serveClients((request) => {
+    const answer = service()?.answer(request);
+    if (answer !== undefined) return answer;
+    throw new QuorliteError(
+      'not-ready',
+      `Cannot use ${address}: the node has not joined a replication chain. ` +
+        'Check that the coordinator of the chain is running, and uses the same transport',
+    );
+  }, grpc?.tunnelIn ?? null);
+  return (tcp) => new SharedTransport({ ...tcp, ...tunnel }, clients);
+}
+
+function checkOptions({ position = 1, transport = 'tcp' }: Settings): void {
+  const refuse = (text: string): never => {
+    throw new QuorliteError('configuration', `Cannot use the ${text}`);
+  };
+  if (!Number.isSafeInteger(position) || position < 1)
+    refuse(`position ${position}: it must be an integer from 1, which is the head`);
+  if (!TRANSPORT_NAMES.includes(transport))
+    refuse(`transport ${transport}: choose one of ${TRANSPORT_NAMES.join(', ')}`);
 }
 
 /** Opens the node's stored state. A failure stops the node. */
