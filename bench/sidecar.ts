@@ -8,6 +8,7 @@ import { formatMs, formatNumber, formatRate } from '../src/apps/cli/bench/table.
 import { openFile } from '../src/apps/sidecar/file/install.ts';
 import { LOG } from '../src/apps/sidecar/file/layout.ts';
 import { FileReplica } from '../src/apps/sidecar/replica.ts';
+import { SystemRandom } from '../src/base/system/system.ts';
 import { Machines, openApp } from '../test/sidecar/machines.ts';
 import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';
@@ -79,7 +80,12 @@ async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
   using captured = openApp(join(directory, 'captured.db'));
   for (const app of [plain, captured]) app.exec(SCHEMA);
   using file = openFile(join(directory, 'captured.db'));
-  await new FileReplica(file, { include: [], exclude: [] }).capture();
+  await new FileReplica(file, {
+    include: [],
+    exclude: [],
+    node: 'a',
+    random: new SystemRandom(),
+  }).capture();
   return [
     { transactions: 3000, rows: 1 },
     { transactions: 30, rows: 1000 },

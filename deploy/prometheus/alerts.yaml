@@ -120,3 +120,38 @@ groups:
         annotations:
           summary: 'The sink {{ $labels.sink }} of database {{ $labels.database }} is {{ $value | humanizeDuration }} behind'
           runbook: docs/runbook/QuorliteSinkBehind.md
+      - alert: QuorliteSidecarStopped
+        expr: quorlite_sidecar_stopped > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The sidecar on {{ $labels.instance }} has stopped replicating {{ $value }} tables or other objects'
+          runbook: docs/runbook/QuorliteSidecarStopped.md
+      - alert: QuorliteSidecarBehind
+        expr: quorlite_sidecar_lag_seconds > 60 or quorlite_sidecar_failing > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The sidecar on {{ $labels.instance }} fails to replicate, or is over a minute behind'
+          runbook: docs/runbook/QuorliteSidecarBehind.md
+      - alert: QuorliteSidecarConflicts
+        expr: quorlite_sidecar_conflicts > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The sidecar on {{ $labels.instance }} has saved {{ $value }} conflicts'
+          runbook: docs/runbook/QuorliteSidecarConflicts.md
+      - alert: QuorliteSidecarOrphans
+        expr: quorlite_sidecar_orphans > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The file on {{ $labels.instance }} has {{ $value }} references to missing rows'
+          runbook: docs/runbook/QuorliteSidecarOrphans.md
+      - alert: QuorliteSidecarKeysCollide
+        expr: quorlite_sidecar_unprotected > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Two nodes can generate the same key in {{ $value }} tables of {{ $labels.instance }}'
+          runbook: docs/runbook/QuorliteSidecarKeysCollide.md

@@ -1,216 +1,194 @@
-// Simulates three applications and their sidecars under a random sequence of writes and faults.
+// Simulates three applications, their sidecars and their whole nodes, under random writes and
+// faults.
 
 import assert from 'node:assert/strict';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 
-import { WAITING } from '../../src/apps/sidecar/file/layout.ts';
-import { scan, SCAN_START } from '../../src/apps/sidecar/rows/scan.ts';
-import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
-import { below, Sfc32 } from '../../src/base/pure/prng.ts';
-import { type Site, STEPS, World } from './world.ts';
+import { KEPT_MS } from '../../src/apps/sidecar/pruning.ts';
+import { contentOf } from '../../test/sidecar/content.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { Faults } from '../cluster/faults.ts';
+import type { Machine } from '../cluster/machine.ts';
+import { drawPlan, type Plan } from '../cluster/plan.ts';
+import { World } from '../cluster/world.ts';
+import { banNondeterminism } from '../globals.ts';
+import { type Draw, Randomness, STREAM } from '../random.ts';
+import { Application, SCHEMA } from './application.ts';
+import { Host } from './host.ts';
+import { STEPS } from './site.ts';
 
-const EVENTS = 500;
-const KEYS = 8;
-const INJECTED = 'injected failure';
+const WORK_MS = 20_000;
 
-const SCHEMA = `
-  CREATE TABLE plain (id INTEGER PRIMARY KEY, v);
-  CREATE TABLE pair (site, side, v, PRIMARY KEY (site, side)) WITHOUT ROWID;
-  CREATE TABLE person (name TEXT COLLATE NOCASE PRIMARY KEY, mail UNIQUE, phone, edits DEFAULT 0);
-  CREATE UNIQUE INDEX phones ON person (abs(phone)) WHERE phone > 2;
-  CREATE TRIGGER counted AFTER UPDATE OF mail ON person
-    BEGIN UPDATE person SET edits = edits + 1 WHERE name = NEW.name; END;
-  CREATE TABLE pet (id INTEGER PRIMARY KEY,
-    owner REFERENCES person ON DELETE CASCADE ON UPDATE CASCADE)`;
+/** If the sidecars are still busy after this many rounds, they are considered livelocked. */
+const ROUNDS_MAX = 400;
 
-/**
- * Runs the simulation for a seed and returns how often each kind of fault occurred. Throws unless
- * all database files end up equal, including the file of a sidecar that joins at the end.
- *
- * Some runs check more. If clocks are accurate, each row of the table `plain` must end with the
- * value written last. If there is only one shard and its change history is never discarded, rows
- * that one statement writes to the table `pair` must become visible together.
- */
-export async function runHistory(seed: number): Promise<ReadonlyMap<string, number>> {
-  await using world = await World.start(seed % 3 === 0 ? 3 : 1);
-  const history = new History(world, seed);
-  await history.run();
-  return history.counts;
+const FAULTS = [
+  'kill',
+  'power',
+  'blackout',
+  'restart',
+  'pause',
+  'cut',
+  'isolate',
+  'loss',
+  'slow-disk',
+  'disk-error',
+  'transfer',
+] as const;
+
+/** The result of a run. */
+export interface Outcome {
+  /** How often each kind of event occurred. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** A hash of the trace. */
+  readonly hash: number;
 }
 
-/**
- * Asserts that no row is lost. Each row that exists according to the sidecar's metadata must be in
- * the application's table, or in the `WAITING` table of rows to be applied later.
- */
-function requireNoRowMissing({ sidecar: { isReady, replica } }: Site): void {
-  if (!isReady || !replica.checkSchema() || replica.log.backlog.rows > 0) return;
-  const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
-  for (const table of replica.tables.values())
-    for (const key of scan(replica.file, table, SCAN_START).suspects)
-      assert.ok(replica.file.number(isWaiting, table.tracked.slot, key), 'A row is missing');
+/** Runs the simulation for a seed. Throws if an invariant of docs/TESTING.md is broken. */
+export async function runHistory(
+  seed: number,
+  print: ((line: string) => void) | null = null,
+): Promise<Outcome> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-sites-'));
+  const world = new World(planOf(seed), print);
+  const ban = banNondeterminism();
+  const history = new History(world, folder.path);
+  try {
+    await world.run(history.run());
+  } finally {
+    ban.lift();
+    for (const { site } of history.hosts) site.close();
+  }
+  assert.deepEqual(world.violations, []);
+  return { counts: world.counts, hash: world.hash };
+}
+
+function planOf(seed: number): Plan {
+  const draw = new Randomness(seed).stream(STREAM.plan, 1);
+  const faults = Array.from({ length: draw.between(1, 6) }, () => ({
+    atMs: draw.below(WORK_MS),
+    kind: draw.pick(FAULTS),
+    forMs: draw.pick([100, 1000, 3000, 8000]),
+    node: draw.below(60),
+    other: draw.below(60),
+  }));
+  const roles = ['voter', 'voter', 'voter'] as const;
+  return { ...drawPlan(seed), roles, workMs: WORK_MS, faults, ambushes: [], aim: null };
 }
 
 class History {
-  readonly counts = new Map<string, number>();
+  readonly hosts: Host[] = [];
   readonly #world: World;
-  readonly #random: Sfc32;
-  readonly #has: Readonly<Record<'skew' | 'pruning' | 'migrations', boolean>>;
-  /** The last value written to each row of the table `plain`. */
-  readonly #expected = new Map<number, number>();
-  /** Requests that were reported as timed out, but will still be delivered to the shard later. */
-  readonly #late: (() => Promise<unknown>)[] = [];
-  #isHealed = false;
-  #serial = 0;
+  readonly #folder: string;
+  readonly #cluster: Cluster;
+  readonly #draw: Draw;
+  readonly #application: Application;
+  readonly #has: Readonly<Record<'skew' | 'shortHistory' | 'migrations' | 'days', boolean>>;
 
-  constructor(world: World, seed: number) {
-    this.#world = world;
-    this.#random = new Sfc32(seed, 0);
+  constructor(world: World, folder: string) {
+    const draw = world.drawFor('history');
+    [this.#world, this.#folder, this.#draw] = [world, folder, draw];
+    this.#cluster = new Cluster(world);
+    this.#application = new Application(world.drawFor('application'));
     this.#has = {
-      skew: this.#below(3) === 0,
-      pruning: this.#below(2) === 0,
-      migrations: this.#below(2) === 0,
+      skew: draw.percent(33),
+      shortHistory: draw.percent(40),
+      migrations: draw.percent(50),
+      days: draw.percent(25),
     };
   }
 
   async run(): Promise<void> {
     const world = this.#world;
-    const sites = [world.add(SCHEMA), world.add(SCHEMA), world.add()];
-    await world.converge();
-    for (const site of sites) this.#injectFailures(site);
-    for (let event = 0; event < EVENTS; event++) {
-      const site = this.#pick(sites);
-      await this.#event(site).catch((error: unknown) => {
-        if (!/injected|constraint failed/.test(messageOf(error))) throw error;
-      });
-      requireNoRowMissing(site);
-      if (site.sidecar.applied.length === 1 && !this.#has.pruning)
-        assert.deepEqual(
-          site.rows('SELECT site FROM pair GROUP BY site HAVING count(*) = 1 OR min(v) < max(v)'),
-          [],
-        );
-    }
-    this.#isHealed = true;
-    await world.converge();
-    for (const deliver of this.#late) await deliver();
-    for (const site of sites) site.crash();
-    const fresh = world.add();
-    await world.converge();
-    if (sites.some(({ status }) => status.conflicts > 0)) this.#count('unique conflicts');
-    if (!this.#has.skew)
-      assert.deepEqual(
-        new Map(fresh.rows('SELECT id, v FROM plain') as [number, number][]),
-        this.#expected,
-      );
-  }
-
-  async #event(site: Site): Promise<void> {
-    const draw = this.#below(100);
-    if (draw < 12) this.#writePlain(site);
-    else if (draw < 35) this.#world.write(site, this.#statement(site));
-    else if (draw < 37) {
-      this.#count('crashes');
-      site.crash();
-    } else if (draw < 39 && this.#has.skew) {
-      this.#count('clock jumps');
-      site.skewMs = this.#below(20_000) - 10_000;
-    } else if (draw < 45 && this.#has.migrations && site === this.#world.sites[0])
-      this.#migrate(site);
-    else if (draw < 47) await this.#late.shift()?.();
-    else if (draw < 60) await site.step(...STEPS);
-    else await site.step(this.#pick(STEPS));
-  }
-
-  #writePlain(site: Site): void {
-    const id = this.#below(KEYS);
-    if (this.#below(3) > 0) {
-      const sql = `INSERT INTO plain (id, v) VALUES (${id}, ${++this.#serial})`;
-      this.#world.write(site, `${sql} ON CONFLICT DO UPDATE SET v = excluded.v`);
-      this.#expected.set(id, this.#serial);
-    } else if (site.rows(`SELECT 1 FROM plain WHERE id = ${id}`).length > 0) {
-      this.#world.write(site, `DELETE FROM plain WHERE id = ${id}`);
-      this.#expected.delete(id);
-    }
-  }
-
-  #statement(site: Site): string {
-    const name = (): string => `'${'abcdeABCDE'.charAt(this.#below(10))}'`;
-    const value = (): number => this.#below(KEYS);
-    const policy = this.#pick(['ABORT', 'REPLACE', 'REPLACE', 'IGNORE']);
-    const [at, serial] = [this.#world.sites.indexOf(site), ++this.#serial];
-    return this.#pick([
-      `REPLACE INTO pair VALUES (${at}, 'left', ${serial}), (${at}, 'right', ${serial})`,
-      `INSERT OR ${policy} INTO person (name, mail, phone)
-       VALUES (${name()}, ${value()}, ${value()})`,
-      `INSERT INTO person (name, mail) VALUES (${name()}, ${value()}) ON CONFLICT DO NOTHING`,
-      `UPDATE OR ${policy} person SET mail = ${value()} WHERE name = ${name()}`,
-      `UPDATE OR ${policy} person SET name = ${name()}, phone = ${value()} WHERE name = ${name()}`,
-      `DELETE FROM person WHERE name = ${name()}`,
-      `REPLACE INTO pet VALUES (${value()}, ${name()})`,
+    const hosts = this.#cluster.machines.map((machine) => this.#add(machine));
+    for (const { site } of hosts.slice(0, 2)) site.app.exec(SCHEMA);
+    world.isWorking = false;
+    await this.#converge();
+    world.isWorking = true;
+    const faults = new Faults(this.#cluster);
+    const end = world.sleep(WORK_MS).then(() => (world.isWorking = false));
+    await Promise.all([
+      end.then(() => faults.repairAll()),
+      ...hosts.flatMap((host) => [this.#write(host), this.#replicate(host)]),
     ]);
-  }
-
-  #migrate(site: Site): void {
-    this.#count('migrations');
-    const table = this.#pick(['plain', 'person']);
-    const added = site
-      .rows(`SELECT name FROM pragma_table_info('${table}') WHERE name GLOB 'x*'`)
-      .flat();
-    const name = `x${++this.#serial}`;
-    const alter = `ALTER TABLE ${table}`;
-    const choices = [
-      `${alter} ADD ${name} DEFAULT ${this.#below(3)}`,
-      `CREATE TABLE ${name} (id PRIMARY KEY); INSERT INTO ${name} VALUES (1)`,
-    ];
-    for (const old of added.map(String)) {
-      // Never drop a renamed column (its name ends in "r"). The sidecar cannot handle a column that
-      // is renamed and then dropped before the sidecar has noticed the rename.
-      choices.push(
-        old.endsWith('r') || this.#below(2) === 0
-          ? `${alter} RENAME ${old} TO ${name}r`
-          : `${alter} DROP ${old}`,
-      );
-      if (table === 'person') choices.push(`UPDATE person SET ${old} = ${this.#serial} + mail`);
+    await this.#converge();
+    for (const { late, site } of hosts) {
+      await Promise.allSettled(late.map((deliver) => deliver()));
+      site.crash();
     }
-    this.#world.write(site, this.#pick(choices));
+    const fresh = this.#add(this.#cluster.add('replica'));
+    fresh.site.skippedMs = hosts[0]?.site.skippedMs ?? 0;
+    await this.#converge();
+    if (this.#application.checkEnd([fresh.site, ...hosts.map(({ site }) => site)]) > 0)
+      world.count('runs with saved values');
+    if (fresh.site.sidecar.settings.pruned > 0) world.count('runs with pruning');
   }
 
-  #injectFailures({ shards }: Site): void {
-    const real = this.#world.shards;
-    const happens = (what: string): boolean => {
-      if (this.#isHealed || this.#below(12) > 0) return false;
-      this.#count(what);
-      return true;
-    };
-    const unknown = new QuorliteError('unknown-outcome', INJECTED);
-    shards.execute = async (request) => {
-      if (happens('late requests')) {
-        // Deliver the request later, unless it is a schema change (only those use `json_each`). A
-        // late schema change can stop the replication of a table until an operator resumes it.
-        if (!Buffer.from(request.work).includes('json_each'))
-          this.#late.push(() => real.execute(request));
-        throw unknown;
-      }
-      const isLost = happens('lost replies');
-      const reply = await real.execute(request);
-      if (isLost) throw unknown;
-      return reply;
-    };
-    shards.query = (request) =>
-      happens('failed reads') ? Promise.reject(unknown) : real.query(request);
-    shards.changes = (request) =>
-      this.#has.pruning && happens('pruned streams')
-        ? Promise.reject(new QuorliteError('not-kept', INJECTED))
-        : real.changes(request);
+  #add(machine: Machine): Host {
+    const world = this.#world;
+    const host = new Host({
+      world,
+      machine,
+      path: join(this.#folder, `${machine.id}.db`),
+      count: world.plan.seed % 3 === 0 ? 3 : 1,
+      losesHistory: this.#has.shortHistory,
+      // Pruning relies on no request being a day late.
+      delaysRequests: !this.#has.days,
+    });
+    this.hosts.push(host);
+    return host;
   }
 
-  #below(bound: number): number {
-    return below(this.#random, bound);
+  async #write({ site, late }: Host): Promise<void> {
+    const [world, draw] = [this.#world, this.#draw];
+    for (; world.isWorking; await world.sleep(draw.exponential(250))) {
+      const kind = draw.below(100);
+      if (kind < 2 && this.#has.skew) {
+        world.count('clock jumps');
+        site.skewMs = draw.below(20_000) - 10_000;
+      } else if (kind < 5 && this.#has.days)
+        for (const host of this.hosts) host.site.skippedMs += KEPT_MS;
+      else if (kind < 15 && this.#has.migrations && site.node === 'n1') {
+        world.count('migrations');
+        world.note(site.node, this.#application.migrate(site));
+      } else if (kind < 18)
+        void late
+          .shift()?.()
+          .catch(() => {});
+      else world.note(site.node, this.#application.write(site));
+    }
   }
 
-  #pick<T>(choices: readonly T[]): T {
-    return choices[this.#below(choices.length)] as T;
+  async #replicate(host: Host): Promise<void> {
+    const [world, draw] = [this.#world, this.#draw];
+    const { site } = host;
+    for (; world.isWorking; await world.sleep(draw.exponential(100))) {
+      const kind = draw.below(100);
+      if (kind === 0) {
+        world.count('sidecar crashes');
+        site.crash();
+      } else await (kind < 40 ? host.step(...STEPS) : host.step(draw.pick([...STEPS, 'connect'])));
+      this.#application.checkMigrations(site);
+      const mayBeUnordered = this.#has.shortHistory || site.warnings.join().includes('in part');
+      if (!mayBeUnordered) this.#application.checkOrder(site);
+    }
   }
 
-  #count(what: string): void {
-    this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
+  /** Runs the sidecars until they are idle twice in a row, and asserts that the files are equal. */
+  async #converge(): Promise<void> {
+    for (let [round, idle] = [0, 0]; idle < 2; round++) {
+      assert.ok(round < ROUNDS_MAX, 'The sidecars never become idle');
+      await this.#world.sleep(idle === 0 ? 100 : 3000);
+      const steps = idle === 1 ? (['connect', ...STEPS] as const) : STEPS;
+      const busy = await Promise.all(this.hosts.map((host) => host.step(...steps)));
+      idle = busy.includes(true) ? 0 : idle + 1;
+    }
+    const sites = this.hosts.map(({ site }) => site);
+    for (const { status } of sites)
+      assert.deepEqual([status.stopped, status.pending_rows], [{}, 0]);
+    const [first, ...others] = sites.map(({ app }) => contentOf(app));
+    for (const other of others) assert.deepEqual(other, first);
   }
 }

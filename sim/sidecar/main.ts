@@ -1,5 +1,5 @@
 // Runs random sidecar simulations with consecutive seeds until the time is up or one fails. Usage:
-// npm run sim:sidecar -- [--seconds 60] [--seed FIRST]
+// npm run sim:sidecar -- [--seconds 60] [--seed FIRST] [--verbose]
 
 import { parseArgs } from 'node:util';
 
@@ -9,6 +9,7 @@ const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '60' },
     seed: { type: 'string', default: String(Date.now() % 1e9) },
+    verbose: { type: 'boolean', default: false },
   },
 });
 const end = performance.now() + 1000 * Number(values.seconds);
@@ -16,7 +17,8 @@ const totals: Record<string, number> = {};
 let seed = Number(values.seed);
 try {
   do {
-    for (const [what, count] of await runHistory(seed)) totals[what] = (totals[what] ?? 0) + count;
+    const { counts } = await runHistory(seed, values.verbose ? console.log : null);
+    for (const [what, count] of Object.entries(counts)) totals[what] = (totals[what] ?? 0) + count;
     seed++;
   } while (performance.now() < end);
   console.log(`${seed - Number(values.seed)} seeds passed, starting at ${values.seed}`, totals);

@@ -82,6 +82,7 @@ export async function assembleNode(
       writeSinks(out, sinks.reports);
       sidecar?.writeMetrics(out);
     },
+    readiness: sidecar?.readiness.bind(sidecar),
   };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;

@@ -9,6 +9,8 @@ import type { GrpcSettings, HttpSettings } from './server-settings.ts';
 export interface NodeExtension {
   /** Returns further sections of `/status`. */
   sections(): Readonly<Record<string, unknown>>;
+  /** Returns further lines of `/readyz`. */
+  readiness(): readonly { readonly line: string; readonly fails: boolean }[];
   writeMetrics(out: Exposition): void;
   /** Rewrites the changes that subscribers and sinks get. */
   showChanges(part: HistoryPart): Promise<HistoryPart>;

@@ -23,7 +23,7 @@ export interface Servers {
 
 type Parts = Pick<
   HttpServerOptions,
-  'users' | 'logger' | 'sections' | 'backupCounts' | 'writeMetrics'
+  'users' | 'logger' | 'sections' | 'backupCounts' | 'writeMetrics' | 'readiness'
 > & {
   readonly databases: NodeDatabases;
 };

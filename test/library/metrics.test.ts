@@ -5,9 +5,21 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { Sidecar } from '../../src/apps/sidecar/sidecar.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
 import { open } from '../../src/index.ts';
+import { Exposition } from '../../src/server/metrics/exposition.ts';
 
 const ROOT = new URL('../../', import.meta.url);
+const SIDECAR = {
+  include: [],
+  exclude: [],
+  shards: 1,
+  sink: null,
+  transactionRows: 1,
+  keys: null,
+  drops: null,
+};
 
 const directory = await mkdtemp(join(tmpdir(), 'quorlite-metrics-'));
 const [port = 0] = await findFreePorts(1);
@@ -42,7 +54,12 @@ test('docs/monitoring.md lists exactly the metrics that a node exports', async (
 });
 
 test('the alerts and the dashboard use only existing metrics', async () => {
-  const names = new Set((await declared()).map(([name]) => name));
+  const own = new Exposition();
+  new Sidecar({ ...SIDECAR, path: join(directory, 'app.db') }, silentLogger).writeMetrics(own);
+  const names = new Set([
+    ...(await declared()).map(([name]) => name),
+    ...(own.text.match(/\w+/g) ?? []),
+  ]);
   for (const path of ['deploy/prometheus/alerts.yaml', 'deploy/grafana/quorlite.json']) {
     const used = (await read(path)).match(/\b(?:quorlite|process|nodejs)_\w+/g) ?? [];
     const unknown = used.filter((name) => !names.has(name.replace(/_(?:bucket|count|sum)$/, '')));

@@ -10,6 +10,7 @@ import { test } from 'node:test';
 import { openFile } from '../../src/apps/sidecar/file/install.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
+import { STABLE_LEADER } from '../fault/cluster.ts';
 import { fileOf, Machines, shows, statusWhen } from './machines.ts';
 import { TABLE } from './sql.ts';
 
@@ -18,7 +19,7 @@ const LOCK_MS = 1000 * Number(process.env['LOCK_SECONDS'] ?? 0);
 test('a file that cannot be replicated is rejected with a helpful message', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-files-'));
   const wal = 'PRAGMA journal_mode = WAL;';
-  const newer = `CREATE TABLE __marmot__state AS SELECT 'version' AS key, '2' AS value`;
+  const newer = `CREATE TABLE __marmot__state AS SELECT 'version' AS key, '3' AS value`;
   for (const [name, sql, message] of [
     ['journal', TABLE, /not in WAL mode. Run: sqlite3 .* 'PRAGMA journal_mode=WAL'/],
     ['wide', `PRAGMA encoding = 'UTF-16'; ${wal} ${TABLE}`, /UTF-16. Dump it/],
@@ -33,7 +34,11 @@ test('a file that cannot be replicated is rejected with a helpful message', () =
 });
 
 test('running sidecars handle misuse and failures', async (t) => {
-  await using machines = await Machines.start(`${TABLE} CREATE TABLE keyless (v)`);
+  await using machines = await Machines.start(`${TABLE} CREATE TABLE keyless (v)`, [
+    ...STABLE_LEADER,
+    '--drops',
+    'stop',
+  ]);
   const { cluster, apps } = machines;
   const [a, b, c] = apps;
   const file = fileOf(cluster.node(0).spec);
@@ -62,6 +67,18 @@ test('running sidecars handle misuse and failures', async (t) => {
   await t.test('the command suggested in the log resumes a dropped table', async () => {
     a.exec('DROP TABLE t');
     const [, command = ''] = await logs(/dropped locally.* run quorlite (.*?) with --keep/);
+    const ready = await fetch(`${cluster.url(0)}/readyz`);
+    assert.match(
+      `${ready.status} ${await ready.text()}`,
+      /^503 .*sidecar not ok: Replication of t/s,
+    );
+    const doctor = await runProgram(['doctor', 'cluster', cluster.url(1)]);
+    assert.match(
+      `${doctor.code} ${doctor.stdout}`,
+      /^1 .*error +sidecar +n1: Replication of t is/s,
+    );
+    const plan = await runProgram([...command.split(' '), '--dry-run']);
+    assert.match(plan.stdout, /--keep local: t is dropped on all nodes, with about 2 row/);
     const { stdout } = await runProgram([...command.split(' '), '--keep', 'cluster']);
     assert.equal(stdout, 'Resumed t\n');
     await shows(a, 'SELECT id FROM t', '1,2');

@@ -9,7 +9,7 @@ export function rowsOf(database: DatabaseSync, sql: string): unknown[][] {
   return statement.all() as unknown as unknown[][];
 }
 
-/** Returns the application's schema objects, and the rows of all tables with a primary key. */
+/** Returns the application's schema objects, and the rows of all tables with a key. */
 export function contentOf(database: DatabaseSync): Record<string, unknown> {
   const objects = `SELECT type, name FROM sqlite_schema
     WHERE name NOT GLOB '__marmot__*' AND name NOT GLOB 'sqlite_*'
@@ -17,7 +17,9 @@ export function contentOf(database: DatabaseSync): Record<string, unknown> {
   const entries = rowsOf(database, objects).map(([type, name]) => {
     const table = quoted(String(name));
     const columns = type === 'table' ? rowsOf(database, `PRAGMA table_xinfo(${table})`) : [];
-    if (columns.every((column) => column[5] === 0)) return [name, type];
+    const isJoin =
+      columns.length > 1 && columns.every((column) => String(column[1]).endsWith('_id'));
+    if (!isJoin && columns.every((column) => column[5] === 0)) return [name, type];
     const values = columns
       .map(([, column]) => quoted(String(column)))
       .map((one) => `quote(${one}) || hex(${one})`);

@@ -5,27 +5,23 @@ import { runHistory } from '../../sim/sidecar/history.ts';
 import { Merge } from '../../src/apps/sidecar/rows/merge.ts';
 import { Table } from '../../src/apps/sidecar/rows/table.ts';
 
-async function runSeeds(): Promise<ReadonlySet<string>> {
+test('random histories on whole nodes lose no write, under faults and migrations', async () => {
   const met = new Set<string>();
-  for (let seed = 1; seed <= 6; seed++)
-    for (const what of (await runHistory(seed)).keys()) met.add(what);
-  return met;
-}
-
-test('random concurrent histories converge under all eight kinds of fault', async () => {
-  assert.equal((await runSeeds()).size, 8);
+  for (const seed of [1, 2, 3])
+    for (const what of Object.keys((await runHistory(seed)).counts)) met.add(what);
+  for (const what of ['migrations', 'lost replies', 'sidecar crashes', 'runs with saved values'])
+    assert.ok(met.has(what), what);
 });
 
-test('the random histories detect a sidecar that ignores versions', async (t) => {
-  const { advance } = Table.prototype;
-  t.mock.method(Table.prototype, 'advance', function always(this: Table, row: never) {
-    advance.call(this, row);
-    return true;
+test('the random histories detect a sidecar that saves no conflicts', async (t) => {
+  t.mock.method(Table.prototype, 'report', () => {});
+  await assert.rejects(runHistory(1), /is lost without a record/);
+});
+
+test('the random histories detect a sidecar that ignores every other received row', async (t) => {
+  const { receive } = Merge.prototype;
+  t.mock.method(Merge.prototype, 'receive', function some(this: Merge, table: Table, row: never) {
+    if ((row as { hash: number }).hash % 2 === 0) receive.call(this, table, row);
   });
-  await assert.rejects(runSeeds(), assert.AssertionError);
-});
-
-test('the random histories detect a sidecar that drops constraint-violating rows', async (t) => {
-  t.mock.method(Merge.prototype, 'finish', () => {});
-  await assert.rejects(runSeeds(), assert.AssertionError);
+  await assert.rejects(runHistory(1), assert.AssertionError);
 });

@@ -86,6 +86,8 @@ test("Marmot's README commands, control pane, node joining and -cleanup all work
   const pane = new Pane(ports[3]);
   const refused = await fetch(`${pane.url}/info`, { headers: { Authorization: 'Basic eA==' } });
   assert.deepEqual([refused.status, refused.headers.get('WWW-Authenticate')], [401, 'Basic']);
+  const headers = { Authorization: KEY, 'User-Agent': 'Mozilla/5.0 (X11; Linux x86_64)' };
+  assert.equal((await fetch(`${pane.url}/start/cluster/99/mode/init`, { headers })).status, 403);
   await pane.hasLeaders(8, 8);
   assert.equal(await pane.ask('/move/cluster/1/node/2'), true);
   await pane.hasLeaders(7, 9);

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { backup, DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
-import { type Site, World } from '../../sim/sidecar/world.ts';
+import type { Site } from '../../sim/sidecar/site.ts';
+import { World } from '../../sim/sidecar/world.ts';
 import type { Keep } from '../../src/apps/sidecar/file/layout.ts';
 import { requestResume } from '../../src/apps/sidecar/resume.ts';
 import { TABLE } from './sql.ts';
@@ -89,7 +90,7 @@ test('a unique index waits for the deletion of duplicates, and removes no other 
 for (const keep of ['cluster', 'local'] as const) {
   test(`a dropped table stops replicating, and resumes with --keep ${keep}`, async () => {
     await using world = await World.start();
-    const [a, b] = await world.pair(START);
+    const [a, b] = await world.pair(START, { drops: 'stop' });
     world.write(a, "INSERT INTO t VALUES (3, 'c'); DROP TABLE t");
     await world.settle();
     assert.deepEqual(a.status.stopped, { t: 'the table was dropped locally' });
@@ -102,7 +103,7 @@ for (const keep of ['cluster', 'local'] as const) {
 
   test(`a table rebuilt with fewer rows stops, and resumes with --keep ${keep}`, async () => {
     await using world = await World.start();
-    const [a, b] = await world.pair(START);
+    const [a, b] = await world.pair(START, { drops: 'stop' });
     for (const id of [7, 8]) {
       const before = b.rows('SELECT id FROM t').flat();
       world.write(a, `DROP TABLE t; ${TABLE} INSERT INTO t VALUES (${id}, 'new')`);
@@ -149,15 +150,19 @@ for (const keep of ['cluster', 'local'] as const) {
   });
 }
 
-test('a migration that cannot be replayed stops its table until it is copied', async () => {
+test('a migration whose rows never arrive stops its table until it is copied', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(START);
   world.write(a, rebuilt('id INTEGER PRIMARY KEY, v, w NOT NULL', 'id, v, id * 10'));
-  await world.settle();
-  assert.match(b.status.stopped['t'] ?? '', /NOT NULL constraint failed: t.w/);
+  await a.step('agree', 'agree');
+  await world.settle(b);
+  assert.match(
+    b.status.stopped['t'] ?? '',
+    /NOT NULL constraint failed: t.w; waiting for .* node a/,
+  );
   world.write(b, "UPDATE t SET v = 'z' WHERE id = 1");
-  await world.settle();
   await resume(b, 'cluster');
+  await world.settle(b);
   await world.converge();
   assert.equal(String(b.rows('SELECT v, w FROM t')), 'z,10,b,20');
   await assert.rejects(resume(b, 'local'), /replication is not stopped/);

@@ -109,6 +109,7 @@ export class Driver {
       () => replicator.copy(),
       () => replicator.scan(),
       () => replicator.resolve(),
+      () => replicator.maintain(),
     ]) {
       try {
         if (await step()) isBusy = true;

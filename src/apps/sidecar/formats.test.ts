@@ -3,8 +3,18 @@ import { test } from 'node:test';
 
 import { ByteWriter, fromHex, toHex } from '../../base/pure/bytes.ts';
 import { shardOf } from './cluster/store.ts';
-import { RowCodec } from './rows/codec.ts';
+import { digestsOf, RowCodec } from './rows/codec.ts';
+import {
+  decodeLineage,
+  encodeLineage,
+  inserted,
+  lineageIn,
+  stampAfter,
+  withLineage,
+  writerOf,
+} from './rows/lineage.ts';
 import { readRows, writeRow } from './rows/row.ts';
+import { deletionOf, repetitionOf } from './rows/tombstone.ts';
 import { hashOf, nextTime } from './rows/version.ts';
 import { decodeRevision, encodeRevision } from './schema/revision.ts';
 
@@ -30,6 +40,23 @@ test('rows, keys and hashes match their expected encodings', () => {
   assert.equal(toHex(bytes), '010201060400000000000000050000000000000000');
   assert.deepEqual(readRows(bytes), [row]);
   assert.throws(() => readRows(bytes.subarray(0, -1)), { code: 'corrupt' });
+});
+
+test('lineages, digests and deletions match their expected encodings', () => {
+  const { birth } = inserted({ time: 1n, writer: writerOf('a') }, null);
+  const stamp = stampAfter({ time: 3n, writer: 5 }, [stampAfter({ time: 2n, writer: 4 }, [])]);
+  const lineage = { birth, updates: new Map([[7, stamp]]) };
+  const data = withLineage(fromHex(DATA), encodeLineage(lineage));
+  assert.equal(
+    toHex(data),
+    `0005220089e6a9880501000000000000000701050300000000000000040200000000000000${DATA}`,
+  );
+  assert.deepEqual(decodeLineage(lineageIn(data) ?? assert.fail()), lineage);
+  assert.throws(() => decodeLineage(encodeLineage(lineage).subarray(0, -1)), { code: 'corrupt' });
+  assert.deepEqual(codec.decode(Uint8Array.from(data)), CELLS);
+  assert.equal(toHex(digestsOf(data)), '012229304f0275f509ff048797c275072b7a0074');
+  const deletion = { time: 5n << 10n, hash: deletionOf(9) };
+  assert.deepEqual([deletion.hash, repetitionOf(deletion)], [2 ** 48 + 9, 2 ** 52 + 5]);
 });
 
 test('decode() skips unknown columns and rejects a truncated row', () => {

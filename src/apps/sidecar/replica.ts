@@ -1,6 +1,5 @@
-import { randomInt } from 'node:crypto';
-
 import { assert } from '../../base/pure/assert.ts';
+import type { Random } from '../../base/pure/prng.ts';
 import { foldName } from '../../base/pure/text.ts';
 import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
@@ -8,15 +7,18 @@ import { install, isInstalled } from './file/install.ts';
 import { OUTBOX, VERSIONS, WAITING } from './file/layout.ts';
 import { isSameSql } from './file/sql-text.ts';
 import { ChangeLog } from './rows/change-log.ts';
+import { hasCounter, moveCounter } from './rows/keys.ts';
+import { writerOf } from './rows/lineage.ts';
 import { Merge } from './rows/merge.ts';
 import { Outbox } from './rows/outbox.ts';
 import { SCAN_START, type ScanPosition } from './rows/scan.ts';
 import { Table } from './rows/table.ts';
+import { Writes } from './rows/writes.ts';
 import { followSchema } from './schema/capture.ts';
 import { keyColumns } from './schema/columns.ts';
 import { unbind } from './schema/match.ts';
-import type { TablePatterns } from './schema/objects.ts';
-import { Reconciliation } from './schema/reconcile.ts';
+import { listsMigrations, type TablePatterns } from './schema/objects.ts';
+import { type Policy, Reconciliation } from './schema/reconcile.ts';
 import type { Revision } from './schema/revision.ts';
 import {
   forgetVersions,
@@ -28,6 +30,26 @@ import {
 
 /** How long one transaction may spend moving recorded local writes to the send queue. */
 const COLLECT_MS = 100;
+
+/** Which tables a replica has, and on which node. */
+export interface ReplicaOptions extends TablePatterns {
+  readonly node: string;
+  readonly random: Random;
+}
+
+/** What the cluster has decided for this node. */
+export interface Terms extends Pick<Policy, 'replicatesDrops' | 'isSettled'> {
+  /** The node's lane of keys, or null. */
+  readonly lane: number | null;
+}
+
+/** The result of `reconcile`. */
+export interface Reconciled {
+  readonly proposals: readonly Revision[];
+  readonly hasFailures: boolean;
+  /** Whether a second call can apply a change that has failed in this one. */
+  readonly isDueAgain: boolean;
+}
 
 /**
  * Manages the application's database file as a replica. This class never contacts the cluster.
@@ -51,13 +73,14 @@ export class FileReplica {
    * because the sidecar may then need the rows that it sent earlier, for example to refill a table
    * that was dropped.
    */
-  sender: number = newSender();
+  sender: number;
   /**
    * Set when another connection has changed the schema. Such a change can be a sign that the
    * database file was restored from a backup.
    */
   mayBeRestored = false;
-  readonly #patterns: TablePatterns;
+  readonly #options: ReplicaOptions;
+  #replicatesDrops = false;
   #tracked: readonly Tracked[] = [];
   #revisions: readonly Revision[] = [];
   /** The tables whose changes are sent to the cluster, keyed by their local table id. */
@@ -70,15 +93,32 @@ export class FileReplica {
    * schemas must be compared again.
    */
   #agreed = '';
+  /** The schema fingerprint after the last call to `reconcile`, if a migration failed in it. */
+  #failed = '';
   #hasHiddenTriggers = false;
   /** The last `schema_version` at which the sidecar's internal tables were found in the file. */
   #installedVersion: number | undefined;
 
-  constructor(file: AppFile, patterns: TablePatterns) {
+  constructor(file: AppFile, options: ReplicaOptions) {
     this.file = file;
     this.log = new ChangeLog(file);
     this.outbox = new Outbox(file);
-    this.#patterns = patterns;
+    this.#options = options;
+    this.sender = this.#newSender();
+  }
+
+  /** Whether a replicated table is being scanned. */
+  get isScanning(): boolean {
+    return (
+      this.scans.size > 0 &&
+      [...this.#tables.values()].some(({ tracked }) => this.scans.has(tracked.slot))
+    );
+  }
+
+  /** This node's lane of keys, as stored in the file; null if it has none. */
+  get lane(): number | null {
+    const keys = this.file.get('keys');
+    return keys?.node === this.#options.node ? keys.lane : null;
   }
 
   /** The tables for which rows are both sent and received, keyed by cluster-wide table id. */
@@ -121,7 +161,8 @@ export class FileReplica {
     if (this.#captured !== '' && this.#captured === this.#cookie()) return;
     this.#captured = await this.#changeSchema(() => {
       install(this.file);
-      this.scan(followSchema(this.file, this.#patterns));
+      this.scan(followSchema(this.file, this.#options));
+      this.#moveCounters(loadTracked(this.file).filter(hasCounter));
       return this.#cookie();
     });
   }
@@ -140,11 +181,20 @@ export class FileReplica {
     await this.#changeSchema(() => {
       const [first] = file.get('shards');
       const isNewSchema = first !== ids[0];
-      for (const one of loadTracked(file))
+      for (const one of loadTracked(file)) {
+        // A new cluster numbers the columns from 1. Lineages and digests refer to the old numbers.
+        if (isNewSchema && one.columns.some(({ id }, at) => id !== at + 1))
+          file.run(
+            `UPDATE ${VERSIONS} SET lineage = NULL, digests = NULL WHERE slot = ?`,
+            one.slot,
+          );
         saveTracked(file, {
           ...(isNewSchema ? unbind(one) : one),
           needsResend: first !== undefined,
         });
+      }
+      // A file without versions cannot have missed a deletion.
+      if (first === undefined) file.set('seen', Math.floor(file.clock.calendar()));
       // The new shards will assign new table ids. Discard the queued incoming and outgoing rows,
       // because they carry the old ids.
       if (isNewSchema)
@@ -160,15 +210,26 @@ export class FileReplica {
    * Applies the cluster's schema changes to the file. Returns the file's own schema changes as
    * `proposals` for the cluster.
    */
-  async reconcile(
-    revisions: readonly Revision[],
-  ): Promise<{ readonly proposals: readonly Revision[]; readonly hasFailures: boolean }> {
+  async reconcile(revisions: readonly Revision[], { lane, ...terms }: Terms): Promise<Reconciled> {
+    const { node } = this.#options;
+    this.#replicatesDrops = terms.replicatesDrops;
     const { cookie, ...outcome } = await this.#changeSchema(() => {
-      const reconciliation = new Reconciliation(this.file, revisions, this.#patterns);
-      const proposals = reconciliation.run();
+      const isRetry = this.#failed === this.#cookie();
+      this.#failed = '';
+      if (isRetry) {
+        this.log.rewind();
+        this.#collect(Infinity);
+      }
+      const reconciliation = new Reconciliation(this.file, revisions, {
+        ...this.#options,
+        ...terms,
+      });
+      const proposals = reconciliation.run().map((one) => ({ ...one, by: node }));
       const { recaptured, restored, failures } = reconciliation;
       this.scan(recaptured);
       this.#openTables(revisions);
+      this.file.set('keys', lane === null ? null : { node, lane });
+      this.#moveCounters(this.#tracked.filter(hasCounter));
       this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
       // The outbox (the send queue) holds back a transaction until its last write arrives from the
       // change log. That write may never arrive, because dropping a table can delete logged writes.
@@ -176,9 +237,11 @@ export class FileReplica {
       if (!this.log.observe()) this.outbox.end();
       if (restored.size > 0) this.#collect(Infinity);
       for (const slot of restored) forgetVersions(this.file, slot);
-      return { proposals, hasFailures: failures.size > 0, cookie: this.#cookie() };
+      const isDueAgain = reconciliation.needsEmptyLog && !isRetry;
+      return { proposals, hasFailures: failures.size > 0, isDueAgain, cookie: this.#cookie() };
     });
-    this.sender = newSender();
+    this.sender = this.#newSender();
+    if (outcome.hasFailures) this.#failed = cookie;
     this.#captured = cookie;
     if (outcome.proposals.length === 0) this.#agreed = cookie;
     return outcome;
@@ -197,15 +260,15 @@ export class FileReplica {
       hasBegun = true;
       if (!this.#hasHiddenTriggers) this.#hideTriggers();
       this.outbox.trim();
-      if (!this.#collect(performance.now() + COLLECT_MS)) return false;
-      const merge = new Merge(file, this.#revisions);
+      if (!this.#collect(file.clock.now() + COLLECT_MS)) return false;
+      const writes = this.#newWrites();
+      const merge = new Merge(file, { writes, revisions: this.#revisions, unscanned: this.scans });
       work(merge);
       merge.finish();
       assert(!this.log.observe(), () => 'A row from another node was recorded as a local write');
-      file.set('clock', String(merge.clock));
-      const { outgoing: rows } = merge;
-      if (rows.length > 0)
-        this.outbox.add({ rows, sender: this.sender, createdMs: Date.now(), isEnd: true });
+      this.#finish(writes);
+      const [rows, createdMs] = [writes.outgoing, Math.floor(file.clock.calendar())];
+      if (rows.length > 0) this.outbox.add({ rows, sender: this.sender, createdMs, isEnd: true });
       return true;
     };
     return await file.write(transaction).catch((error: unknown) => {
@@ -225,13 +288,34 @@ export class FileReplica {
       const taken = this.log.take(this.#sending);
       if (taken === null) return true;
       const { entries, isEnd } = taken;
-      const merge = new Merge(this.file, this.#revisions);
-      for (const entry of entries) merge.written(entry);
-      this.file.set('clock', String(merge.clock));
-      const createdMs = entries[0]?.createdMs ?? Date.now();
-      this.outbox.add({ rows: merge.outgoing, sender: this.sender, createdMs, isEnd });
-    } while (performance.now() < deadline);
+      const writes = this.#newWrites();
+      for (const entry of entries) writes.logged(entry);
+      this.#finish(writes);
+      const createdMs = entries[0]?.createdMs ?? Math.floor(this.file.clock.calendar());
+      this.outbox.add({ rows: writes.outgoing, sender: this.sender, createdMs, isEnd });
+    } while (this.file.clock.now() < deadline);
     return !this.log.observe();
+  }
+
+  #newWrites(): Writes {
+    const writer = writerOf(this.#options.node);
+    return new Writes(this.file, { writer, replicatesDrops: this.#replicatesDrops });
+  }
+
+  #finish({ clock, touched }: Writes): void {
+    if (touched.size === 0) return;
+    this.file.set('clock', String(clock));
+    this.#moveCounters([...touched].filter((one) => one.hasCounter).map(({ tracked }) => tracked));
+  }
+
+  #moveCounters(tables: readonly Tracked[]): void {
+    const lane = tables.length === 0 ? null : this.lane;
+    if (lane !== null) for (const one of tables) moveCounter(this.file, one, lane);
+  }
+
+  #newSender(): number {
+    const { random } = this.#options;
+    return 1 + random.uint32() * 2 ** 14 + (random.uint32() >>> 18);
   }
 
   #changeSchema<T>(change: () => T): Promise<T> {
@@ -247,7 +331,10 @@ export class FileReplica {
   #openTables(revisions: readonly Revision[]): void {
     this.#revisions = revisions;
     this.#tracked = loadTracked(this.file);
+    // A list of applied migrations must not claim a change that the file or the cluster lacks.
+    const isStopped = this.#tracked.some(({ stopped }) => stopped !== null);
     const tables = this.#tracked.flatMap((one) => {
+      if (isStopped && listsMigrations(one.object.name)) return [];
       const revision = revisions[one.revision - 1];
       if (revision === undefined || keyColumns(revision.columns).length === 0) return [];
       // Include dropped tables, so that changes logged before the drop are still sent.
@@ -292,8 +379,4 @@ export class FileReplica {
     this.#installedVersion = versions[0];
     return JSON.stringify([versions, file.get('resume')]);
   }
-}
-
-function newSender(): number {
-  return randomInt(1, 2 ** 47);
 }

@@ -1,22 +1,34 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import type { Choices } from './cluster/choices.ts';
+import { SCHEMA, SETTINGS } from './cluster/layout.ts';
+import { type Held, release, resumeFrom } from './cluster/order.ts';
+import { Settings } from './cluster/settings.ts';
 import type { Shards } from './cluster/shards.ts';
 import { type Received, Store } from './cluster/store.ts';
 import type { AppFile } from './file/app-file.ts';
 import { WAITING } from './file/layout.ts';
-import { FileReplica } from './replica.ts';
+import { FileReplica, type ReplicaOptions } from './replica.ts';
 import { BATCH } from './rows/outbox.ts';
-import type { Key } from './rows/row.ts';
-import { correct, scan } from './rows/scan.ts';
+import type { Key, Row } from './rows/row.ts';
+import { scan } from './rows/scan.ts';
 import { calendarOf } from './rows/version.ts';
-import type { TablePatterns } from './schema/objects.ts';
+import { hasData, listsMigrations } from './schema/objects.ts';
 import { latestOf, type Revision } from './schema/revision.ts';
 import { markIncomplete, saveTracked } from './schema/tracked.ts';
+import { Upkeep } from './upkeep.ts';
 
 /** If a schema migration fails after running for time T, it is retried after T * RETRY_FACTOR. */
 const RETRY_FACTOR = 20;
 
+/** How long a dropped table may stay missing. A rebuild outside a transaction brings it back. */
+const DROP_DELAY_MS = 1000;
+
 /** How a file is replicated. */
-export interface ReplicatorOptions extends TablePatterns {
+export interface ReplicatorOptions extends ReplicaOptions {
+  /** The choices that this node makes for the cluster when it starts; null to keep them. */
+  readonly keys: Choices['keys'] | null;
+  readonly drops: Choices['drops'] | null;
   /** A transaction that changes more than this number of rows is replicated in several parts. */
   readonly transactionRows: number;
   /** Reports a problem that the operator should know about, but that needs no retry. */
@@ -37,18 +49,26 @@ export class Replicator {
    */
   readonly counts = { sent: 0, received: 0, delayMs: 0 };
   /**
-   * For each shard, the index of the last log entry that was applied to the local file. These
-   * indexes are also saved in the file, but the saved values may lag behind.
+   * For each shard, the index of the last log entry that was applied to the local file, or is held.
+   * These indexes are also saved in the file, but the saved values may lag behind.
    */
   applied: readonly number[] = [];
+  revisions: readonly Revision[] = [];
+  readonly store: Store;
+  readonly settings: Settings;
+  readonly options: ReplicatorOptions;
+  upkeep: Upkeep = new Upkeep(this);
   readonly #file: AppFile;
   readonly #shards: Shards;
-  readonly #store: Store;
-  readonly #options: ReplicatorOptions;
-  #revisions: readonly Revision[] = [];
+  /** Received rows that wait for the rest of their transaction, or for earlier ones. */
+  #held: readonly Held[] = [];
+  /** The tables whose drop has been delayed once, by id. */
+  readonly #dropped = new Set<number>();
   /** Schema changes proposed to the cluster. They are resent until the cluster responds. */
   #proposals: readonly Revision[] = [];
   #mayLackRevisions = true;
+  /** The settings with which the schemas were last compared. */
+  #terms = '';
   #retryAt = Infinity;
   #rowsMax: number;
   #copying: { readonly object: number; readonly shard: number; readonly after: Key | null } | null =
@@ -64,8 +84,9 @@ export class Replicator {
     this.replica = new FileReplica(file, options);
     this.#file = file;
     this.#shards = shards;
-    this.#store = new Store(shards);
-    this.#options = options;
+    this.store = new Store(shards);
+    this.settings = new Settings(this.store, options.node);
+    this.options = options;
     this.#rowsMax = options.transactionRows;
   }
 
@@ -90,18 +111,22 @@ export class Replicator {
       this.applied = [];
       await this.replica.useShards(ids);
     }
-    if (this.replica.mayBeRestored && this.applied.length > 0)
-      [this.applied, this.#copying, this.#barrier] = [this.#file.get('applied'), null, null];
+    if (this.replica.mayBeRestored && this.applied.length > 0) {
+      [this.applied, this.#held] = [this.#file.get('applied'), []];
+      [this.#copying, this.#barrier] = [null, null];
+    }
     this.replica.mayBeRestored = false;
-    if (performance.now() >= this.#retryAt) this.#mayLackRevisions = true;
+    if (this.#file.clock.now() >= this.#retryAt) this.#mayLackRevisions = true;
     if (this.applied.length > 0) return;
-    [this.#revisions, this.#proposals, this.#barrier] = [[], [], null];
+    [this.revisions, this.#proposals, this.#held, this.#barrier] = [[], [], [], null];
     this.#mayLackRevisions = true;
+    this.upkeep = new Upkeep(this);
     this.replica.scan();
+    const indexes = await Promise.all(ids.map((_, shard) => this.store.prepare(shard)));
+    await this.settings.register(this.options);
     const stored = this.#file.get('applied');
     if (stored.length > 0) this.applied = stored;
-    else
-      await this.#beginCopy(await Promise.all(ids.map((_, shard) => this.#store.prepare(shard))));
+    else await this.#beginCopy(indexes);
   }
 
   /** Applies the cluster's schema changes to the file, and proposes local ones to the cluster. */
@@ -109,14 +134,27 @@ export class Replicator {
     if (this.isReady && this.replica.checkSchema()) return false;
     await this.replica.capture();
     if (this.applied.length === 0 || this.replica.mayBeRestored) await this.connect();
-    if (this.#proposals.length > 0) await this.#store.propose(this.#proposals);
+    if (this.#proposals.length > 0) await this.store.propose(this.#proposals);
     this.#proposals = [];
     await this.#readRevisions();
-    const start = performance.now();
-    const { proposals, hasFailures } = await this.replica.reconcile(this.#revisions);
-    this.#retryAt = hasFailures ? start + RETRY_FACTOR * (performance.now() - start) : Infinity;
-    this.#proposals = proposals;
-    this.#mayLackRevisions = this.replica.mayBeRestored;
+    const { settings } = this;
+    await settings.read();
+    this.#terms = termsOf(settings);
+    const { clock } = this.#file;
+    const start = clock.now();
+    const { proposals, hasFailures, isDueAgain } = await this.replica.reconcile(this.revisions, {
+      lane: settings.lane,
+      replicatesDrops: settings.choices.drops === 'replicate',
+      isSettled: ({ by = '', number }) => (settings.reported('settled', by) ?? 0) >= number,
+    });
+    this.#retryAt = hasFailures ? start + RETRY_FACTOR * (clock.now() - start) : Infinity;
+    this.#mayLackRevisions = this.replica.mayBeRestored || isDueAgain;
+    const drops = proposals.filter((one) => one.sql === null && hasData(one));
+    const isDelayed = drops.some(({ object }) => !this.#dropped.has(object));
+    if (!isDelayed) this.#dropped.clear();
+    for (const { object } of isDelayed ? drops : []) this.#dropped.add(object);
+    if (isDelayed) await sleep(clock, DROP_DELAY_MS);
+    else this.#proposals = proposals;
     if (!this.replica.tables.has(this.#copying?.object ?? 0)) this.#copying = null;
     if (proposals.length === 0) await this.save();
     return true;
@@ -131,21 +169,23 @@ export class Replicator {
 
   /** Records in the local SQLite file which changes have been sent and received so far. */
   async save(): Promise<void> {
-    if (this.isReady) await this.replica.merge(() => this.#file.set('applied', this.applied));
+    const applied = resumeFrom(this.applied, this.#held);
+    if (this.isReady) await this.replica.merge(() => this.#file.set('applied', applied));
   }
 
   /** Sends the next batch of queued local transactions to the cluster. */
   async send(): Promise<boolean> {
     const { outbox } = this.replica;
     const count = this.applied.length;
-    const unit =
-      count === 0
-        ? null
-        : outbox.next(Math.min(this.#rowsMax, count > 1 ? count * BATCH.rows : Infinity));
+    const unit = count === 0 ? null : outbox.next(this.#rowsMax);
     if (unit === null) return false;
     try {
       if (unit.count > 0)
-        await this.#store.write(outbox.rowsOf(unit), { sender: unit.sender, count });
+        await this.store.write(outbox.rowsOf(unit), {
+          sender: unit.sender,
+          node: this.options.node,
+          count,
+        });
     } catch (error) {
       // The write may have failed because it exceeded the shard's transaction size limit. Send half
       // as many rows next time.
@@ -155,9 +195,9 @@ export class Replicator {
     }
     outbox.acknowledge(unit);
     this.counts.sent += unit.count;
-    if (!unit.isCut) this.#rowsMax = this.#options.transactionRows;
-    else if (count === 1)
-      this.#options.warn(
+    if (!unit.isCut) this.#rowsMax = this.options.transactionRows;
+    else
+      this.options.warn(
         `Too many changes for one transaction: replicating them in parts of ${unit.count} rows. ` +
           'Use --transaction-rows to set the maximum number of rows per transaction',
       );
@@ -169,7 +209,7 @@ export class Replicator {
    * run concurrently with the other methods.
    */
   wait(shard: number): Promise<void> {
-    return this.#store.wait(shard, { after: this.applied[shard] ?? 0 });
+    return this.store.wait(shard, { after: this.applied[shard] ?? 0 });
   }
 
   /**
@@ -180,30 +220,43 @@ export class Replicator {
     if (!this.isReady) return false;
     const { sender } = this.replica;
     const applied = [...this.applied];
-    const parts: Received[] = [];
+    const batches: Received[] = [];
     for (const shard of shards) {
       const after = applied[shard] ?? 0;
       try {
-        const part = await this.#store.receive(shard, { after, sender });
+        const batch = await this.store.receive(shard, { after, sender });
         // The method `resolve` waits for the log entry with index `#barrier[shard]`. That entry may
         // never arrive, because a shard sends only entries that change rows. So when the shard has
         // nothing more to send, end the wait by setting the index to 0.
-        if (part.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
-        applied[shard] = part.through;
-        parts.push(part);
+        if (batch.isCaughtUp && this.#barrier !== null) this.#barrier[shard] = 0;
+        applied[shard] = batch.through;
+        batches.push(batch);
       } catch (error) {
         if (!hasCode(error, 'not-kept')) throw error;
-        await this.#beginCopy(this.applied.with(shard, await this.#store.prepare(shard)));
+        await this.#beginCopy(
+          resumeFrom(this.applied, this.#held).with(shard, await this.store.prepare(shard)),
+        );
         return true;
       }
     }
-    const rows = parts.flatMap((part) => part.rows);
+    const sinceMs = this.#file.clock.now();
+    // While this node works through a backlog, the rest of a transaction may be in it.
+    const older = batches.some(({ isFull }) => isFull)
+      ? this.#held.map((one) => ({ ...one, sinceMs }))
+      : this.#held;
+    const parts = batches.flatMap((batch) => batch.parts.map((part) => ({ ...part, sinceMs })));
+    const { rows, held, overdue } = release([...older, ...parts], applied, sinceMs);
+    if (batches.some(({ news }) => news.has(SETTINGS))) await this.#readSettings();
     const hasMoved = applied.join() !== this.applied.join();
-    if (rows.length > 0 && !(await this.#apply(rows, applied))) return true;
-    this.applied = applied;
-    this.#mayLackRevisions ||= parts.some((part) => part.hasRevisions);
+    if (rows.length > 0 && !(await this.#apply(rows, resumeFrom(applied, held)))) return true;
+    [this.applied, this.#held] = [applied, held];
+    for (const node of overdue)
+      this.options.warn(
+        `Applied a transaction of node ${node} in part: its rows in other shards are overdue`,
+      );
+    this.#mayLackRevisions ||= batches.some(({ news }) => news.has(SCHEMA));
     const writtenMs = calendarOf(rows.at(-1)?.time ?? 0n);
-    if (writtenMs > 0) this.counts.delayMs = Date.now() - writtenMs;
+    if (writtenMs > 0) this.counts.delayMs = Math.round(this.#file.clock.calendar() - writtenMs);
     return hasMoved;
   }
 
@@ -212,10 +265,11 @@ export class Replicator {
     const [first] = this.isReady ? this.incomplete : [];
     if (first === undefined) return false;
     const { object, shard, after } = this.#copying ?? { object: first, shard: 0, after: null };
-    const rows = await this.#store.page(shard, { object, after });
+    const rows = await this.store.page(shard, { object, after });
     const last = rows.at(-1);
     if (last !== undefined) {
-      if (await this.#apply(rows, this.applied)) this.#copying = { object, shard, after: last.key };
+      if (await this.#apply(rows, resumeFrom(this.applied, this.#held)))
+        this.#copying = { object, shard, after: last.key };
     } else if (shard + 1 < this.applied.length)
       this.#copying = { object, shard: shard + 1, after: null };
     else {
@@ -246,7 +300,8 @@ export class Replicator {
     const { suspects, keyless, next } = scan(this.#file, table, position);
     if (suspects.length > 0 || next === null) {
       const isDone = await this.replica.merge((merge) => {
-        if (!correct(this.#file, table, suspects, merge)) tracked.missingRows = 'found';
+        if (!suspects.every((key) => merge.writes.correct(table, key)))
+          tracked.missingRows = 'found';
         else if (next === null)
           Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
         saveTracked(this.#file, tracked);
@@ -258,7 +313,7 @@ export class Replicator {
       if (!isDone || !this.isReady) return true;
     }
     if (keyless > 0)
-      this.#options.warn(
+      this.options.warn(
         `Table ${tracked.object.name} has rows whose primary key is NULL. They are not replicated`,
       );
     if (next === null) scans.delete(tracked.slot);
@@ -272,18 +327,20 @@ export class Replicator {
    */
   async resolve(): Promise<boolean> {
     const file = this.#file;
+    if (!this.isReady || file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 0) return false;
     // Skip tables that have a unique index on this node but not on the others. A uniqueness
     // conflict is resolved by deleting a row on all nodes. That would be wrong here, because the
     // row is valid on the nodes without the index.
-    const isDecidable = `slot NOT IN (${this.replica.disputed.join()})`;
+    const { tables, disputed } = this.replica;
+    const slots = [...tables.values()].map(({ tracked }) => tracked.slot);
+    const isDecidable = `slot IN (${slots.filter((slot) => !disputed.includes(slot)).join()})`;
     if (
-      !this.isReady ||
       file.number(`SELECT 1 FROM ${WAITING} WHERE ${isDecidable} LIMIT 1`) === 0 ||
       this.incomplete.length > 0
     )
       return false;
     if (this.#barrier === null) {
-      const barrier = await Promise.all(this.applied.map((_, shard) => this.#store.catchUp(shard)));
+      const barrier = await Promise.all(this.applied.map((_, shard) => this.store.catchUp(shard)));
       await file.write(() => file.exec(`UPDATE ${WAITING} SET is_due = ${isDecidable}`));
       this.#barrier = barrier;
     }
@@ -293,18 +350,23 @@ export class Replicator {
     if (behind.length > 0) await this.receive(behind);
     else if (
       (await this.replica.merge((merge) => merge.resolve(this.replica.tables))) &&
-      file.number(`SELECT 1 FROM ${WAITING} WHERE is_due LIMIT 1`) === 0
+      file.number(`SELECT 1 FROM ${WAITING} WHERE is_due AND ${isDecidable} LIMIT 1`) === 0
     )
       this.#barrier = null;
     return true;
+  }
+
+  /** Reports to the cluster, prunes, and looks for orphans, when these are due. */
+  maintain(): Promise<boolean> {
+    return this.upkeep.step();
   }
 
   /**
    * Writes received rows to the local file. Returns false, without writing them, if the file's
    * schema must first be synchronized with the cluster's schema.
    */
-  async #apply(rows: Received['rows'], applied: readonly number[]): Promise<boolean> {
-    const isKnown = (): boolean => rows.every(({ revision }) => revision <= this.#revisions.length);
+  async #apply(rows: readonly Row[], applied: readonly number[]): Promise<boolean> {
+    const isKnown = (): boolean => rows.every(({ revision }) => revision <= this.revisions.length);
     if (!isKnown()) {
       await this.#readRevisions();
       if (!isKnown())
@@ -312,6 +374,15 @@ export class Replicator {
           'corrupt',
           'Cannot apply a replicated row: the cluster has no record of the schema it uses',
         );
+    }
+    // A row that lists a migration must not be applied before the migration's schema changes.
+    const numbers = [...new Set(rows.map(({ revision }) => revision))];
+    if (
+      this.isReady &&
+      numbers.some((one) => listsMigrations(this.revisions[one - 1]?.name ?? ''))
+    ) {
+      const { length } = this.revisions;
+      if ((await this.store.revisionsAfter(length)).length > 0) this.#mayLackRevisions = true;
     }
     while (this.isReady) {
       const isDone = await this.replica.merge((merge) => {
@@ -340,7 +411,7 @@ export class Replicator {
   async #beginCopy(applied: readonly number[]): Promise<void> {
     await this.#readRevisions();
     await this.#file.write(() => {
-      const tables = [...latestOf(this.#revisions).values()].filter(
+      const tables = [...latestOf(this.revisions).values()].filter(
         ({ kind, sql }) => kind === 'table' && sql !== null,
       );
       markIncomplete(
@@ -349,15 +420,25 @@ export class Replicator {
       );
       this.#file.set('applied', applied);
     });
-    this.applied = applied;
-    this.#copying = null;
+    [this.applied, this.#held, this.#copying] = [applied, [], null];
+  }
+
+  /** Reads the settings. If they affect the schema, it is compared again. */
+  async #readSettings(): Promise<void> {
+    await this.settings.read();
+    const hasFailures = this.#retryAt < Infinity;
+    this.#mayLackRevisions ||= hasFailures || this.#terms !== termsOf(this.settings);
   }
 
   async #readRevisions(): Promise<void> {
     this.#mayLackRevisions = true;
-    const newer = await this.#store.revisionsAfter(this.#revisions.length);
-    this.#revisions = [...this.#revisions, ...newer];
+    const newer = await this.store.revisionsAfter(this.revisions.length);
+    this.revisions = [...this.revisions, ...newer];
   }
+}
+
+function termsOf({ choices, lane }: Settings): string {
+  return JSON.stringify([choices, lane]);
 }
 
 function hasCode(error: unknown, code: QuorliteError['code']): boolean {

@@ -17,7 +17,7 @@ import { serveShards } from './cluster/remote-shards.ts';
 import { Store } from './cluster/store.ts';
 import { showChanges } from './cluster/stream-view.ts';
 import { lockFile, openFile } from './file/install.ts';
-import { CONFLICTS } from './file/layout.ts';
+import { problemsOf } from './health.ts';
 import type { Revision } from './schema/revision.ts';
 import { type SidecarStatus, STARTING } from './status.ts';
 import type { WorkerData, WorkerMessage } from './worker.ts';
@@ -41,7 +41,7 @@ const DRAIN_MS = 3000;
 const SKEW_MS_MAX = 5000;
 
 /** Settings of the sidecar, the process that replicates an application's SQLite file. */
-export interface SidecarSettings extends Omit<WorkerData, 'port'> {
+export interface SidecarSettings extends Omit<WorkerData, 'port' | 'node'> {
   /** The minimum number of shards, the cluster databases over which the rows are spread. */
   readonly shards: number;
   /** The URL to which all row changes are delivered, or null for no delivery. */
@@ -77,6 +77,19 @@ export class Sidecar {
     return { sidecar: { file: this.#settings.path, ...this.#status } };
   }
 
+  /** Returns the sidecar's lines of `/readyz`. The node is not ready while a table is stopped. */
+  readiness(): readonly { readonly line: string; readonly fails: boolean }[] {
+    const problems = problemsOf({ ...this.#status, file: this.#settings.path });
+    const lines = problems.map(({ kind, message }) => {
+      const fails = kind === 'Stopped';
+      return {
+        line: `[+]sidecar ${fails ? 'not ok' : 'warning'}: ${message.replaceAll(/\s+/g, ' ')}`,
+        fails,
+      };
+    });
+    return lines.length > 0 ? lines : [{ line: '[+]sidecar ok', fails: false }];
+  }
+
   /** Writes the sidecar's metrics for `/metrics`. */
   writeMetrics(out: Exposition): void {
     const status = this.#status;
@@ -108,6 +121,16 @@ export class Sidecar {
       'Rows saved for manual review because of a write conflict or a replication failure.',
       status.conflicts,
     );
+    gauge(
+      'orphans',
+      'References to rows that do not exist.',
+      Object.values(status.orphans).reduce((sum, count) => sum + count, 0),
+    );
+    gauge(
+      'unprotected',
+      'Tables in which two nodes can generate the same key.',
+      Object.keys(status.unprotected).length,
+    );
     out.counter('quorlite_sidecar_rows_total', 'Rows sent to or received from the cluster.', [
       [{ direction: 'sent' }, status.sent_rows],
       [{ direction: 'received' }, status.received_rows],
@@ -133,7 +156,7 @@ export class Sidecar {
       this.#isMember = true;
     });
     const url = programFile('workers/sidecar');
-    const workerData: WorkerData = { ...options, port };
+    const workerData: WorkerData = { ...options, node: node.id, port };
     const worker = new Worker(url, { workerData, transferList: [port] });
     worker.on('message', (message: WorkerMessage) => this.#onMessage(message));
     const failed = once(worker, 'exit');
@@ -174,24 +197,18 @@ export class Sidecar {
       if (this.#isMember && !this.#notices.has(notice)) this.#logger.warn?.(notice);
     if (message.tables.join() !== this.#status.tables.join())
       this.#logger.info?.('Replicating', { tables: message.tables });
-    this.#notices = notices;
+    if (this.#isMember) this.#notices = notices;
     this.#status = message;
   }
 }
 
 /** Returns the current warnings. Each is logged once, when its condition first appears. */
-function noticesOf(status: SidecarStatus, path: string): ReadonlySet<string> {
-  const notices = new Set<string>();
-  if (status.error !== '') notices.add(`Replication failed and will be retried. ${status.error}`);
+function noticesOf(status: SidecarStatus, file: string): ReadonlySet<string> {
+  // The worker logs each conflict when it is saved.
+  const problems = problemsOf({ ...status, file }).filter(({ kind }) => kind !== 'Conflicts');
+  const notices = new Set(problems.map(({ message, advice }) => `${message}. ${advice}`));
   for (const [name, why] of Object.entries(status.local))
     notices.add(`The rows of ${name} are not replicated: ${why}`);
-  for (const [name, why] of Object.entries(status.stopped))
-    notices.add(
-      `Replication of ${name} is stopped: ${why}. To resume, run ` +
-        `quorlite sidecar-resume ${name} --db ${path} with --keep cluster or --keep local`,
-    );
-  if (status.conflicts > 0)
-    notices.add(`Some rows had write conflicts or failed to replicate. See the table ${CONFLICTS}`);
   if (status.delay_ms < -SKEW_MS_MAX)
     notices.add('Rows arrive with timestamps in the future: check the clocks of all machines');
   return notices;

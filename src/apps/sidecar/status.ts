@@ -1,6 +1,11 @@
+import type { Choices } from './cluster/choices.ts';
 import { CONFLICTS } from './file/layout.ts';
+import type { FileReplica } from './replica.ts';
 import type { Replicator } from './replicator.ts';
+import { LANES } from './rows/keys.ts';
+import type { Table } from './rows/table.ts';
 import { keyColumns } from './schema/columns.ts';
+import { listsMigrations } from './schema/objects.ts';
 import type { Tracked } from './schema/tracked.ts';
 
 /** The section `sidecar` of `/status`; docs/sidecar.md explains the fields. */
@@ -10,6 +15,10 @@ export interface SidecarStatus {
   readonly tables: readonly string[];
   readonly stopped: Readonly<Record<string, string>>;
   readonly local: Readonly<Record<string, string>>;
+  readonly unprotected: Readonly<Record<string, string>>;
+  readonly orphans: Readonly<Record<string, number>>;
+  readonly keys: Choices['keys'] | '';
+  readonly drops: Choices['drops'] | '';
   readonly applied: readonly number[];
   readonly pending_rows: number;
   readonly lag_ms: number;
@@ -26,6 +35,10 @@ export const STARTING: SidecarStatus = {
   tables: [],
   stopped: {},
   local: {},
+  unprotected: {},
+  orphans: {},
+  keys: '',
+  drops: '',
   applied: [],
   pending_rows: 0,
   lag_ms: 0,
@@ -52,10 +65,20 @@ export function statusOf(replicator: Replicator): SidecarStatus {
     error: '',
     tables: [...replica.tables.values()].map(({ revision }) => revision.name),
     stopped: reasons(({ stopped }) => stopped),
-    local: reasons(whyLocal),
+    local: reasons((one) => whyLocal(one, replica)),
+    unprotected: Object.fromEntries(
+      [...replica.tables.values()].flatMap((table) => {
+        const reason = whyUnprotected(table, replicator);
+        return reason === null ? [] : [[table.revision.name, reason]];
+      }),
+    ),
+    orphans: replicator.upkeep.orphans,
+    ...(replica.tracked.length > 0 || replicator.isReady
+      ? replicator.settings.choices
+      : { keys: '', drops: '' }),
     applied,
     pending_rows: logged.rows + unsent.rows,
-    lag_ms: sinceMs === 0 ? 0 : Math.max(0, Date.now() - sinceMs),
+    lag_ms: sinceMs === 0 ? 0 : Math.max(0, Math.round(replica.file.clock.calendar() - sinceMs)),
     delay_ms: counts.delayMs,
     sent_rows: counts.sent,
     received_rows: counts.received,
@@ -66,14 +89,41 @@ export function statusOf(replicator: Replicator): SidecarStatus {
 function stateOf({ isReady, incomplete, replica }: Replicator): SidecarStatus['state'] {
   if (!isReady) return 'starting';
   if (incomplete.length > 0) return 'copying';
-  const isScanning = [...replica.tables.values()].some(({ tracked }) =>
-    replica.scans.has(tracked.slot),
-  );
-  return isScanning ? 'scanning' : 'replicating';
+  return replica.isScanning ? 'scanning' : 'replicating';
 }
 
-function whyLocal({ object, columns, stopped }: Tracked): string | null {
+function whyUnprotected(table: Table, { settings }: Replicator): string | null {
+  if (!table.generatesKeys) return null;
+  if (!table.hasCounter)
+    return (
+      'Its INTEGER PRIMARY KEY lacks AUTOINCREMENT. Add that in a migration, ' +
+      'or let the application choose keys that differ between nodes'
+    );
+  if (settings.choices.keys === 'plain')
+    return (
+      'The cluster has --keys plain. If the application can use 64-bit keys, ' +
+      'restart one sidecar with --keys blocks'
+    );
+  if (settings.lane !== null) return null;
+  return (
+    `Only ${LANES} nodes can have keys of their own. ` +
+    `Insert on other nodes, or remove a member and restart this sidecar`
+  );
+}
+
+function whyLocal(
+  { object, columns, stopped, slot }: Tracked,
+  { tracked, tables }: FileReplica,
+): string | null {
   if (stopped !== null) return null;
+  const isRunning = [...tables.values()].some((table) => table.tracked.slot === slot);
+  if (
+    listsMigrations(object.name) &&
+    object.kind === 'table' &&
+    !isRunning &&
+    tracked.some((one) => one.stopped !== null)
+  )
+    return 'it lists migrations, and waits until nothing is stopped';
   if (object.kind === 'virtual')
     return 'virtual tables are not replicated. Use triggers to fill the table on each node';
   if (object.kind !== 'table' || keyColumns(columns).length > 0) return null;

@@ -3,6 +3,7 @@
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 
+import { SystemRandom } from '../../base/system/system.ts';
 import { remoteShards } from './cluster/remote-shards.ts';
 import { Driver } from './driver.ts';
 import { openFile } from './file/install.ts';
@@ -10,7 +11,7 @@ import { Replicator, type ReplicatorOptions } from './replicator.ts';
 import type { SidecarStatus } from './status.ts';
 
 /** The startup arguments of the worker thread. */
-export interface WorkerData extends Omit<ReplicatorOptions, 'warn'> {
+export interface WorkerData extends Omit<ReplicatorOptions, 'warn' | 'random'> {
   readonly path: string;
   readonly port: MessagePort;
 }
@@ -23,7 +24,6 @@ const post = (message: WorkerMessage): void => parentPort?.postMessage(message);
 const shards = remoteShards(port);
 const stopping = new AbortController();
 parentPort?.once('message', () => stopping.abort());
-await new Driver(new Replicator(openFile(path), shards, { ...options, warn: post }), post).run(
-  stopping.signal,
-);
+const all = { ...options, warn: post, random: new SystemRandom() };
+await new Driver(new Replicator(openFile(path), shards, all), post).run(stopping.signal);
 port.close();

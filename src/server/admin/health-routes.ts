@@ -12,13 +12,17 @@ const PLAIN = formatToNumber(PLAIN_FORMAT);
 
 type Copies = Pick<DatabaseRegistry, 'lacking'>;
 
+/** Returns further lines of `/readyz`, and whether each makes the node not ready. */
+export type MoreChecks = () => readonly { readonly line: string; readonly fails: boolean }[];
+
 /** Liveness and readiness routes. */
 export function healthRoutes(
   answers: Answers,
   users: Pick<Users, 'arePending'>,
   databases: Copies,
+  more: MoreChecks = () => [],
 ): Readonly<Record<string, Route>> {
-  const readyz = readyzHandler(answers, users, databases);
+  const readyz = readyzHandler(answers, users, databases, more);
   const healthz: Handler = ({ response }) => {
     answers.text(response, 200, 'ok');
   };
@@ -33,6 +37,7 @@ function readyzHandler(
   answers: Answers,
   users: Pick<Users, 'arePending'>,
   databases: Copies,
+  more: MoreChecks,
 ): Handler {
   return async ({ response, parameters, database }) => {
     const lines = ['[+]node ok'];
@@ -46,6 +51,9 @@ function readyzHandler(
       fails('[+]store not ready: users are not loaded yet');
     else if (!parameters.noLeader)
       await checkParts({ database, databases }, parameters, lines, fails);
+    for (const check of parameters.noLeader ? [] : more())
+      if (check.fails) fails(check.line);
+      else lines.push(check.line);
     answers.text(response, ready ? 200 : 503, lines.join('\n'));
   };
 }

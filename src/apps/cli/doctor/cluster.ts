@@ -4,7 +4,7 @@ import type { AccessOptions } from '../options/access.ts';
 import { askPassword } from '../password.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 import { type Observation, observe } from './observe.ts';
-import { judgeMembers, judgeNode, judgeSettings } from './rules.ts';
+import { judgeMembers, judgeNode, judgeSettings, judgeSidecar } from './rules.ts';
 
 /** `quorlite doctor cluster`: gets the member list from one node, then checks each member. */
 export async function checkCluster(
@@ -56,6 +56,6 @@ function checkMember(
     if (answering !== id)
       throw new Error(`The node advertises ${url}, but node ${answering} answers there`);
     onObserved(observation);
-    return judgeNode(observation);
+    return [...judgeNode(observation), ...judgeSidecar(observation.status.sidecar)];
   });
 }

@@ -1,4 +1,5 @@
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
+import type { Reported } from '../../sidecar/health.ts';
 
 const ANSWER_MS = 15_000;
 
@@ -7,6 +8,7 @@ interface Status {
   readonly node: { readonly current_time: string };
   readonly http: { readonly auth: string };
   readonly store: { readonly node_id: string; readonly election_timeout: string };
+  readonly sidecar?: Reported;
 }
 
 /** The status, metrics and clock offset collected from one node. */

@@ -1,4 +1,5 @@
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
+import { problemsOf, type Reported } from '../../sidecar/health.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { type Finding, judge } from './finding.ts';
 import { type Observation, samplesOf } from './observe.ts';
@@ -111,6 +112,20 @@ export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): read
     ]),
     ...problems.filter(({ level }) => level !== 'ok'),
   ];
+}
+
+/** Checks the status of a node's sidecar, if it has one. */
+export function judgeSidecar(status: Reported | undefined): readonly Finding[] {
+  if (status === undefined) return [];
+  const findings = problemsOf(status).map(({ kind, message, advice }) =>
+    judge('sidecar', message, [
+      true,
+      kind === 'Stopped' ? 'error' : 'warning',
+      `${advice}. ${runbook(`Sidecar${kind}`)}`,
+    ]),
+  );
+  const state = `The sidecar is ${status.state}, with ${status.tables.length} table(s)`;
+  return findings.length > 0 ? findings : [judge('sidecar', state)];
 }
 
 /** Checks the settings that should be the same on all nodes. */

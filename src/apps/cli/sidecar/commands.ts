@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 
 import { addCommand, addGoCommand } from '../command.ts';
-import { resumeOptions, sidecarOptions } from './options.ts';
+import { conflictOptions, resumeOptions, sidecarOptions } from './options.ts';
 
-/** Adds `sidecar`, `sidecar-resume` and `marmot`. */
+/** Adds `sidecar`, `sidecar-resume`, `sidecar-conflicts` and `marmot`. */
 export function addSidecarCommands(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
@@ -12,7 +12,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
       summary: 'Replicate the SQLite file of an unmodified application.',
       notes:
         'Run a sidecar beside the application on each machine. Every machine may write.\n' +
-        'If two machines change the same row, the later change wins.\n' +
+        'If two machines change the same column, the later value wins and the other is saved.\n' +
         'This command also accepts all options of `quorlite serve`. See docs/sidecar.md.\n',
       argument: null,
       options: sidecarOptions,
@@ -29,11 +29,27 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
       notes:
         "--keep cluster backs up the local table, then replaces it with the cluster's table.\n" +
         "--keep local applies the table's local definition to all nodes.\n" +
-        'If the table was dropped locally, --keep local drops it on all nodes.\n',
+        'If the table was dropped locally, --keep local drops it on all nodes.\n' +
+        'Discarded rows are saved. See quorlite sidecar-conflicts.\n',
       argument: { name: '<name>', about: 'the table, index, view or trigger to replicate again' },
       options: resumeOptions,
       envPrefix: 'QUORLITE_',
       run: async (options, name) => (await import('./sidecar.ts')).resumeTable(options, name ?? ''),
+    },
+    onExit,
+  );
+  addCommand(
+    program,
+    {
+      name: 'sidecar-conflicts',
+      summary: 'List, restore or delete the rows that a sidecar has saved.',
+      notes:
+        'A sidecar saves each row or value that loses against a write of another node.\n' +
+        'Each file has a list of its own. The sidecar may keep running. See docs/sidecar.md.\n',
+      argument: null,
+      options: conflictOptions,
+      envPrefix: 'QUORLITE_',
+      run: async (options) => (await import('./conflicts.ts')).conflicts(options),
     },
     onExit,
   );
@@ -45,7 +61,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
       usage: '[flags]',
       about:
         '-db-path -node-id -bind -bootstrap -raft-path -shards ' +
-        '-bind-pane -replicate -verbose -cleanup',
+        '-bind-pane -replicate -verbose -cleanup -force',
       notes:
         'Admin API requests (-bind-pane) must send $AUTH_KEY as their Authorization header.\n' +
         'This command also reads the options of `quorlite sidecar` from environment variables.\n' +

@@ -1,3 +1,4 @@
+import type { Choices } from '../../sidecar/cluster/choices.ts';
 import { SHARDS_MAX } from '../../sidecar/cluster/shards.ts';
 import type { Keep } from '../../sidecar/file/layout.ts';
 import { option, optional, type OptionTable, withDefault } from '../options/table.ts';
@@ -14,13 +15,27 @@ export interface SidecarOptions extends ServeOptions {
   readonly shards: number;
   readonly sink: string | null;
   readonly transactionRows: number;
+  readonly keys: Choices['keys'] | null;
+  readonly drops: Choices['drops'] | null;
   readonly cleanup: boolean;
+  readonly force: boolean;
 }
 
 /** Options of `quorlite sidecar-resume`. */
 export interface ResumeOptions {
   readonly db: string | null;
   readonly keep: Keep | null;
+  readonly dryRun: boolean;
+}
+
+/** Options of `quorlite sidecar-conflicts`. */
+export interface ConflictOptions {
+  readonly db: string | null;
+  readonly json: boolean;
+  readonly restore: number | null;
+  readonly set: string | null;
+  readonly force: boolean;
+  readonly dismiss: readonly string[];
 }
 
 /** Option definitions for `sidecar`, which include all options of `serve`. */
@@ -50,9 +65,26 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
     about: 'replicate a transaction in parts if it changes more rows than this',
     default: '100000',
   }),
+  keys: optional(oneOf(['blocks', 'plain']), {
+    group,
+    about:
+      'whether each node generates AUTOINCREMENT keys in blocks of its own; ' +
+      'sets it for the whole cluster. A new cluster has "blocks"',
+  }),
+  drops: optional(oneOf(['replicate', 'stop']), {
+    group,
+    about:
+      'whether DROP TABLE is replicated, or stops the table; ' +
+      'sets it for the whole cluster. A new cluster has "replicate"',
+  }),
   cleanup: option(flag(), {
     group,
     about: "remove the sidecar's triggers and tables from the file, and exit",
+    default: 'false',
+  }),
+  force: option(flag(), {
+    group,
+    about: 'let --cleanup discard unsent changes, conflicts and saved rows',
     default: 'false',
   }),
   ...serveOptions,
@@ -68,5 +100,26 @@ export const resumeOptions: OptionTable<ResumeOptions> = {
   db: { ...sidecarOptions.db, group: 'Options:' },
   keep: optional(oneOf(['cluster', 'local']), {
     about: "which table definition to keep: the cluster's or the local file's (required)",
+  }),
+  dryRun: option(flag(), { about: 'only say what would be discarded', default: 'false' }),
+};
+
+/** Option definitions for `sidecar-conflicts`. */
+export const conflictOptions: OptionTable<ConflictOptions> = {
+  db: resumeOptions.db,
+  json: option(flag(), { about: 'list each conflict as a line of JSON', default: 'false' }),
+  restore: optional(count({ min: 1, max: Number.MAX_SAFE_INTEGER }), {
+    about: 'write the values of this conflict back; they are replicated like any write',
+  }),
+  set: optional(text('json'), {
+    about: 'values to restore instead of the saved ones, as {"COLUMN": VALUE}',
+  }),
+  force: option(flag(), {
+    about: 'restore a row even if that overwrites another, or undoes a deletion',
+    default: 'false',
+  }),
+  dismiss: option(textList('id'), {
+    about: 'delete these conflicts and their saved rows, or "all"',
+    default: '',
   }),
 };

@@ -1,8 +1,8 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { checkSettings } from '../../../node/check.ts';
-import { cleanUp } from '../../sidecar/file/install.ts';
-import { resume } from '../../sidecar/resume.ts';
+import { cleanUp, openExisting } from '../../sidecar/file/install.ts';
+import { effectOf, resume } from '../../sidecar/resume.ts';
 import { Sidecar } from '../../sidecar/sidecar.ts';
 import { createLogger } from '../logger.ts';
 import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
@@ -24,7 +24,7 @@ export async function sidecar(options: SidecarOptions): Promise<number> {
  * @throws {QuorliteError} if the file cannot be used, or this node is a witness (stores no data)
  */
 export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
-  const { include, exclude, shards, sink, transactionRows } = options;
+  const { include, exclude, shards, sink, transactionRows, keys, drops } = options;
   if (options.role === 'witness') {
     const text =
       'Cannot run a sidecar with --role witness: a witness node votes but stores no data. ' +
@@ -32,25 +32,32 @@ export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
     throw new QuorliteError('configuration', text);
   }
   return new Sidecar(
-    { path: pathOf(options), include, exclude, shards, sink, transactionRows },
+    { path: pathOf(options), include, exclude, shards, sink, transactionRows, keys, drops },
     logger,
   );
 }
 
 /** Implements `--cleanup`: removes the sidecar's triggers and tables from the file. */
 export async function cleanUpFile(options: SidecarOptions): Promise<number> {
-  await cleanUp(pathOf(options));
+  const discarded = await cleanUp(pathOf(options), options.force);
+  console.error(`Discarded ${discarded}`);
   console.log(`Removed the sidecar's triggers and tables from ${options.db}`);
   return 0;
 }
 
 /** `quorlite sidecar-resume`: resumes replication of a table. Resolves with the exit code. */
 export async function resumeTable(options: ResumeOptions, name: string): Promise<number> {
-  if (options.keep === null)
+  if (options.keep === null && !options.dryRun)
     throw new QuorliteError(
       'configuration',
-      `Cannot resume ${name}: specify --keep cluster or --keep local`,
+      `Cannot resume ${name}: specify --keep cluster or --keep local. --dry-run compares them`,
     );
+  {
+    using file = openExisting(pathOf(options));
+    for (const keep of options.keep === null ? (['cluster', 'local'] as const) : [options.keep])
+      console[options.dryRun ? 'log' : 'error'](`--keep ${keep}: ${effectOf(file, name, keep)}`);
+  }
+  if (options.keep === null || options.dryRun) return 0;
   const isDone = await resume(pathOf(options), name, options.keep);
   console.log(
     isDone

@@ -17,6 +17,7 @@ import { ControlPane } from './pane.ts';
 /** Maps quorlite option names to Marmot's flag names. */
 const FLAG_NAMES: Readonly<Record<string, string>> = {
   cleanup: 'cleanup',
+  force: 'force',
   db: 'db-path',
   include: 'replicate',
   nodeId: 'node-id',
@@ -64,7 +65,9 @@ export async function marmot(given: readonly string[]): Promise<number> {
 
 /** Converts Marmot's flags to `sidecar` options. @throws {QuorliteError} `configuration` */
 export function optionsOf(given: readonly string[]): SidecarOptions & { readonly pane: string } {
-  const { flags, rest } = parseArguments(given, (name) => name === 'cleanup' || name === 'verbose');
+  const { flags, rest } = parseArguments(given, (name) =>
+    ['cleanup', 'force', 'verbose'].includes(name),
+  );
   const known = Object.values(FLAG_NAMES);
   const [unknown] = [
     ...[...flags.keys()].filter((name) => !known.includes(name)).map((name) => `-${name}`),

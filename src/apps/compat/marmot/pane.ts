@@ -98,6 +98,12 @@ export class ControlPane {
     const { origin, 'sec-fetch-site': site = '' } = request.headers;
     if (origin !== undefined || /^(?:cross|same)-site$/.test(site))
       return [403, 'Cross-origin requests from browsers are refused'];
+    // A GET from another site's page has neither header over plain HTTP. So a browser may change
+    // something only if it says that the user entered the address. Pages cannot set User-Agent.
+    const agent = request.headers['user-agent'] ?? '';
+    const isBrowser = agent.startsWith('Mozilla/') && !agent.includes('PowerShell');
+    if (isBrowser && site !== 'none' && request.url !== '/info')
+      return [403, 'A page of another site may have sent this request. Send it with curl'];
     const databases = this.#databases;
     if (databases === null) return [503, 'This node is still starting'];
     for (const [pattern, handle] of ROUTES) {

@@ -15,12 +15,23 @@ export const SCHEMA = 'sidecar_schema';
  */
 export const SENDER = 'sidecar_sender';
 
+/**
+ * A table with a single row. With several shards, each transaction writes its node and seal there.
+ */
+export const ORDER = 'sidecar_order';
+
+/** The table that holds the cluster's settings. It is empty in every shard except the first. */
+export const SETTINGS = 'sidecar_settings';
+
 /** Idempotent statements that create the tables of a shard. */
 export const CREATE_TABLES: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS ${ROWS} (object INTEGER, key, time INTEGER, hash INTEGER,
      revision INTEGER, data BLOB, PRIMARY KEY (object, key)) WITHOUT ROWID`,
   `CREATE TABLE IF NOT EXISTS ${SCHEMA} (number INTEGER PRIMARY KEY, revision TEXT)`,
   `CREATE TABLE IF NOT EXISTS ${SENDER} (id INTEGER PRIMARY KEY, sender INTEGER, count INTEGER)`,
+  `CREATE TABLE IF NOT EXISTS ${ORDER} (id INTEGER PRIMARY KEY, node TEXT, seal TEXT,
+    count INTEGER)`,
+  `CREATE TABLE IF NOT EXISTS ${SETTINGS} (name TEXT PRIMARY KEY, value TEXT) WITHOUT ROWID`,
 ];
 
 /** The number of columns of `ROWS`. */

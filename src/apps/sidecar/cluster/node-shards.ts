@@ -74,6 +74,12 @@ export function nodeShards(
       const { clusterId } = databases.main.status();
       return groups.map((id) => `${clusterId}/${id}`);
     },
+    async members() {
+      const nodes = await databases.main.nodes(0);
+      return nodes
+        .map(({ id, version }) => ({ id, version }))
+        .sort((a, b) => (a.id < b.id ? -1 : 1));
+    },
     async execute({ shard, work, transaction, mayStayOpen }) {
       const request = { work: decode(work), timeoutMs: WRITE_MS, forward: true, mayStayOpen };
       return (await find(shard)).execute(

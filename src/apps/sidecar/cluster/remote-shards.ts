@@ -48,6 +48,7 @@ export function remoteShards(port: MessagePort): Shards {
   };
   return {
     open: remote('open'),
+    members: remote('members'),
     execute: remote('execute'),
     query: remote('query'),
     changes: remote('changes'),

@@ -24,6 +24,8 @@ export interface Shards {
    * database is replaced.
    */
   open(): Promise<readonly string[]>;
+  /** Returns the members of the cluster, sorted by id. `version` is empty if it is not known. */
+  members(): Promise<readonly { readonly id: string; readonly version: string }[]>;
   execute(
     request: ShardRequest & { readonly transaction: string | null; readonly mayStayOpen: boolean },
   ): Promise<Reply>;

@@ -12,7 +12,8 @@ import { BATCH } from '../rows/outbox.ts';
 import { type Key, malformedRow, type Row, sizeOf } from '../rows/row.ts';
 import { hashOf, IS_NEWER } from '../rows/version.ts';
 import { decodeRevision, encodeRevision, type Revision } from '../schema/revision.ts';
-import { CREATE_TABLES, ROW_WIDTH, ROWS, SCHEMA, SENDER, storedRow } from './layout.ts';
+import { CREATE_TABLES, ORDER, ROW_WIDTH, ROWS, SCHEMA, SENDER, storedRow } from './layout.ts';
+import type { Part } from './order.ts';
 import type { Shards } from './shards.ts';
 
 /**
@@ -25,6 +26,9 @@ const [UPSERT_ONE, UPSERT_MANY] = [upsertSql(1), upsertSql(STATEMENT_ROWS)];
 const MARK_SENDER = `INSERT INTO ${SENDER} VALUES (1, ?1, 0)
   ON CONFLICT DO UPDATE SET sender = ?1, count = count + 1`;
 
+const MARK_ORDER = `INSERT INTO ${ORDER} VALUES (1, ?1, ?2, 0)
+  ON CONFLICT DO UPDATE SET node = ?1, seal = ?2, count = count + 1`;
+
 const NEXT_ROWS = `FROM ${ROWS} WHERE object = ?1 AND key > ?2 ORDER BY key`;
 const SELECT_PAGE = `SELECT * ${NEXT_ROWS} LIMIT 1 + (
   SELECT count(*) FROM (SELECT sum(size) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM (
@@ -33,10 +37,13 @@ const SELECT_PAGE = `SELECT * ${NEXT_ROWS} LIMIT 1 + (
 
 /** A batch of complete transactions read from one shard's change stream. */
 export interface Received {
-  readonly rows: readonly Row[];
+  readonly parts: readonly Part[];
   /** The log index after which to continue reading. */
   readonly through: number;
-  readonly hasRevisions: boolean;
+  /** The names of the shard's tables that have changed. */
+  readonly news: ReadonlySet<string>;
+  /** Whether reading stopped at the size of a batch. */
+  readonly isFull: boolean;
   /** Whether the stream had nothing new, not even the start of a transaction. */
   readonly isCaughtUp: boolean;
 }
@@ -46,6 +53,8 @@ export class Store {
   readonly #shards: Shards;
   /** Changes that `wait` has fetched and `receive` has not consumed yet, by shard. */
   readonly #ahead = new Map<number, HistoryPart & { readonly after: number }>();
+  /** For each shard, the log index of this sidecar's last write to it. */
+  readonly #written: number[] = [];
 
   constructor(shards: Shards) {
     this.#shards = shards;
@@ -55,12 +64,14 @@ export class Store {
   async prepare(shard: number): Promise<number> {
     this.#ahead.delete(shard);
     const create = CREATE_TABLES.map((sql): Change => [sql]);
-    return (await this.#commit(shard, [[...create, [MARK_SENDER, 0n]]])).index;
+    const { index } = await this.commit(shard, [[...create, [MARK_SENDER, 0n]]]);
+    this.#written[shard] = index;
+    return index;
   }
 
   /** Returns the schema revisions after the first `count` revisions. */
   async revisionsAfter(count: number): Promise<readonly Revision[]> {
-    const values = await this.#read(0, [`SELECT revision FROM ${SCHEMA} WHERE number > ?`, count]);
+    const values = await this.read(0, [`SELECT revision FROM ${SCHEMA} WHERE number > ?`, count]);
     return values.map((text) => decodeRevision(String(text)));
   }
 
@@ -71,28 +82,35 @@ export class Store {
   async propose(revisions: readonly Revision[]): Promise<void> {
     const sql = `INSERT INTO ${SCHEMA} SELECT value ->> 'number', value FROM json_each(?1)
       WHERE (SELECT count(*) FROM ${SCHEMA}) < ?1 ->> '$[0].number'`;
-    await this.#commit(0, [[[sql, `[${revisions.map(encodeRevision).join()}]`]]]);
+    await this.commit(0, [[[sql, `[${revisions.map(encodeRevision).join()}]`]]]);
   }
 
   /**
    * Writes rows to the cluster, distributed over `count` shards, in one transaction per shard. A
-   * row replaces a stored row only if it is newer.
+   * row replaces a stored row only if it is newer. All shards must have been prepared.
    */
   async write(
     rows: Iterable<Row>,
-    { sender, count }: { readonly sender: number; readonly count: number },
+    {
+      sender,
+      node,
+      count,
+    }: { readonly sender: number; readonly node: string; readonly count: number },
   ): Promise<void> {
-    const write = (shard: number, some: Iterable<Row>) =>
-      this.#commit(shard, requestsOf(some, sender));
+    const mark: Change = [MARK_SENDER, BigInt(sender)];
     if (count === 1) {
-      await write(0, rows);
+      await this.commit(0, requestsOf(rows, [mark]));
       return;
     }
+    const write = async ([shard, some]: [number, Row[]], seal: string | null): Promise<void> => {
+      const marks: Change[] = [mark, [MARK_ORDER, node, seal]];
+      this.#written[shard] = (await this.commit(shard, requestsOf(some, marks))).index;
+    };
     const parts = [...Map.groupBy(rows, (row) => shardOf(row, count))];
-    for (const outcome of await Promise.allSettled(
-      parts.map(([shard, some]) => write(shard, some)),
-    ))
+    const last = parts.pop();
+    for (const outcome of await Promise.allSettled(parts.map((part) => write(part, null))))
       if (outcome.status === 'rejected') throw QuorliteError.from(outcome.reason, 'sql');
+    if (last !== undefined) await write(last, JSON.stringify(this.#written.slice(0, count)));
   }
 
   /** Returns the next page of a table's rows in a shard, in key order; empty at the end. */
@@ -100,7 +118,7 @@ export class Store {
     shard: number,
     { object, after }: { readonly object: number; readonly after: Key | null },
   ): Promise<readonly Row[]> {
-    const values = await this.#read(shard, [SELECT_PAGE, BigInt(object), after ?? -Infinity]);
+    const values = await this.read(shard, [SELECT_PAGE, BigInt(object), after ?? -Infinity]);
     return Array.from({ length: values.length / ROW_WIDTH }, (_, at) =>
       storedRow(values.slice(at * ROW_WIDTH, (at + 1) * ROW_WIDTH)),
     );
@@ -126,8 +144,10 @@ export class Store {
     shard: number,
     { after, sender }: { readonly after: number; readonly sender: number },
   ): Promise<Received> {
-    const rows: Row[] = [];
-    let [isOwn, isOpen, hasRevisions] = [false, false, false];
+    const parts: Part[] = [];
+    const news = new Set<string>();
+    const begin = (): Draft => ({ rows: [], node: null, seal: null, isOwn: false });
+    let [draft, isOpen, count, start] = [begin(), false, 0, after];
     for (let from = after; ;) {
       const ahead = this.#ahead.get(shard);
       this.#ahead.delete(shard);
@@ -137,27 +157,39 @@ export class Store {
         const reader = new ChangesReader(bytes);
         for (const change of reader.items()) {
           isOpen = change !== null;
-          isOwn &&= isOpen;
-          if (change === null || change.kind === 'schema' || change.after === null) continue;
-          const { name } = change.table;
-          if (name === ROWS && !isOwn) rows.push(storedRow(change.after.values));
-          if (name === SENDER) isOwn = change.after.values[1] === sender;
-          hasRevisions ||= name === SCHEMA;
+          if (change === null) {
+            const { rows, node, seal } = draft;
+            if (rows.length > 0 || seal !== null)
+              parts.push({ shard, after: start, index, rows, node, seal });
+            count += rows.length;
+            draft = begin();
+          } else if (change.kind !== 'schema' && change.after !== null) {
+            news.add(change.table.name);
+            note(draft, { table: change.table.name, values: change.after.values, sender });
+          }
         }
         if (!reader.isWhole) throw malformedRow();
-        if (!isOpen && rows.length >= BATCH.rows)
-          return { rows, through: index, hasRevisions, isCaughtUp: false };
+        if (isOpen) continue;
+        start = index;
+        if (count >= BATCH.rows)
+          return { parts, through: index, news, isFull: true, isCaughtUp: false };
       }
-      if (!isOpen) return { rows, through, hasRevisions, isCaughtUp: through === after };
+      if (!isOpen) return { parts, through, news, isFull: false, isCaughtUp: through === after };
       // Only the start of a transaction could be read, because this node has not applied the rest
       // yet. Return no rows, so that the next call reads the transaction from its start.
       if (records.length === 0)
-        return { rows: [], through: after, hasRevisions, isCaughtUp: false };
+        return { parts: [], through: after, news, isFull: false, isCaughtUp: false };
       from = through;
     }
   }
 
-  async #read(shard: number, statement: Change): Promise<readonly Value[]> {
+  /** Returns the members of the cluster. */
+  members(): ReturnType<Shards['members']> {
+    return this.#shards.members();
+  }
+
+  /** Runs a linearizable query, and returns the values of all its rows. */
+  async read(shard: number, statement: Change): Promise<readonly Value[]> {
     return valuesOf(
       await this.#shards.query({ shard, work: encodeWork(workOf([statement], false)) }),
     );
@@ -167,7 +199,7 @@ export class Store {
    * Executes `requests` as one transaction. To save time, the next request is encoded while the
    * cluster executes the current one.
    */
-  async #commit(shard: number, requests: Iterable<readonly Change[]>): Promise<Reply> {
+  async commit(shard: number, requests: Iterable<readonly Change[]>): Promise<Reply> {
     let transaction: string | null = null;
     const execute = async (work: Uint8Array, mayStayOpen: boolean): Promise<Reply> => {
       const reply = await this.#shards.execute({ shard, work, transaction, mayStayOpen });
@@ -200,6 +232,30 @@ export class Store {
   }
 }
 
+/** A transaction that is being read. */
+interface Draft {
+  readonly rows: Row[];
+  node: string | null;
+  seal: readonly number[] | null;
+  isOwn: boolean;
+}
+
+function note(
+  draft: Draft,
+  {
+    table,
+    values,
+    sender,
+  }: { readonly table: string; readonly values: readonly Value[]; readonly sender: number },
+): void {
+  if (table === ROWS && !draft.isOwn) draft.rows.push(storedRow(values));
+  else if (table === SENDER) draft.isOwn = values[1] === sender;
+  else if (table === ORDER) {
+    draft.node = String(values[1]);
+    draft.seal = JSON.parse(String(values[2])) as number[] | null;
+  }
+}
+
 const hashed = new ByteWriter();
 
 /** Returns the shard that stores a row, chosen by hashing the table id and the primary key. */
@@ -208,8 +264,8 @@ export function shardOf({ object, key }: Pick<Row, 'object' | 'key'>, count: num
   return hashOf(writeCell(hashed.varint(object), key).view()) % count;
 }
 
-function* requestsOf(rows: Iterable<Row>, sender: number): Generator<readonly Change[]> {
-  let statements: Change[] = [[MARK_SENDER, BigInt(sender)]];
+function* requestsOf(rows: Iterable<Row>, marks: readonly Change[]): Generator<readonly Change[]> {
+  let statements: Change[] = [...marks];
   let values: Value[] = [];
   let [count, bytes] = [0, 0];
   const take = (): readonly Change[] => {

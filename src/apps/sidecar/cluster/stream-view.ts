@@ -8,7 +8,7 @@ import { valueOf } from '../rows/cell.ts';
 import { RowCodec } from '../rows/codec.ts';
 import { dropSql } from '../schema/objects.ts';
 import { decodeRevision, type Revision } from '../schema/revision.ts';
-import { ROWS, SCHEMA, SENDER, storedRow } from './layout.ts';
+import { ROWS, SCHEMA, SENDER, SETTINGS, storedRow } from './layout.ts';
 
 interface Shown extends WrittenTable {
   readonly codec: RowCodec;
@@ -28,7 +28,7 @@ export async function showChanges(
   const shown = [];
   for (const record of records) {
     const reader = new ChangesReader(record.bytes);
-    if (!reader.tables.some(({ name }) => [ROWS, SCHEMA, SENDER].includes(name))) {
+    if (!reader.tables.some(({ name }) => [ROWS, SCHEMA, SENDER, SETTINGS].includes(name))) {
       shown.push(record);
       continue;
     }

@@ -1,7 +1,9 @@
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
-import { setTimeout as delay } from 'node:timers/promises';
 
+import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { sleep } from '../../../base/system/waiting.ts';
 import { type FileState, INITIAL_STATE, STATE } from './layout.ts';
 
 /** How long one attempt waits for the write lock. */
@@ -25,15 +27,17 @@ const CODE = { error: 1, busy: 5, io: 10, full: 13, tooBig: 18, constraint: 19, 
 /** The sidecar's connection to the application's file. Rows are arrays, integers are bigints. */
 export class AppFile implements Disposable {
   readonly path: string;
-  /** When the sidecar's last write transaction ended, as a `performance.now` time. */
+  readonly clock: Clock;
+  /** When the sidecar's last write transaction ended, by `clock.now`. */
   writtenAt = 0;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   #pauseUntil = 0;
 
   /** Opens the SQLite file at `path`, and creates it if it does not exist. */
-  constructor(path: string) {
+  constructor(path: string, clock: Clock = SYSTEM_CLOCK) {
     this.path = path;
+    this.clock = clock;
     this.#database = new DatabaseSync(path, {
       // Foreign keys were already checked on the node where a row was written, and the changes made
       // by cascades are replicated like any others.
@@ -44,6 +48,10 @@ export class AppFile implements Disposable {
       returnArrays: true,
       timeout: LOCK_WAIT_MS,
     });
+  }
+
+  get isInTransaction(): boolean {
+    return this.#database.isTransaction;
   }
 
   /** Returns a prepared statement for `sql`. It is cached until `reloadSchema` is called. */
@@ -99,7 +107,7 @@ export class AppFile implements Disposable {
    */
   async write<T>(work: () => T): Promise<T> {
     await this.#lock();
-    const start = performance.now();
+    const start = this.clock.now();
     try {
       const result = work();
       this.exec('COMMIT');
@@ -108,7 +116,7 @@ export class AppFile implements Disposable {
       if (this.#database.isTransaction) this.exec('ROLLBACK');
       throw this.#explained(error);
     } finally {
-      const end = performance.now();
+      const end = this.clock.now();
       this.writtenAt = end;
       const pauseMs = Math.max(0, this.#pauseUntil - start) + end - start;
       this.#pauseUntil = end + Math.min(pauseMs, PAUSE_MS_MAX);
@@ -151,20 +159,20 @@ export class AppFile implements Disposable {
    * sleeps so long that it would miss the short gaps between the application's transactions.
    */
   async #lock(): Promise<void> {
-    const pauseMs = this.#pauseUntil - performance.now();
-    if (pauseMs >= PAUSE_MS_MIN) await delay(pauseMs);
-    const deadline = performance.now() + LOCK_WAIT_MS;
+    const pauseMs = this.#pauseUntil - this.clock.now();
+    if (pauseMs >= PAUSE_MS_MIN) await sleep(this.clock, pauseMs);
+    const deadline = this.clock.now() + LOCK_WAIT_MS;
     for (;;) {
       try {
         this.exec('PRAGMA busy_timeout = 0; BEGIN IMMEDIATE');
         return;
       } catch (error) {
-        if (codeOf(error) !== CODE.busy || performance.now() > deadline)
+        if (codeOf(error) !== CODE.busy || this.clock.now() > deadline)
           throw this.#explained(error);
       } finally {
         this.exec(`PRAGMA busy_timeout = ${LOCK_WAIT_MS}`);
       }
-      await delay(1);
+      await sleep(this.clock, 1);
     }
   }
 

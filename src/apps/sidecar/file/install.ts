@@ -2,9 +2,20 @@ import { existsSync, realpathSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
 import { DirectoryLock } from '../../../base/disk/lock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { AppFile } from './app-file.ts';
-import { CREATE_TABLES, FILE_VERSION, PREFIX, STATE } from './layout.ts';
+import {
+  CONFLICTS,
+  CREATE_TABLES,
+  FILE_VERSION,
+  LOG,
+  OUTBOX,
+  PREFIX,
+  STATE,
+  UPGRADE_TABLES,
+  WAITING,
+} from './layout.ts';
 import { quoted } from './sql-text.ts';
 
 /** The oldest Node.js version whose node:sqlite has all the options we use, such as `defensive`. */
@@ -19,12 +30,12 @@ const CACHE_KIB = 65_536;
  * @throws {QuorliteError} `wrong-version` if a newer version of quorlite has used the file
  * @throws {QuorliteError} `configuration` if the file cannot be used for any other reason
  */
-export function openFile(path: string): AppFile {
+export function openFile(path: string, clock?: Clock): AppFile {
   let file: AppFile | null = null;
   try {
     if (!('enableDefensive' in DatabaseSync.prototype))
       throw new Error(`the sidecar needs Node.js ${NODE_MIN} or newer, not ${process.version}`);
-    file = new AppFile(path);
+    file = new AppFile(path, clock);
     check(file);
     // With NORMAL, a power failure can lose the sidecar's latest commits. That is safe, because the
     // affected rows are then sent or received again.
@@ -55,13 +66,15 @@ export function lockFile(path: string): Disposable {
   }
 }
 
-/** Adds the sidecar's tables unless they exist. Must be called inside a write transaction. */
+/** Adds or upgrades the sidecar's tables. Must be called inside a write transaction. */
 export function install(file: AppFile): void {
-  if (isInstalled(file)) return;
-  // Marmot, another replication tool, may have left tables and triggers in this file. Remove them,
-  // because their names would conflict with the sidecar's.
-  uninstall(file);
-  file.exec(CREATE_TABLES);
+  if (!isInstalled(file)) {
+    // Marmot, another replication tool, may have left tables and triggers in this file. Remove
+    // them, because their names would conflict with the sidecar's.
+    uninstall(file);
+    file.exec(CREATE_TABLES);
+  }
+  if (file.get('version') === 1) file.exec(UPGRADE_TABLES);
 }
 
 /** Whether the file has the sidecar's tables. */
@@ -70,17 +83,31 @@ export function isInstalled(file: AppFile): boolean {
 }
 
 /**
- * Removes everything that a sidecar has added to a file.
+ * Removes everything that a sidecar has added to a file. Returns the counts of what that discards.
  *
- * @throws {QuorliteError} `locked` while a sidecar runs; `configuration` when there is no file
+ * @throws {QuorliteError} `locked` while a sidecar runs; `configuration` when there is no file, or
+ *   when something would be discarded and `force` is false
  */
-export async function cleanUp(path: string): Promise<void> {
+export async function cleanUp(path: string, force = false): Promise<string> {
   const file = openExisting(path);
   let lock: Disposable | null = null;
   try {
     lock = lockFile(path);
-    await file.write(() => uninstall(file));
+    const discarded = await file.write(() => {
+      const counts = countUnique(file);
+      const text = counts.map(([count, what]) => `${count} ${what}`).join(', ');
+      if (!force && counts.some(([count]) => count > 0))
+        throw new QuorliteError(
+          'configuration',
+          `Cannot clean up ${path}: it has ${text}. Run the sidecar until it has sent ` +
+            'all changes, and review the rest with quorlite sidecar-conflicts. ' +
+            'To discard them, add --force',
+        );
+      uninstall(file);
+      return text;
+    });
     rmSync(lockPathOf(path));
+    return discarded;
   } finally {
     lock?.[Symbol.dispose]();
     file[Symbol.dispose]();
@@ -91,6 +118,17 @@ export async function cleanUp(path: string): Promise<void> {
 export function openExisting(path: string): AppFile {
   if (existsSync(path)) return new AppFile(path);
   throw new QuorliteError('configuration', `Cannot open ${path}: there is no such file`);
+}
+
+/** Counts what may exist only in the sidecar's tables of this file. */
+function countUnique(file: AppFile): readonly (readonly [count: number, what: string])[] {
+  const count = (sql: string): number => (isInstalled(file) ? file.number(`SELECT ${sql}`) : 0);
+  const saved = `type = 'table' AND name GLOB '${PREFIX}*_saved_*[0-9]'`;
+  return [
+    [count(`count(*) FROM ${LOG}`) + count(`total(count) FROM ${OUTBOX}`), 'unsent change(s)'],
+    [count(`count(*) FROM ${CONFLICTS}`) + count(`count(*) FROM ${WAITING}`), 'conflict(s)'],
+    [count(`count(*) FROM sqlite_schema WHERE ${saved}`), 'table(s) of saved rows'],
+  ];
 }
 
 function uninstall(file: AppFile): void {

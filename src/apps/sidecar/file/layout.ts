@@ -4,7 +4,7 @@
 export const PREFIX = '__marmot__';
 
 /** The format version of the sidecar's tables. A file with a higher version is rejected. */
-export const FILE_VERSION = 1;
+export const FILE_VERSION = 2;
 
 /**
  * The change log table, in which triggers record the application's writes. Row values go in the
@@ -34,8 +34,8 @@ export const WAITING = '__marmot__waiting';
 export const CONFLICTS = '__marmot__conflicts';
 
 /**
- * SQL that creates the sidecar's tables. It avoids AUTOINCREMENT, which would add the table
- * sqlite_sequence to the file permanently.
+ * SQL that creates the sidecar's tables in version 1. It avoids AUTOINCREMENT, which would add the
+ * table sqlite_sequence to the file permanently.
  */
 export const CREATE_TABLES: string = `
   CREATE TABLE ${LOG} (id INTEGER PRIMARY KEY, slot, type, julian_day);
@@ -48,7 +48,23 @@ export const CREATE_TABLES: string = `
   CREATE TABLE ${WAITING} (slot INTEGER, key, is_due INTEGER, row BLOB, PRIMARY KEY (slot, key));
   CREATE TABLE ${CONFLICTS} (id INTEGER PRIMARY KEY, created_at INTEGER, table_name TEXT,
     reason TEXT, row TEXT);
-  INSERT INTO ${STATE} VALUES ('version', ${FILE_VERSION})`;
+  INSERT INTO ${STATE} VALUES ('version', 1)`;
+
+/** SQL that converts the sidecar's tables from version 1 to version 2. */
+export const UPGRADE_TABLES: string = `
+  ALTER TABLE ${VERSIONS} ADD lineage BLOB;
+  ALTER TABLE ${VERSIONS} ADD digests BLOB;
+  ALTER TABLE ${CONFLICTS} ADD columns TEXT;
+  ALTER TABLE ${CONFLICTS} ADD saved_in TEXT;
+  ALTER TABLE ${CONFLICTS} ADD mark TEXT;
+  CREATE UNIQUE INDEX ${CONFLICTS}_by_mark ON ${CONFLICTS} (mark);
+  INSERT INTO ${CONFLICTS} (created_at, table_name, reason, row, saved_in)
+    SELECT unixepoch() * 1000, substr(name, ${PREFIX.length + 1},
+    length(rtrim(name, '0123456789')) - ${PREFIX.length + '_saved_'.length}),
+      'replaced: the table was resumed with --keep cluster', '{}', name
+    FROM sqlite_schema WHERE type = 'table' AND name GLOB '${PREFIX}*_saved_[0-9]*'
+      AND name NOT GLOB '*_change_log_replaced';
+  UPDATE ${STATE} SET value = 2 WHERE key = 'version'`;
 
 /**
  * Which definition of a table to keep, this file's or the cluster's, when an operator resumes the
@@ -75,6 +91,10 @@ export interface FileState {
    * is the id that the table has in this file.
    */
   readonly resume: Readonly<Record<number, Keep>>;
+  /** The lane of keys that a node has, or null. A copy of the file on another node ignores it. */
+  readonly keys: { readonly node: string; readonly lane: number } | null;
+  /** The time in milliseconds up to which this file has the deletions of all nodes. */
+  readonly seen: number;
 }
 
 /** The values of keys that were never set. */
@@ -85,6 +105,8 @@ export const INITIAL_STATE: FileState = {
   applied: [],
   incomplete: [],
   resume: {},
+  keys: null,
+  seen: 0,
 };
 
 /**

@@ -72,6 +72,14 @@ export function readCell(reader: ByteReader): Cell {
   }
 }
 
+/** Moves `reader` past a value written by `writeCell`. */
+export function skipCell(reader: ByteReader): void {
+  const tag = reader.u8();
+  if (tag === TAG.small) reader.varint();
+  else if (tag === TAG.text || tag === TAG.blob) reader.blob();
+  else if (tag !== TAG.null) reader.f64();
+}
+
 /** Converts a cell to its value. Invalid UTF-8 becomes replacement characters. */
 export function valueOf(cell: Cell): Value {
   return typeof cell === 'string' ? Buffer.from(cell, 'hex').toString() : cell;

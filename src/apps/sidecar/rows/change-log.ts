@@ -11,7 +11,7 @@ export interface Logged {
   readonly id: number;
   readonly table: Table;
   readonly cells: readonly Cell[];
-  readonly isDeleted: boolean;
+  readonly type: 'insert' | 'update' | 'delete';
   readonly createdMs: number;
 }
 
@@ -85,8 +85,8 @@ export class ChangeLog {
       const table = tables.get(Number(slot));
       if (table === undefined) continue;
       for (const cells of table.logged({ after, through })) {
-        const [createdMs, isDeleted] = [Number(cells.pop()), cells.pop() === 1n];
-        entries.push({ id: Number(cells.pop()), table, cells, isDeleted, createdMs });
+        const [createdMs, type] = [Number(cells.pop()), cells.pop() as Logged['type']];
+        entries.push({ id: Number(cells.pop()), table, cells, type, createdMs });
       }
       file.run(`DELETE ${range} AND slot = ?`, after, through, slot);
     }

@@ -2,8 +2,9 @@ import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import { foldName } from '../../../base/pure/text.ts';
 import { keyColumns } from '../schema/columns.ts';
 import type { SharedColumn } from '../schema/revision.ts';
-import { type Cell, cellFromHex, readCell, writeCell } from './cell.ts';
+import { type Cell, cellFromHex, readCell, skipCell, writeCell } from './cell.ts';
 import { type Key, malformedRow } from './row.ts';
+import { hashOf } from './version.ts';
 
 const writer = new ByteWriter(4096);
 
@@ -75,6 +76,27 @@ export class RowCodec {
     const reader = new ByteReader(key);
     return this.#keyPlaces.map(() => readCell(reader));
   }
+}
+
+/** Returns a varint id and a 32-bit hash for each value in a row's data. */
+export function digestsOf(data: Uint8Array): Uint8Array {
+  const reader = new ByteReader(data);
+  writer.reset();
+  while (reader.left > 0 && !reader.failed) {
+    const id = reader.varint();
+    const start = data.length - reader.left;
+    skipCell(reader);
+    if (id > 0) writer.varint(id).u32(hashOf(data, start, data.length - reader.left) >>> 0);
+  }
+  return Buffer.from(writer.view());
+}
+
+/** Decodes the output of `digestsOf` into the hashes by column id. */
+export function readDigests(digests: Uint8Array): ReadonlyMap<number, number> {
+  const reader = new ByteReader(digests);
+  const hashes = new Map<number, number>();
+  while (reader.left > 0 && !reader.failed) hashes.set(reader.varint(), reader.u32());
+  return hashes;
 }
 
 function canonical(cell: Cell, collation: string | undefined): Cell {

@@ -1,115 +1,190 @@
-import { ByteWriter, equalBytes } from '../../../base/pure/bytes.ts';
+// Merges rows from the cluster into the file.
+//
+// A shard keeps only the version with the latest time. So whenever the merge of two versions is not
+// simply the later one, the node sends the result as a new version that is later than both. The
+// author of each write does that at the latest, because it receives whatever replaced its write.
+
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { VERSIONS, WAITING } from '../file/layout.ts';
 import type { Revision } from '../schema/revision.ts';
-import { markIncomplete } from '../schema/tracked.ts';
 import type { Cell } from './cell.ts';
-import type { Logged } from './change-log.ts';
-import { type Key, readRows, type Row, sizeOf, writeRow } from './row.ts';
-import type { Table } from './table.ts';
-import { compareVersions, nextTime, UNKNOWN_TIME, type Version } from './version.ts';
-
-/** Maximum size of a replicated row. Each row must fit in one request to the cluster. */
-const ROW_MIB_MAX = 15;
+import { REASONS } from './conflicts.ts';
+import { isSameCell, join, type Side } from './join.ts';
+import { decodeLineage, impliedBy, lineageIn, stampAfter } from './lineage.ts';
+import { type Key, readRows, type Row } from './row.ts';
+import { lineageOf, type StoredVersion, type Table } from './table.ts';
+import { accountsFor, reachOf, repetitionOf } from './tombstone.ts';
+import { compareVersions, tickOf, UNKNOWN_TIME, type Version } from './version.ts';
+import { setAside, stopWaiting, waitingCells } from './waiting.ts';
+import type { Writes } from './writes.ts';
 
 /** Maximum number of conflicting rows resolved per transaction. Each takes several statements. */
 const RESOLVED_ROWS_MAX = 500;
 
 const NO_VERSION: Version = { time: 0n, hash: 0 };
 
-/**
- * Merges local writes with rows received from the cluster, keeping the newest version of each row.
- * An instance lasts for one write transaction on the application's SQLite file.
- */
+/** What a merge needs besides the file. */
+export interface MergeContext {
+  readonly writes: Writes;
+  readonly revisions: readonly Revision[];
+  /** The tables that may have writes which no trigger has logged, by slot. */
+  readonly unscanned: Pick<ReadonlySet<number>, 'has'>;
+}
+
+/** A row that is not deleted, with its version. */
+interface Live extends Side {
+  readonly version: Version;
+}
+
+/** Merges received rows. An instance lasts for one write transaction on the application's file. */
 export class Merge {
-  /** The highest timestamp of any row written locally or received from the cluster. */
-  clock: bigint;
-  /** The row versions created in this transaction. The caller queues them for replication. */
-  readonly outgoing: Row[] = [];
+  readonly writes: Writes;
   readonly #file: AppFile;
-  readonly #revisions: readonly Revision[];
+  readonly #context: MergeContext;
   readonly #refused: (readonly [Table, Row])[] = [];
 
-  constructor(file: AppFile, revisions: readonly Revision[]) {
-    this.clock = BigInt(file.get('clock'));
+  constructor(file: AppFile, context: MergeContext) {
+    this.writes = context.writes;
     this.#file = file;
-    this.#revisions = revisions;
-  }
-
-  /** Assigns a version to a row that the application wrote, and queues it for sending. */
-  written({ table, cells, isDeleted, createdMs }: Logged): void {
-    const key = table.codec.keyOf(cells);
-    if (key !== null)
-      this.publish(
-        table,
-        table.rowOf(key, isDeleted ? null : cells, nextTime(this.clock, createdMs)),
-      );
-    else if (!isDeleted) table.report(cells, "not replicated: the row's primary key is NULL");
-  }
-
-  /** Stores the version of a local row, and queues the row for sending. */
-  publish(table: Table, row: Row): void {
-    table.advance(row);
-    if (row.time > this.clock) this.clock = row.time;
-    if (row.data === null || sizeOf(row) <= ROW_MIB_MAX * 2 ** 20) this.outgoing.push(row);
-    else {
-      const { columns } = table.revision;
-      const key = table.codec
-        .decode(row.data)
-        .map((cell, at) => (columns[at]?.keyPlace === 0 ? null : cell));
-      table.report(key, `not replicated: the row is larger than ${ROW_MIB_MAX} MiB`);
-    }
+    this.#context = context;
   }
 
   /** Merges a row from the cluster. Call `finish` after the last row. */
   receive(table: Table, row: Row): void {
-    const own = table.tracked.hasOwnRows || row.time === UNKNOWN_TIME ? ownRow(table, row) : null;
-    if (!table.advance(row)) return;
-    if (row.time > this.clock) this.clock = row.time;
-    if (own !== null) table.report(own, "replaced: the cluster's version overwrote this local row");
-    const complete = this.#completed(table, row);
-    if (store(this.#file, table, complete)) return;
-    // The new version violates a constraint and is retried later. Delete the outdated version now,
-    // because its values in UNIQUE columns could block other incoming rows.
-    table.delete(row.key);
-    this.#refused.push([table, complete]);
+    this.writes.observe(table, row.time);
+    let local = table.version(row.key);
+    if (this.#context.unscanned.has(table.tracked.slot)) {
+      if (local === null) this.#saveUnversioned(table, row);
+      else if (this.writes.correct(table, row.key)) local = table.version(row.key);
+    }
+    if (local === null) this.#adopt(table, row, null);
+    else if (local.isDeleted) this.#onDeleted(table, row, local);
+    else this.#onPresent(table, row, local);
   }
 
-  /**
-   * Retries the received rows that violated a constraint. Rows that fail again are stored in the
-   * `WAITING` table, from which `resolve` takes them later.
-   */
+  /** Retries the received rows that violated a constraint. Those that fail again keep waiting. */
   finish(): void {
-    for (const [table, row] of this.#refused) {
-      if (!isCurrent(table, row) || store(this.#file, table, row)) continue;
-      const sql = `REPLACE INTO ${WAITING} VALUES (?, ?, 0, ?)`;
-      this.#file.run(sql, table.tracked.slot, row.key, writeRow(new ByteWriter(), row).view());
-    }
+    for (const [table, row] of this.#refused)
+      if (!isCurrent(table, row) || store(this.#file, table, row))
+        if (waitingCells(this.#file, table, row) !== null) stopWaiting(this.#file, table, row.key);
   }
 
   /** Applies or discards a batch of the rows that were set aside for violating a constraint. */
   resolve(tables: ReadonlyMap<number, Table>): void {
-    const file = this.#file;
-    const sql = `DELETE FROM ${WAITING} WHERE rowid IN
-      (SELECT rowid FROM ${WAITING} WHERE is_due LIMIT ${RESOLVED_ROWS_MAX}) RETURNING slot, row`;
-    for (const [slot, bytes] of file.all<[bigint, Uint8Array]>(sql)) {
-      for (const row of readRows(bytes)) {
-        const table = tables.get(row.object);
-        if (table !== undefined) this.#resolve(table, row);
-        else {
-          // The table is not being replicated at the moment, so discard the received row. Mark the
-          // table as incomplete, so that the row is fetched again when replication resumes.
-          file.run(
-            `DELETE FROM ${VERSIONS} WHERE slot = ? AND key = ? AND time = ?`,
-            slot,
-            row.key,
-            row.time,
-          );
-          markIncomplete(file, [row.object]);
-        }
-      }
+    const slots = [...tables.values()].map(({ tracked }) => tracked.slot);
+    const sql = `DELETE FROM ${WAITING} WHERE rowid IN (SELECT rowid FROM ${WAITING}
+      WHERE is_due AND slot IN (${slots.join()}) LIMIT ${RESOLVED_ROWS_MAX}) RETURNING row`;
+    for (const row of this.#file.all<[Uint8Array]>(sql).flat().flatMap(readRows)) {
+      const table = tables.get(row.object);
+      if (table !== undefined) this.#resolve(table, row);
     }
+  }
+
+  /** The cluster's row wins over a local one that no sidecar has seen. Saves that if it differs. */
+  #saveUnversioned(table: Table, { key, data }: Row): void {
+    const cells = table.read(key);
+    if (cells === null) return;
+    const given = data === null ? null : table.codec.decode(data);
+    if (given === null || cells.some((cell, at) => !isSameCell(cell, given[at])))
+      table.report(cells, REASONS.unversioned);
+  }
+
+  #onDeleted(table: Table, row: Row, local: StoredVersion): void {
+    const isNewer = compareVersions(row, local) > 0;
+    if (row.data === null) {
+      const [newer, older] = isNewer ? [row, local] : [local, row];
+      if (reachOf(older) > reachOf(newer)) this.#repeat(table, row.key, older, local);
+      else if (isNewer) this.#adopt(table, row, local);
+      return;
+    }
+    const received = liveOf(table, row, row.data);
+    if (survives(received, local)) {
+      if (isNewer) this.#adopt(table, row, local);
+      else this.#publish(table, row.key, received);
+    } else if (isNewer) {
+      table.report(received.cells, REASONS.deleted, { time: row.time });
+      this.#repeat(table, row.key, local, local);
+    }
+  }
+
+  #onPresent(table: Table, row: Row, local: StoredVersion): void {
+    const { key } = row;
+    const isNewer = compareVersions(row, local) > 0;
+    const cells = waitingCells(this.#file, table, { ...local, key }) ?? table.read(key);
+    // The row has disappeared without a DELETE. The scan will stop the table.
+    if (cells === null) return isNewer ? this.#adopt(table, row, local) : undefined;
+    const isImplied = local.lineage === null;
+    const own: Live = { version: local, lineage: lineageOf(local), isImplied, cells };
+    if (row.data !== null) return this.#join(table, row, own, liveOf(table, row, row.data));
+    if (survives(own, row)) return isNewer ? this.#publish(table, key, own) : undefined;
+    if (!accountsFor(row, local)) table.report(cells, REASONS.deleted, { time: local.time });
+    if (isNewer) return this.#adopt(table, row, local);
+    table.delete(key);
+    this.#repeat(table, key, row, local);
+  }
+
+  #join(table: Table, row: Row, own: Live, received: Live): void {
+    const isNewer = compareVersions(row, own.version) >= 0;
+    const [newer, older] = isNewer ? [received, own] : [own, received];
+    const { result, losses } = join(newer, older, table.ids);
+    for (const { side, places } of losses) {
+      // Release 0.2 stored no lineage with the rows that it received. So a local row without one
+      // may be an earlier state of the received row.
+      const { time } = side === own ? own.version : row;
+      const mayBeEarlier = time > UNKNOWN_TIME && time >= received.lineage.birth.time;
+      if (side === own && own.isImplied && mayBeEarlier) continue;
+      table.report(side.cells, places === null ? REASONS.row : REASONS.columns, { time, places });
+    }
+    if (result === received && isNewer) this.#adopt(table, row, null, own);
+    else if (result === newer) return;
+    else if (result === older || !table.violatesCheck(result.cells))
+      this.#publish(table, row.key, result);
+    else this.#fallBack(table, row.key, { newer, older, mixed: result });
+  }
+
+  /** The merged columns violate a CHECK constraint. Writes the later row again, as a whole. */
+  #fallBack(table: Table, key: Key, rows: Record<'newer' | 'older', Live> & { mixed: Side }): void {
+    const { newer, older, mixed } = rows;
+    const places = [...table.ids.keys()].filter(
+      (at) => !isSameCell(mixed.cells[at], newer.cells[at]),
+    );
+    table.report(older.cells, REASONS.check, { time: older.version.time, places });
+    const dot = this.writes.next();
+    const updates = new Map(mixed.lineage.updates);
+    for (const [id, stamp] of mixed.lineage.updates)
+      if (places.includes(table.ids.indexOf(id))) updates.set(id, stampAfter(dot, [stamp]));
+    this.#publish(table, key, { ...newer, lineage: { ...mixed.lineage, updates } });
+  }
+
+  /** Makes a received version the local one. `own` is the row that it replaces, if it was read. */
+  #adopt(table: Table, row: Row, local: StoredVersion | null, own?: Live): void {
+    table.setVersion(row, local);
+    if (own !== undefined && compareVersions(row, own.version) === 0) return;
+    const completed = own === undefined ? null : this.#completed(table, row, own.cells);
+    this.#store(table, completed === null ? row : this.writes.found(table, row.key, completed));
+  }
+
+  /** Stores a merged row, and sends it with a time that is later than all that this node knows. */
+  #publish(table: Table, key: Key, { cells, lineage }: Side): void {
+    const row = table.rowOf(key, cells, this.writes.next().time, lineage);
+    this.writes.publish(table, row, null);
+    this.#store(table, row);
+  }
+
+  /** Sends a deletion again, because the shard holds a later version that it must replace. */
+  #repeat(table: Table, key: Key, tombstone: Version, local: StoredVersion): void {
+    const row = table.tombstoneOf(key, { ...this.writes.next(), hash: repetitionOf(tombstone) });
+    this.writes.publish(table, row, local);
+  }
+
+  #store(table: Table, row: Row): void {
+    if (store(this.#file, table, row)) return;
+    // The new version violates a constraint and is retried later. Delete the outdated version now,
+    // because its values in UNIQUE columns could block other incoming rows.
+    table.delete(row.key);
+    setAside(this.#file, table, row);
+    this.#refused.push([table, row]);
   }
 
   /**
@@ -136,7 +211,7 @@ export class Merge {
       // may still send a valid version of the row.
       const sql = `UPDATE ${VERSIONS} SET deleted = 1 WHERE slot = ? AND key = ?`;
       this.#file.run(sql, table.tracked.slot, row.key);
-      table.report(cells, `refused: ${messageOf(error)}`);
+      table.report(cells, `refused: ${messageOf(error)}`, { time: row.time });
     }
   }
 
@@ -150,27 +225,34 @@ export class Merge {
     cells: readonly Cell[],
   ): void {
     table.delete(key);
-    table.report(cells, 'deleted: a newer row has the same value in a UNIQUE column');
-    this.publish(table, { ...table.rowOf(key, null, time), hash: hash + 1 });
+    table.report(cells, REASONS.unique, { time });
+    const row = table.tombstoneOf(key, { time, hash: hash + 1 });
+    this.writes.publish(table, row, table.version(key));
   }
 
   /**
-   * If a received row was written before some columns were added, fills in those columns from the
-   * local copy of the row.
+   * A row without a lineage replaces all columns. If it was written before some columns were added,
+   * returns it with their local values. Returns null if that changes nothing.
    */
-  #completed(table: Table, row: Row): Row {
-    const { revision, codec } = table;
-    if (row.data === null || row.revision >= revision.number) return row;
-    const local = table.read(row.key);
-    if (local === null) return row;
-    const known = new Set(this.#revisions[row.revision - 1]?.columns.map(({ id }) => id));
-    const given = codec.decode(row.data);
-    const cells = revision.columns.map(({ id }, at) => (known.has(id) ? given : local)[at] ?? null);
-    if (equalBytes(codec.encode(cells), codec.encode(given))) return row;
-    const corrected = table.rowOf(row.key, cells, row.time + 1n);
-    this.publish(table, corrected);
-    return corrected;
+  #completed(table: Table, { data, revision }: Row, local: readonly Cell[]): Cell[] | null {
+    if (data === null || lineageIn(data) !== null || revision >= table.revision.number) return null;
+    const known = new Set(this.#context.revisions[revision - 1]?.columns.map(({ id }) => id));
+    const given = table.codec.decode(data);
+    const cells = table.ids.map((id, at) => (known.has(id) ? given : local)[at] ?? null);
+    return cells.every((cell, at) => isSameCell(cell, given[at])) ? null : cells;
   }
+}
+
+function liveOf(table: Table, version: Version, data: Uint8Array): Live {
+  const bytes = lineageIn(data);
+  const lineage = bytes === null ? impliedBy(version) : decodeLineage(bytes);
+  return { version, lineage, isImplied: bytes === null, cells: table.codec.decode(data) };
+}
+
+/** Whether a row wins over a deletion. */
+function survives({ version, lineage }: Live, tombstone: Version): boolean {
+  const reach = reachOf(tombstone);
+  return reach < 0 ? compareVersions(version, tombstone) > 0 : tickOf(lineage.birth.time) > reach;
 }
 
 /** Writes or deletes a row. Returns false if that violates a constraint. */
@@ -187,18 +269,4 @@ function store(file: AppFile, table: Table, { key, data }: Row): boolean {
 
 function isCurrent(table: Table, row: Row): boolean {
   return compareVersions(table.version(row.key) ?? NO_VERSION, row) === 0;
-}
-
-/**
- * Returns the local row that a received row would overwrite, so that the conflict can be reported.
- * Returns null if there is no local row, if the two rows are equal, or if both were written after
- * replication began.
- */
-function ownRow(table: Table, { key, time, data }: Row): readonly Cell[] | null {
-  const cells = table.read(key);
-  if (cells === null || (time !== UNKNOWN_TIME && table.version(key) !== null)) return null;
-  const { codec } = table;
-  return data !== null && equalBytes(codec.encode(cells), codec.encode(codec.decode(data)))
-    ? null
-    : cells;
 }

@@ -13,7 +13,7 @@ export interface Row extends Version {
   /** The number of the table's schema revision under which the row was written. */
   readonly revision: number;
   readonly key: Key;
-  /** The values, encoded by `RowCodec.encode`; null if the row is deleted. */
+  /** The lineage, if any, and the values from `RowCodec.encode`; null if the row is deleted. */
   readonly data: Uint8Array | null;
 }
 

@@ -2,13 +2,11 @@
 // or during a migration. Each row is hashed and compared with the hash stored for its last version.
 
 import type { AppFile } from '../file/app-file.ts';
-import { VERSIONS, WAITING } from '../file/layout.ts';
-import type { Cell } from './cell.ts';
-import type { Merge } from './merge.ts';
+import { VERSIONS } from '../file/layout.ts';
 import { BATCH } from './outbox.ts';
-import { type Key, type Row, sizeOf } from './row.ts';
+import type { Key } from './row.ts';
 import type { Table } from './table.ts';
-import { UNKNOWN_TIME } from './version.ts';
+import { needOf } from './writes.ts';
 
 /**
  * The progress of a table scan. Deleted rows are found and replicated first. Otherwise another node
@@ -58,43 +56,11 @@ export function scan(file: AppFile, table: Table, { phase, after }: ScanPosition
       keyless++;
       continue;
     }
-    const row = table.rowOf(key, cells, UNKNOWN_TIME);
-    if (timeToSend(table, row) !== null) suspects.push(key);
-    bytes += sizeOf(row);
+    if (needOf(table, table.version(key), cells) !== 'nothing') suspects.push(key);
+    for (const cell of cells)
+      bytes += typeof cell === 'object' || typeof cell === 'string' ? (cell?.length ?? 0) : 8;
     if (++count === BATCH.rows || bytes >= BATCH.bytes)
       return { suspects, keyless, next: { phase, after: key } };
   }
   return { suspects, keyless, next: null };
-}
-
-/**
- * Rereads the rows in `keys`, and replicates those that differ from their last recorded version.
- * The caller must first process all changes that the triggers have logged.
- *
- * If a row is missing but no deletion was logged, the operator must confirm the deletion. Without
- * that confirmation, this function stops and returns false.
- */
-export function correct(file: AppFile, table: Table, keys: readonly Key[], merge: Merge): boolean {
-  const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
-  for (const key of keys) {
-    const cells: readonly Cell[] | null = table.read(key);
-    if (cells === null && file.number(isWaiting, table.tracked.slot, key) === 1) continue;
-    const isMissing = cells === null && table.version(key)?.isDeleted === false;
-    if (isMissing && table.tracked.missingRows !== 'confirmed') return false;
-    const row = table.rowOf(key, cells, UNKNOWN_TIME);
-    const time = timeToSend(table, row);
-    if (time !== null) merge.publish(table, { ...row, time });
-  }
-  return true;
-}
-
-/** Returns the timestamp to send a row with; null if the row need not be sent. */
-function timeToSend(table: Table, { key, hash, data }: Row): bigint | null {
-  const { needsResend, scanFrom } = table.tracked;
-  const version = table.version(key);
-  if (version === null) return data === null ? null : UNKNOWN_TIME;
-  const isSameKind = version.isDeleted === (data === null);
-  if (isSameKind && version.hash === hash) return needsResend ? version.time : null;
-  if (isSameKind && !needsResend && (data === null || version.revision < scanFrom)) return null;
-  return version.time + 1n;
 }

@@ -1,34 +1,61 @@
-import { valueJson } from '../../../database/changes/json.ts';
+import { messageOf } from '../../../base/pure/errors.ts';
 import type { AppFile } from '../file/app-file.ts';
-import { CONFLICTS, LOG, VERSIONS } from '../file/layout.ts';
+import { LOG, VERSIONS } from '../file/layout.ts';
 import { quoted } from '../file/sql-text.ts';
-import { hasRowidKey, keyColumns } from '../schema/columns.ts';
+import { hasPrimaryKey, hasRowidKey, keyColumns } from '../schema/columns.ts';
 import type { Revision } from '../schema/revision.ts';
 import type { Tracked } from '../schema/tracked.ts';
 import { CREATED_AT, matchesKey } from '../schema/triggers.ts';
-import { type Cell, cellColumn, cellParameter, valueOf } from './cell.ts';
-import { RowCodec } from './codec.ts';
+import { type Cell, cellColumn, cellParameter } from './cell.ts';
+import { digestsOf, readDigests, RowCodec } from './codec.ts';
+import { type SavedRow, saveRow } from './conflicts.ts';
+import { hasCounter } from './keys.ts';
+import {
+  decodeLineage,
+  encodeLineage,
+  impliedBy,
+  type Lineage,
+  lineageIn,
+  withLineage,
+} from './lineage.ts';
 import type { Key, Row } from './row.ts';
-import { hashOf, IS_NEWER, type Version } from './version.ts';
+import { hashOf, type Version } from './version.ts';
 
-/** A row's version (write time and hash), as stored in the application's SQLite file. */
+/** A row's version, as stored in the application's SQLite file. */
 export interface StoredVersion extends Version {
   readonly revision: number;
   readonly isDeleted: boolean;
+  /** The encoded lineage, if the row has one. For a deleted row, it is the last one before. */
+  readonly lineage: Uint8Array | null;
+  /**
+   * The hashes of the columns. Null for a deleted row, or until a file of release 0.2 is scanned.
+   */
+  readonly digests: Uint8Array | null;
 }
 
-const SELECT_VERSION = `SELECT time, hash, revision, deleted FROM ${VERSIONS}
+type VersionRow = [bigint, bigint, bigint, bigint, Uint8Array | null, Uint8Array | null];
+
+const SELECT_VERSION = `SELECT time, hash, revision, deleted, lineage, digests FROM ${VERSIONS}
   WHERE slot = ? AND key = ?`;
 
-const UPSERT_VERSION = `INSERT INTO ${VERSIONS} VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
-  time = excluded.time, hash = excluded.hash, revision = excluded.revision,
-  deleted = excluded.deleted WHERE ${IS_NEWER}`;
+const REPLACE_VERSION = `REPLACE INTO ${VERSIONS} VALUES (?, ?, ?, ?, ?, ?, ?, ?)`;
+
+/** Returns the lineage of a stored version. */
+export function lineageOf(version: StoredVersion): Lineage {
+  return version.lineage === null ? impliedBy(version) : decodeLineage(version.lineage);
+}
 
 /** Reads and writes the rows of one replicated table, and their versions. */
 export class Table {
   readonly tracked: Tracked;
   readonly revision: Revision;
   readonly codec: RowCodec;
+  /** The ids of the columns, in order. */
+  readonly ids: readonly number[];
+  /** Whether the table is declared with AUTOINCREMENT. */
+  readonly hasCounter: boolean;
+  /** Whether SQLite generates the key of a row that is inserted without one. */
+  readonly generatesKeys: boolean;
   readonly #file: AppFile;
   readonly #sql: ReturnType<typeof statementsOf>;
 
@@ -36,6 +63,9 @@ export class Table {
     this.tracked = tracked;
     this.revision = revision;
     this.codec = new RowCodec(revision.columns);
+    this.ids = revision.columns.map(({ id }) => id);
+    this.hasCounter = hasCounter(tracked);
+    this.generatesKeys = hasRowidKey(file, revision.name);
     this.#file = file;
     this.#sql = statementsOf(file, revision);
   }
@@ -48,16 +78,30 @@ export class Table {
     for (const sql of Object.values(this.#sql)) this.#file.prepare(sql);
   }
 
-  /** Builds the record of a row as written at `time`. `cells` is null if the row was deleted. */
-  rowOf(key: Key, cells: readonly Cell[] | null, time: bigint): Row {
+  /** Builds the record of a row as written at `time`. */
+  rowOf(key: Key, cells: readonly Cell[], time: bigint, lineage: Lineage | null): Row {
     const { object, number: revision } = this.revision;
-    const data = cells === null ? null : this.codec.encode(cells);
-    return { object, revision, key, time, hash: data === null ? 0 : hashOf(data), data };
+    const values = this.codec.encode(cells);
+    const data = withLineage(values, lineage && encodeLineage(lineage));
+    return { object, revision, key, time, hash: hashOf(values), data };
+  }
+
+  /** Builds the record of a deleted row. */
+  tombstoneOf(key: Key, { time, hash }: Version): Row {
+    const { object, number: revision } = this.revision;
+    return { object, revision, key, time, hash, data: null };
+  }
+
+  /** Returns the ids of the columns in which encoded values differ from a stored version. */
+  changed({ digests }: StoredVersion, values: Uint8Array): readonly number[] {
+    if (digests === null) return this.ids;
+    const [before, after] = [readDigests(digests), readDigests(digestsOf(values))];
+    return this.ids.filter((id) => before.get(id) !== after.get(id));
   }
 
   /**
    * Returns this table's change log entries in a range of ids. Each entry is an array of the row's
-   * cells, followed by the entry id, a deletion flag and the time of the write.
+   * cells, followed by the entry id, the type and the time of the write.
    */
   logged({ after, through }: { readonly after: number; readonly through: number }): Cell[][] {
     return this.#file.all(this.#sql.logged, this.tracked.slot, after, through);
@@ -79,6 +123,23 @@ export class Table {
     this.#file.prepare(this.#sql.put).get(...cells);
   }
 
+  /** Whether a row would violate a CHECK constraint, which this connection normally skips. */
+  violatesCheck(cells: readonly Cell[]): boolean {
+    const file = this.#file;
+    if (!/\bcheck\b/i.test(this.revision.sql ?? '')) return false;
+    file.exec('SAVEPOINT checked; PRAGMA ignore_check_constraints = OFF');
+    try {
+      this.put(cells);
+      return false;
+    } catch (error) {
+      if (!file.isRefusal(error)) throw error;
+      return messageOf(error).startsWith('CHECK constraint failed');
+    } finally {
+      file.exec('PRAGMA ignore_check_constraints = ON');
+      if (file.isInTransaction) file.exec('ROLLBACK TO checked; RELEASE checked');
+    }
+  }
+
   /** Inserts and returns a row. On a unique conflict, returns the existing row instead. */
   insertOrFind(cells: readonly Cell[]): readonly Cell[] {
     return this.#file.all<Cell[]>(this.#sql.insertOrFind, ...cells)[0] ?? cells;
@@ -89,28 +150,28 @@ export class Table {
   }
 
   version(key: Key): StoredVersion | null {
-    const [row] = this.#file.all<bigint[]>(SELECT_VERSION, this.tracked.slot, key);
+    const [row] = this.#file.all<VersionRow>(SELECT_VERSION, this.tracked.slot, key);
     if (row === undefined) return null;
-    const [time = 0n, hash, revision, deleted] = row;
-    return { time, hash: Number(hash), revision: Number(revision), isDeleted: deleted === 1n };
+    const [time, hash, revision, deleted, lineage, digests] = row;
+    const isDeleted = deleted === 1n;
+    return { time, hash: Number(hash), revision: Number(revision), isDeleted, lineage, digests };
   }
 
-  /** Stores the version of `row` if it is newer than the stored one. Returns whether it was. */
-  advance({ key, time, hash, revision, data }: Row): boolean {
-    const upsert = this.#file.prepare(UPSERT_VERSION);
-    return (
-      upsert.run(this.tracked.slot, key, time, hash, revision, Number(data === null)).changes > 0
-    );
+  /** Stores the version of `row`. A deletion keeps the lineage of `last`, the previous version. */
+  setVersion({ key, time, hash, revision, data }: Row, last: StoredVersion | null): void {
+    const lineage = data === null ? last && encodeLineage(lineageOf(last)) : lineageIn(data);
+    const version = [time, hash, revision, Number(data === null), lineage, data && digestsOf(data)];
+    this.#file.prepare(REPLACE_VERSION).get(this.tracked.slot, key, ...version);
   }
 
-  /** Saves a row as JSON in the conflicts table, for the operator to review. */
-  report(cells: readonly Cell[], reason: string): void {
-    const fields = this.revision.columns.map(
-      ({ name }, at) =>
-        `${JSON.stringify(name)}:${valueJson(valueOf(cells[at] ?? null), 'object')}`,
-    );
-    const sql = `INSERT INTO ${CONFLICTS} VALUES (NULL, ?, ?, ?, ?)`;
-    this.#file.run(sql, Date.now(), this.revision.name, reason, `{${fields.join()}}`);
+  /** Saves a row in the conflicts table, for the operator to review. */
+  report(
+    cells: readonly Cell[],
+    reason: string,
+    { time = null, places = null }: Partial<Pick<SavedRow, 'time' | 'places'>> = {},
+  ): void {
+    const names = this.revision.columns.map(({ name }) => name);
+    saveRow(this.#file, { table: this.revision.name, reason, names, cells, places, time });
   }
 }
 
@@ -127,21 +188,25 @@ function statementsOf(file: AppFile, { name, columns, sql }: Revision) {
   // also overrides the conflict handling of statements in triggers. So add OR ABORT only if the
   // table definition contains the word "conflict".
   const policy = /\bconflict\b/i.test(sql ?? '') ? 'OR ABORT' : '';
+  const parameters = names.map((_, at) => cellParameter(at)).join();
   const insert = `INSERT ${policy} INTO ${table} AS target (${names.join()})
-    VALUES (${names.map((_, at) => cellParameter(at)).join()})`;
+    VALUES (${parameters})`;
   // Update the key columns too, because a case-insensitive key may change from 'a' to 'A'. A rowid
   // key is an integer, so it does not need this.
   const isRowid = names.length > 1 && hasRowidKey(file, name);
   const assigned = names.filter((one) => !isRowid || one !== keyNames[0]);
   return {
     logged: `SELECT ${names.map((_, at) => cellColumn(`val_${at + 1}`)).join()}, CAST(id AS REAL),
-      type = 'delete', ${CREATED_AT} FROM ${LOG} WHERE slot = ? AND id > ? AND id <= ?`,
+      type, ${CREATED_AT} FROM ${LOG} WHERE slot = ? AND id > ? AND id <= ?`,
     read: `SELECT ${cells} FROM ${table} WHERE ${isRow}`,
     all: `SELECT ${cells} FROM ${table} ORDER BY ${order}`,
     after: `SELECT ${cells} FROM ${table} WHERE (${keyNames.join()}) > (${bound.join()})
       ORDER BY ${order}`,
-    put: `${insert} ON CONFLICT (${keyNames.join()})
-      DO UPDATE SET ${assigned.map((one) => `${one} = excluded.${one}`).join()}`,
+    put: hasPrimaryKey(file, name)
+      ? `${insert} ON CONFLICT (${keyNames.join()})
+        DO UPDATE SET ${assigned.map((one) => `${one} = excluded.${one}`).join()}`
+      : `INSERT ${policy} INTO ${table} (${names.join()}) SELECT ${parameters}
+        WHERE NOT EXISTS (SELECT 1 FROM ${table} WHERE ${isRow})`,
     insertOrFind: `${insert} ON CONFLICT DO UPDATE SET ${assigned[0]} = ${assigned[0]}
       RETURNING ${cells}`,
     delete: `DELETE FROM ${table} WHERE ${isRow}`,

@@ -1,7 +1,6 @@
 /**
- * The version of a row. When two versions conflict, the one with the later time wins, and the
- * larger hash breaks a tie. Every copy of the data keeps only the winner, so versions may arrive in
- * any order or more than once.
+ * The version of a row. A shard keeps the version with the later time, and the larger hash breaks a
+ * tie. So versions may arrive in any order or more than once.
  */
 export interface Version {
   /**
@@ -13,7 +12,7 @@ export interface Version {
    * version wins over the previous one but loses to any later write by the application.
    */
   readonly time: bigint;
-  /** The 47-bit hash of the encoded row; 0 for a deleted row. */
+  /** The 47-bit hash of the encoded values. For a deleted row, see tombstone.ts. */
   readonly hash: number;
 }
 
@@ -28,7 +27,7 @@ export const IS_NEWER = '(excluded.time, excluded.hash) > (time, hash)';
  * greater than `clock`, the highest timestamp that this node has seen.
  */
 export function nextTime(clock: bigint, calendarMs: number): bigint {
-  const physical = BigInt(calendarMs) << 20n;
+  const physical = BigInt(Math.floor(calendarMs)) << 20n;
   return physical > clock ? physical : (clock | 1023n) + 1n;
 }
 
@@ -37,15 +36,20 @@ export function calendarOf(time: bigint): number {
   return Number(time >> 20n);
 }
 
+/** Returns a timestamp without its correction counter. */
+export function tickOf(time: bigint): number {
+  return Number(time >> 10n);
+}
+
 /** Returns a positive number if `left` is newer, a negative one if `right` is, and 0 if equal. */
 export function compareVersions(left: Version, right: Version): number {
   return left.time === right.time ? left.hash - right.hash : Number(left.time - right.time);
 }
 
 /** Computes a 47-bit multiply-and-shift hash. It is stored, so the algorithm must not change. */
-export function hashOf(bytes: Uint8Array): number {
-  let [low, high] = [0x811c9dc5 | 0, bytes.length];
-  for (let at = 0; at < bytes.length; at++) {
+export function hashOf(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
+  let [low, high] = [0x811c9dc5 | 0, end - start];
+  for (let at = start; at < end; at++) {
     low = Math.imul(low ^ (bytes[at] ?? 0), 0x9e3779b1);
     low ^= low >>> 15;
     high = Math.imul(high ^ low, 0x85ebca6b);

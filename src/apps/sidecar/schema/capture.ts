@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { BUILT_IN } from '../../../base/pure/built-in.ts';
 import { foldName } from '../../../base/pure/text.ts';
 import type { AppFile } from '../file/app-file.ts';
-import { LOG, PREFIX } from '../file/layout.ts';
+import { FILE_VERSION, LOG, PREFIX } from '../file/layout.ts';
 import { quoted } from '../file/sql-text.ts';
 import { keyColumns, readColumns } from './columns.ts';
 import { idOf, isIncluded, readObjects, type SchemaObject, type TablePatterns } from './objects.ts';
@@ -90,7 +90,7 @@ function readDigests(file: AppFile): (table: SchemaObject) => string {
   const tables = Map.groupBy(file.all<[string, string]>(select), ([table]) => foldName(table));
   return ({ name, sql }) => {
     const statements = tables.get(foldName(name))?.map((row) => row.slice(1)) ?? [];
-    return sql === null ? '' : hash('sha256', JSON.stringify(statements), 'base64');
+    return sql === null ? '' : hash('sha256', JSON.stringify([FILE_VERSION, statements]), 'base64');
   };
 }
 

@@ -12,7 +12,10 @@ export interface Column {
   readonly affinity: 'numeric' | 'real' | 'text' | 'none';
 }
 
-/** The columns of a table, in order. */
+/**
+ * The columns of a table, in order. A join table has no primary key, and only columns that refer to
+ * other tables. All of them together count as its key.
+ */
 export function readColumns(file: AppFile, table: string): readonly Column[] {
   const sql = `
     SELECT c.name, pk, type, coalesce((
@@ -20,11 +23,23 @@ export function readColumns(file: AppFile, table: string): readonly Column[] {
       FROM ${BUILT_IN}.pragma_index_list(?1) AS i, ${BUILT_IN}.pragma_index_xinfo(i.name) AS x
       WHERE origin = 'pk' AND key AND x.cid = c.cid), 'BINARY')
     FROM ${BUILT_IN}.pragma_table_xinfo(?1) AS c WHERE hidden = 0`;
-  return file
+  const columns = file
     .all<[string, bigint, string, string]>(sql, table)
     .map(([name, place, type, collation]) => {
       return { name, keyPlace: Number(place), collation, affinity: affinityOf(type) };
     });
+  if (columns.length < 2 || keyColumns(columns).length > 0) return columns;
+  const foreign = `SELECT "from" FROM ${BUILT_IN}.pragma_foreign_key_list(?)`;
+  const declared = file.all<[string]>(foreign, table).flat();
+  const isJoin = columns.every(
+    ({ name }) => declared.includes(name) || /.(?:_id|_ID|Id)$/.test(name),
+  );
+  return isJoin ? columns.map((column, at) => ({ ...column, keyPlace: at + 1 })) : columns;
+}
+
+/** Whether a table declares a primary key. */
+export function hasPrimaryKey(file: AppFile, table: string): boolean {
+  return file.number(`SELECT 1 FROM ${BUILT_IN}.pragma_table_info(?) WHERE pk`, table) === 1;
 }
 
 /** Returns the primary key columns, in the order in which they appear in the key. */

@@ -1,6 +1,7 @@
 import { foldName } from '../../../base/pure/text.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { isSameSql } from '../file/sql-text.ts';
+import { keyColumns } from './columns.ts';
 import { idOf, isIncluded, type TablePatterns } from './objects.ts';
 import { latestOf, type Revision } from './revision.ts';
 import {
@@ -122,9 +123,14 @@ function acceptedOf({ proposed }: Tracked, revisions: readonly Revision[]): Revi
 
 function compare(file: AppFile, tracked: Tracked, history: readonly Revision[]): Match {
   const newer = (): Revision[] => history.filter(({ number }) => number > tracked.revision);
+  // Release 0.2 gave join tables no key.
+  const lacksKey = (one: Revision | undefined): boolean =>
+    typeof one?.sql === 'string' &&
+    keyColumns(one.columns).length === 0 &&
+    keyColumns(tracked.columns).length > 0;
   const isChanged = (): boolean => {
     const base = history.find(({ number }) => number === tracked.revision);
-    return !isSameSql(tracked.object.sql, base?.sql ?? null);
+    return !isSameSql(tracked.object.sql, base?.sql ?? null) || lacksKey(base);
   };
   // If the application altered the table, it may have written to new columns before the sidecar
   // began to track them. To find those writes, check every row of the table again.

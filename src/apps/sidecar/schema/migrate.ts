@@ -5,11 +5,12 @@ import { foldName } from '../../../base/pure/text.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { PREFIX } from '../file/layout.ts';
 import { isSameSql, listIn, quoted, textBetween, wordOf } from '../file/sql-text.ts';
-import { cellFromHex, cellParameter } from '../rows/cell.ts';
-import { hasRowidKey, readColumns } from './columns.ts';
+import { type Cell, cellColumn, cellFromHex, cellParameter } from '../rows/cell.ts';
+import { hasRowidKey, keyColumns, readColumns } from './columns.ts';
 import { dropSql, type SchemaObject } from './objects.ts';
-import type { Revision } from './revision.ts';
+import type { Revision, SharedColumn } from './revision.ts';
 import type { Tracked } from './tracked.ts';
+import { matchesKey } from './triggers.ts';
 
 /** Creates a schema object. Does nothing if `sql` is null, which marks a dropped object. */
 export function create(file: AppFile, { sql }: SchemaObject): void {
@@ -55,14 +56,18 @@ export function reshape(file: AppFile, target: Revision): void {
     for (const column of added)
       file.run(`ALTER TABLE ${quoted(target.name)} ADD COLUMN ${textBetween(sql, column)}`);
   });
-  if (!isSameSql(present(), sql)) rebuild(file, target, 'ABORT');
+  if (!isSameSql(present(), sql)) rebuild(file, target, 'abort');
 }
 
 /**
  * Recreates a table with the definition in `target`, and copies its rows. If a row violates a new
- * constraint, the policy `IGNORE` skips the row, and `ABORT` throws.
+ * constraint, the policy `abort` throws, `skip` leaves the row out, and a function gets its cells.
  */
-export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNORE'): void {
+export function rebuild(
+  file: AppFile,
+  target: Revision,
+  policy: 'abort' | 'skip' | ((cells: readonly Cell[]) => void),
+): void {
   const table = quoted(target.name);
   const attached = file.all<[string]>(
     `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type != 'table'
@@ -89,16 +94,36 @@ export function rebuild(file: AppFile, target: Revision, policy: 'ABORT' | 'IGNO
     values.push('id');
   }
   file.run(
-    `INSERT OR ${policy} INTO ${table} (${names.join()}) SELECT ${values.join()} FROM ${PREFIX}old`,
+    `INSERT OR ${policy === 'abort' ? 'ABORT' : 'IGNORE'} INTO ${table} (${names.join()})
+     SELECT ${values.join()} FROM ${PREFIX}old`,
     ...added.map(({ absent }) => cellFromHex(absent)),
   );
+  if (typeof policy === 'function') for (const cells of leftOut(file, target, kept)) policy(cells);
   file.exec(`DROP TABLE ${PREFIX}old`);
   if (sequence !== null)
     file.run('UPDATE sqlite_sequence SET seq = max(seq, ?) WHERE name = ?', sequence, target.name);
   for (const [sql] of attached) {
-    if (policy === 'ABORT') file.run(sql);
-    else file.attempt(() => file.run(sql));
+    if (policy === 'skip') file.attempt(() => file.run(sql));
+    else file.run(sql);
   }
+}
+
+/** Yields the rows that `rebuild` could not copy. `kept` are the columns of its temporary table. */
+function* leftOut(
+  file: AppFile,
+  target: Revision,
+  kept: readonly SharedColumn[],
+): Generator<Cell[]> {
+  const old = (column: SharedColumn): string => `${PREFIX}old.c${kept.indexOf(column)}`;
+  const sql = `SELECT ${kept.map((column) => cellColumn(old(column))).join()}
+    FROM ${PREFIX}old WHERE NOT EXISTS
+    (SELECT 1 FROM ${quoted(target.name)} WHERE ${matchesKey(keyColumns(target.columns), old)})`;
+  for (const row of file.prepare(sql).iterate() as Iterable<never>)
+    yield target.columns.map((column) =>
+      kept.includes(column)
+        ? ((row as Cell[])[kept.indexOf(column)] ?? null)
+        : cellFromHex(column.absent),
+    );
 }
 
 /** Reads a table's AUTOINCREMENT counter; null if it has none. */

@@ -39,6 +39,12 @@ export function idOf({ kind, name }: Pick<SchemaObject, 'kind' | 'name'>): strin
   return `${kind} ${foldName(name)}`;
 }
 
+/** Whether a table is where a migration tool lists the migrations that it has applied. */
+export function listsMigrations(name: string): boolean {
+  const others = ['alembic_version', 'goose_db_version', 'flyway_schema_history', 'sequelizemeta'];
+  return /migrations(?:history)?$/.test(foldName(name)) || others.includes(foldName(name));
+}
+
 /** Whether dropping the object loses data. */
 export function hasData({ kind }: SchemaObject): boolean {
   return kind === 'table' || kind === 'virtual';

@@ -1,7 +1,7 @@
-import { BUILT_IN } from '../../../base/pure/built-in.ts';
 import { foldName } from '../../../base/pure/text.ts';
 import type { AppFile } from '../file/app-file.ts';
-import { type Cell, cellToHex, cellColumn } from '../rows/cell.ts';
+import { cellToHex } from '../rows/cell.ts';
+import { absentValue } from './absent.ts';
 import { hasData, KINDS } from './objects.ts';
 import { keySignature, type Revision, type SharedColumn } from './revision.ts';
 import { saveTracked, type Tracked } from './tracked.ts';
@@ -69,21 +69,7 @@ function columnsOf(file: AppFile, { tracked, history }: LocalChange): readonly S
       known.find((one) => one.id === id) ??
       unclaimed.find(({ name }) => foldName(name) === foldName(column.name));
     if (same !== undefined) return { ...same, ...column };
-    const absent = history.length === 0 ? null : defaultOf(file, tracked.object.name, column.name);
+    const absent = history.length === 0 ? null : absentValue(file, tracked, column.name);
     return { ...column, id: ++lastId, absent: cellToHex(absent) };
   });
-}
-
-/**
- * Evaluates a column's DEFAULT expression, so that replicated rows can omit values that equal the
- * default. Returns null if the evaluation fails. Rows then omit only NULL values for this column.
- */
-function defaultOf(file: AppFile, table: string, column: string): Cell {
-  const select = `SELECT dflt_value FROM ${BUILT_IN}.pragma_table_info(?) WHERE name = ?`;
-  const expression = file.all<[string | null]>(select, table, column)[0]?.[0] ?? 'NULL';
-  let value: Cell = null;
-  file.attempt(() => {
-    value = file.all<[Cell]>(`SELECT ${cellColumn(`(${expression})`)}`)[0]?.[0] ?? null;
-  });
-  return value;
 }

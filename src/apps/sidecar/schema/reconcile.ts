@@ -1,16 +1,24 @@
 import { must } from '../../../base/pure/assert.ts';
 import { foldName } from '../../../base/pure/text.ts';
 import type { AppFile } from '../file/app-file.ts';
-import { type FileState, PREFIX } from '../file/layout.ts';
-import { quoted } from '../file/sql-text.ts';
+import { type FileState, LOG } from '../file/layout.ts';
+import { Table } from '../rows/table.ts';
 import { followSchema } from './capture.ts';
 import { keyColumns } from './columns.ts';
+import { misfitsOf, saveLosses } from './losses.ts';
 import { bind, type Match, match } from './match.ts';
 import { create, fillIndex, rebuild, rename, reshape } from './migrate.ts';
 import { dropSql, hasData, KINDS, type SchemaObject, type TablePatterns } from './objects.ts';
 import { needsReplacing, propose } from './propose.ts';
 import type { Revision } from './revision.ts';
 import { forget, loadTracked, markIncomplete, saveTracked, type Tracked } from './tracked.ts';
+
+/** What a reconciliation needs to know besides the two schemas. */
+export interface Policy extends TablePatterns {
+  readonly replicatesDrops: boolean;
+  /** Whether the cluster has all rows that the migration of this revision has changed. */
+  readonly isSettled: (revision: Revision) => boolean;
+}
 
 /**
  * Reconciles the schema of the application's database file with the cluster's schema. Each table,
@@ -34,15 +42,17 @@ export class Reconciliation {
    * may succeed, for example after rows that violate a new constraint have been deleted.
    */
   readonly failures: Map<number, string> = new Map();
+  /** Whether a failed change would have succeeded with an empty change log. */
+  needsEmptyLog = false;
   readonly #file: AppFile;
   readonly #revisions: readonly Revision[];
-  readonly #patterns: TablePatterns;
+  readonly #policy: Policy;
   readonly #resume: FileState['resume'];
 
-  constructor(file: AppFile, revisions: readonly Revision[], patterns: TablePatterns) {
+  constructor(file: AppFile, revisions: readonly Revision[], policy: Policy) {
     this.#file = file;
     this.#revisions = revisions;
-    this.#patterns = patterns;
+    this.#policy = policy;
     this.#resume = file.get('resume');
   }
 
@@ -79,12 +89,12 @@ export class Reconciliation {
   }
 
   #follow(): void {
-    for (const slot of followSchema(this.#file, this.#patterns)) this.recaptured.add(slot);
+    for (const slot of followSchema(this.#file, this.#policy)) this.recaptured.add(slot);
   }
 
   #match(): Match[] {
     this.#follow();
-    return match(this.#file, this.#revisions, this.#patterns);
+    return match(this.#file, this.#revisions, this.#policy);
   }
 
   /**
@@ -108,7 +118,10 @@ export class Reconciliation {
       return one.tracked.missingRows === 'found'
         ? 'rows have disappeared without a DELETE, for example because the table was re-created'
         : null;
-    if (object.sql === null) return hasData(object) ? 'the table was dropped locally' : null;
+    if (object.sql === null) {
+      const mayDrop = !hasData(object) || (this.#policy.replicatesDrops && one.newer.length === 0);
+      return mayDrop ? null : 'the table was dropped locally';
+    }
     const latest = one.history.at(-1);
     if (one.newer.length > 0)
       return `the local definition differs from the cluster's (${latest?.sql})`;
@@ -134,7 +147,7 @@ export class Reconciliation {
       .sort((a, b) => a.target.number - b.target.number);
     for (const { slot, target } of steps) {
       if (this.failures.has(slot)) continue;
-      const failure = file.attempt(() => this.#migrate(slot, target));
+      const failure = this.#attempt(slot, target);
       if (failure !== null) this.failures.set(slot, failure);
     }
     // Drop views last: SQLite rejects any rename while a view refers to a missing view.
@@ -176,15 +189,31 @@ export class Reconciliation {
     }
   }
 
-  #migrate(slot: number, target: Revision): void {
+  /**
+   * Migrates a table, and returns why that failed, or null. If rows violate a new constraint, the
+   * migration has usually changed them too. So the table keeps its old definition until the cluster
+   * has those changes. Then the rows that do not fit wait outside the table until theirs arrive.
+   */
+  #attempt(slot: number, target: Revision): string | null {
+    const file = this.#file;
+    const failure = file.attempt(() => this.#migrate(slot, target, false));
+    if (failure?.includes('constraint failed') !== true || target.by === undefined) return failure;
+    if (keyColumns(target.columns).length === 0) return failure;
+    if (!this.#policy.isSettled(target))
+      return `${failure}; waiting for the rows of node ${target.by}`;
+    if (file.number(`SELECT 1 FROM ${LOG} WHERE slot = ? LIMIT 1`, slot) === 0)
+      return file.attempt(() => this.#migrate(slot, target, true));
+    this.needsEmptyLog = true;
+    return failure;
+  }
+
+  #migrate(slot: number, target: Revision, setsAside: boolean): void {
     const file = this.#file;
     const before = this.#tracked(slot);
     const exists = before.object.sql !== null;
     const isForced = slot in this.#resume;
-    if (exists && isForced) {
-      const copy = `${PREFIX}${before.object.name}_saved_${file.number('PRAGMA schema_version')}`;
-      file.exec(`CREATE TABLE ${quoted(copy)} AS SELECT * FROM ${quoted(before.object.name)}`);
-    }
+    const base = this.#revisions[before.revision - 1];
+    if (exists) saveLosses(file, before, { base, target, isForced });
     const keyOf = (columns: Revision['columns'] | Tracked['columns']): string =>
       foldName(
         keyColumns([...columns])
@@ -197,7 +226,8 @@ export class Reconciliation {
       // Detect renames now, before a rebuild drops the table's change-recording triggers. Detection
       // reads the SQL of those triggers, which SQLite updates on every rename.
       this.#follow();
-      if (isForced) rebuild(file, target, 'IGNORE');
+      if (isForced) rebuild(file, target, 'skip');
+      else if (setsAside) rebuild(file, target, misfitsOf(file, new Table(file, before, target)));
       else reshape(file, target);
     } else {
       if (exists) file.exec(dropSql(before.object));

@@ -23,6 +23,8 @@ export interface Revision extends SchemaObject {
   /** The id of the object: the number of its first revision. */
   readonly object: number;
   readonly columns: readonly SharedColumn[];
+  /** The node that made the change. Release 0.2 does not say. */
+  readonly by?: string;
 }
 
 /** The newest revision of each object, by its id. */

@@ -7,7 +7,7 @@ import { type Token, tokensIn } from '../../../sqlite/text/names.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { LOG, logNameOf } from '../file/layout.ts';
 import { listIn, quoted, textBetween, wordOf } from '../file/sql-text.ts';
-import { type Column, keyColumns } from './columns.ts';
+import { type Column, hasPrimaryKey, keyColumns } from './columns.ts';
 
 /** A SQL expression for the time of a change log entry, in milliseconds since 1970. */
 export const CREATED_AT = 'round((julian_day - 2440587.5) * 86400000)';
@@ -34,17 +34,27 @@ export function captureSql(file: AppFile, table: Captured): readonly string[] {
   const isSameKey = matchesKey(key, ({ name }) => `OLD.${quoted(name)}`, 'NEW.');
   const replaced = replacedRows(file, table);
   const viewed = columns.map(({ name }, at) => `val_${at + 1} AS ${quoted(`val_${name}`)}`);
+  // A join table may have a row twice. It counts as deleted when the last copy is.
+  const isJoin = !hasPrimaryKey(file, name);
+  const isOld = matchesKey(key, (one) => `OLD.${quoted(one.name)}`);
+  const isGone = isJoin ? `NOT EXISTS (SELECT 1 FROM ${quoted(name)} WHERE ${isOld})` : null;
+  const indexes = `SELECT count(*) FROM ${BUILT_IN}.pragma_index_list(?)`;
+  const names = key.map((one) => quoted(one.name)).join();
+  const index = `CREATE INDEX ${keyIndex(name)} ON ${quoted(name)} (${names})`;
   return [
+    ...(isJoin && file.number(indexes, name) === 0 ? [index] : []),
     `CREATE VIEW ${quoted(logNameOf(name))} AS SELECT id, ${viewed.join(', ')}, type,
   CAST(${CREATED_AT} AS INTEGER) AS created_at, 0 AS state FROM ${LOG} WHERE slot = ${slot}`,
     ...replaced.create,
     trigger(name, 'on_insert', [...replaced.log, logRow('insert')]),
     trigger(name, 'on_update', [
       ...replaced.log,
-      `${logDelete(table, oldKey)} WHERE NOT (${isSameKey});`,
+      `${logDelete(table, oldKey)} WHERE ${isGone ?? `NOT (${isSameKey})`};`,
       logRow('update'),
     ]),
-    trigger(name, 'on_delete', [`${logDelete(table, oldKey)};`]),
+    trigger(name, 'on_delete', [
+      `${logDelete(table, oldKey)}${isGone === null ? '' : ` WHERE ${isGone}`};`,
+    ]),
   ];
 }
 
@@ -53,6 +63,7 @@ export function dropCapture(file: AppFile, name: string): void {
   const log = logNameOf(name);
   for (const event of EVENTS) file.exec(`DROP TRIGGER IF EXISTS ${quoted(`${log}_${event}`)}`);
   file.exec(`DROP VIEW IF EXISTS ${quoted(log)}; DROP TABLE IF EXISTS ${replacedTable(name)}`);
+  file.exec(`DROP INDEX IF EXISTS ${keyIndex(name)}`);
 }
 
 /**
@@ -208,6 +219,10 @@ function logDelete(table: Captured, key: string): string {
 function intoLog({ columns }: Captured, given: readonly Column[]): string {
   const places = given.map((column) => `val_${columns.indexOf(column) + 1}`);
   return `INSERT INTO ${LOG} (slot, type, julian_day, ${places.join(', ')})`;
+}
+
+function keyIndex(name: string): string {
+  return quoted(`${logNameOf(name)}_key`);
 }
 
 function replacedTable(name: string): string {

@@ -1,0 +1,66 @@
+// Keeps each node's transactions whole and in order when its rows are spread over several shards.
+//
+// The sender writes the parts of a transaction to their shards, and the last part only after the
+// others are committed. That part carries a seal: for each shard, the log index of the sender's
+// last write to it. A receiver holds a sender's parts until it has read that far in all shards.
+
+import type { Row } from '../rows/row.ts';
+
+/**
+ * How long a part waits for its seal. A sender that fails between two shards seals the transaction
+ * when it is back. Its rows must not wait forever, because a node that copies the shards has them.
+ */
+const HOLD_MS_MAX = 30_000;
+
+/** The rows that one transaction wrote to one shard. */
+export interface Part {
+  readonly shard: number;
+  /** Reading the shard after this log index returns the part again. */
+  readonly after: number;
+  /** The log index of the part's commit. */
+  readonly index: number;
+  readonly rows: readonly Row[];
+  /** The sending node; null if the part need not wait. */
+  readonly node: string | null;
+  readonly seal: readonly number[] | null;
+}
+
+/** A part that is not applied yet, and since when it waits. */
+export interface Held extends Part {
+  readonly sinceMs: number;
+}
+
+/** The result of `release`. */
+export interface Released {
+  readonly rows: readonly Row[];
+  readonly held: readonly Held[];
+  /** The nodes whose rows are released only because they have waited too long. */
+  readonly overdue: ReadonlySet<string | null>;
+}
+
+/** Splits parts into those to apply now and those to hold. `read` is each shard's read index. */
+export function release(parts: readonly Held[], read: readonly number[], nowMs: number): Released {
+  const reached = new Map<string | null, number[]>();
+  for (const { node, seal, shard, index } of parts) {
+    if (seal === null || seal.some((needed, at) => needed > (read[at] ?? Infinity))) continue;
+    const before = reached.get(node) ?? [];
+    reached.set(
+      node,
+      read.map((_, at) => Math.max(before[at] ?? 0, at === shard ? index : (seal[at] ?? 0))),
+    );
+  }
+  const isSealed = ({ node, shard, index }: Held): boolean =>
+    node === null || index <= (reached.get(node)?.[shard] ?? 0);
+  const isDue = (part: Held): boolean => isSealed(part) || nowMs - part.sinceMs > HOLD_MS_MAX;
+  const overdue = parts.filter((part) => part.rows.length > 0 && isDue(part) && !isSealed(part));
+  return {
+    rows: parts.filter(isDue).flatMap(({ rows }) => rows),
+    held: parts.filter((part) => !isDue(part)),
+    overdue: new Set(overdue.map(({ node }) => node)),
+  };
+}
+
+/** Returns the indexes from which reading must resume after a restart, which forgets `held`. */
+export function resumeFrom(read: readonly number[], held: readonly Held[]): readonly number[] {
+  return read.map((index, at) => held.find(({ shard }) => shard === at)?.after ?? index);
+}

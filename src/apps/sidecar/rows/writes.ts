@@ -1,0 +1,170 @@
+// Turns local writes into versions. The triggers log whole rows. To find the columns that a write
+// has changed, the row is compared with the digests of the columns in its last version.
+
+import type { AppFile } from '../file/app-file.ts';
+import type { Cell } from './cell.ts';
+import type { Logged } from './change-log.ts';
+import { REASONS, ROW_MIB_MAX } from './conflicts.ts';
+import { type Dot, inserted, type Lineage, stampAfter, stampOf, withLineage } from './lineage.ts';
+import { type Key, type Row, sizeOf } from './row.ts';
+import { lineageOf, type StoredVersion, type Table } from './table.ts';
+import { deletionOf, repetitionOf } from './tombstone.ts';
+import { hashOf, nextTime, UNKNOWN_TIME } from './version.ts';
+import { waitingCells } from './waiting.ts';
+
+/** How a node's writes are marked and handled. */
+export interface Author {
+  readonly writer: number;
+  /** Whether rows that disappear without a DELETE are deleted on all nodes, without an operator. */
+  readonly replicatesDrops: boolean;
+}
+
+/** What a row needs, according to a comparison with its last version. */
+export type Need = 'nothing' | 'digests' | 'resending' | 'correction';
+
+/** Creates the versions of this node. An instance lasts for one write transaction on the file. */
+export class Writes {
+  /** The highest timestamp of any row written locally or received from the cluster. */
+  clock: bigint;
+  /** The row versions created in this transaction. The caller queues them for replication. */
+  readonly outgoing: Row[] = [];
+  /** The tables with new versions, whether local or received. */
+  readonly touched: Set<Table> = new Set();
+  readonly #file: AppFile;
+  readonly #author: Author;
+
+  constructor(file: AppFile, author: Author) {
+    this.clock = BigInt(file.get('clock'));
+    this.#file = file;
+    this.#author = author;
+  }
+
+  /** Notes a version of a row, so that later writes get later times. */
+  observe(table: Table, time: bigint): void {
+    if (time > this.clock) this.clock = time;
+    this.touched.add(table);
+  }
+
+  /** Returns the identity of a new write. */
+  next(calendarMs: number = this.#file.clock.calendar()): Dot {
+    this.clock = nextTime(this.clock, calendarMs);
+    return { time: this.clock, writer: this.#author.writer };
+  }
+
+  /** Assigns a version to a row that the application wrote, and queues it for sending. */
+  logged({ table, cells, type, createdMs }: Logged): void {
+    const key = table.codec.keyOf(cells);
+    if (key === null) return type === 'delete' ? undefined : table.report(cells, REASONS.keyless);
+    const last = table.version(key);
+    const live = last?.isDeleted === false ? last : null;
+    const dot = this.next(createdMs);
+    // The application has not seen a row that is waiting.
+    const unseen = live && waitingCells(this.#file, table, { ...live, key });
+    if (unseen !== null) table.report(unseen, REASONS.row);
+    if (type === 'delete') {
+      const hash = deletionOf(live?.hash ?? 0);
+      this.publish(table, table.tombstoneOf(key, { time: dot.time, hash }), last);
+    } else if (type === 'insert' || live === null || unseen !== null) {
+      const lineage = inserted(dot, last && lineageOf(last));
+      this.publish(table, table.rowOf(key, cells, dot.time, lineage), null);
+    } else {
+      const values = table.codec.encode(cells);
+      if (hashOf(values) === live.hash) return;
+      const lineage = updated(lineageOf(live), table.changed(live, values), () => dot);
+      this.publish(table, table.rowOf(key, cells, dot.time, lineage), null);
+    }
+  }
+
+  /**
+   * Sends a row if it differs from its last version, although no trigger has logged a write. The
+   * change log must be empty. Returns false if the row is missing, and the operator must confirm
+   * its deletion.
+   */
+  correct(table: Table, key: Key): boolean {
+    const [cells, last] = [table.read(key), table.version(key)];
+    const need = needOf(table, last, cells);
+    if (need === 'nothing') return true;
+    if (last !== null && need !== 'correction') {
+      const values = cells && table.codec.encode(cells);
+      const data = values && withLineage(values, last.lineage);
+      const row = { ...table.tombstoneOf(key, last), data };
+      if (need === 'resending') this.publish(table, row, last);
+      else table.setVersion({ ...row, revision: last.revision }, last);
+    } else if (cells !== null) this.found(table, key, cells);
+    else if (last !== null && waitingCells(this.#file, table, { ...last, key }) === null) {
+      if (!this.#author.replicatesDrops && table.tracked.missingRows !== 'confirmed') return false;
+      // This deletion names no values that it has seen, so the other nodes save the row.
+      const hash = repetitionOf({ time: last.time, hash: deletionOf(0) });
+      this.publish(table, table.tombstoneOf(key, { ...this.next(), hash }), last);
+    }
+    return true;
+  }
+
+  /**
+   * Sends values whose write was not logged. Its time is unknown, so it gets the earliest possible
+   * one, and loses against concurrent writes of the same columns.
+   */
+  found(table: Table, key: Key, cells: readonly Cell[]): Row {
+    const { writer } = this.#author;
+    const last = table.version(key);
+    let row: Row;
+    if (last === null) row = table.rowOf(key, cells, UNKNOWN_TIME, null);
+    else if (last.isDeleted) {
+      const time = nextTime(last.time, 0);
+      row = table.rowOf(key, cells, time, inserted({ time, writer }, lineageOf(last)));
+    } else {
+      const before = lineageOf(last);
+      const changed = table.changed(last, table.codec.encode(cells));
+      const dotOf = (id: number): Dot => ({ time: stampOf(before, id).time + 1n, writer });
+      row = table.rowOf(key, cells, last.time + 1n, updated(before, changed, dotOf));
+    }
+    this.publish(table, row, null);
+    return row;
+  }
+
+  /** Stores a version and queues it for sending. For a deletion, `last` is the previous version. */
+  publish(table: Table, row: Row, last: StoredVersion | null): void {
+    table.setVersion(row, last);
+    this.observe(table, row.time);
+    if (row.data === null || sizeOf(row) <= ROW_MIB_MAX * 2 ** 20) this.outgoing.push(row);
+    else {
+      const { columns } = table.revision;
+      const key = table.codec
+        .decode(row.data)
+        .map((cell, at) => (columns[at]?.keyPlace === 0 ? null : cell));
+      table.report(key, REASONS.oversized);
+    }
+  }
+}
+
+/** Compares a row with its last version. `cells` is null if the table does not have the row. */
+export function needOf(
+  table: Table,
+  last: StoredVersion | null,
+  cells: readonly Cell[] | null,
+): Need {
+  const { needsResend, scanFrom } = table.tracked;
+  if (last === null) return cells === null ? 'nothing' : 'correction';
+  if (last.isDeleted !== (cells === null)) return 'correction';
+  if (cells === null) return needsResend ? 'resending' : 'nothing';
+  const values = table.codec.encode(cells);
+  const isSame = hashOf(values) === last.hash;
+  if (needsResend) return isSame ? 'resending' : 'correction';
+  if (isSame || last.revision < scanFrom) return last.digests === null ? 'digests' : 'nothing';
+  // After a column was dropped, the hash differs although no remaining column does.
+  const isOlder = last.revision < table.revision.number;
+  return isOlder && table.changed(last, values).length === 0 ? 'nothing' : 'correction';
+}
+
+function updated(
+  { birth, updates }: Lineage,
+  columns: readonly number[],
+  dotOf: (column: number) => Dot,
+): Lineage {
+  const next = new Map(updates);
+  for (const id of columns) {
+    const earlier = updates.get(id);
+    next.set(id, stampAfter(dotOf(id), earlier === undefined ? [] : [earlier]));
+  }
+  return { birth, updates: next };
+}
