@@ -87,6 +87,19 @@ test('checkPermissions() names the permission that is missing', async () => {
   checkPermissions(access, ['query'], 'main');
   assert.throws(() => checkPermissions(access, ['query', 'execute'], 'main'), {
     code: 'unauthorized',
-    message: /the execute permission on the database main$/,
+    message: /the execute permission on the database main/,
   });
+});
+
+test('a missing permission names where it is granted, and what the client can do', async () => {
+  const users = new Users([parseUser({ username: 'ann', password: 'a', perms: ['query'] })]);
+  const [ann, nobody] = await Promise.all([users.check('ann', 'a'), users.accessFor(null)]);
+  for (const [access, permissions, kind, message] of [
+    [nobody, ['databases'], 'no-credentials', /on the cluster\. No credentials were sent.*--user$/],
+    [nobody, ['ready'], 'no-credentials', /user add '\*' --allow ready$/],
+    [ann, ['query', 'execute'], 'no-permission', /database main\. To read .* use \/db\/query$/],
+    [ann, ['execute'], 'no-permission', /execute permission on the database main$/],
+  ] as const)
+    assert.throws(() => checkPermissions(access, permissions, 'main'), { kind, message });
+  await assert.rejects(users.check('ann', 'b'), { kind: 'wrong-credentials' });
 });

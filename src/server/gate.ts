@@ -11,8 +11,8 @@
  */
 
 import { QuorliteError } from '../base/pure/errors.ts';
-import type { Access } from '../cluster/users/access.ts';
-import type { Permission } from '../cluster/users/permission.ts';
+import { type Access, AccessError } from '../cluster/users/access.ts';
+import { DATABASE_PERMISSIONS, type Permission } from '../cluster/users/permission.ts';
 import type { Users } from '../cluster/users/users.ts';
 
 /** The request headers that identify where a request comes from. */
@@ -25,6 +25,8 @@ export interface Sender {
   readonly site: string | null;
   /** The `Authorization` header. Null for anonymous requests. */
   readonly authorization: string | null;
+  /** The client's IP address. Only a request with `authorization` needs it. */
+  readonly address?: string | undefined;
 }
 
 /** The host names, web origins and users that this node accepts in requests. */
@@ -87,7 +89,7 @@ export class Gate {
       const text = "cross-site requests are forbidden unless the node's allowed origin is '*'";
       throw new QuorliteError('forbidden', text);
     }
-    return this.#options.users.accessFor(authorization);
+    return this.#options.users.accessFor(authorization, sender.address);
   }
 
   #isOwn(host: string): boolean {
@@ -122,6 +124,18 @@ export function checkPermissions(
   if (missing === undefined) return;
   if (access.isPending === true)
     throw new QuorliteError('not-ready', 'this node has not loaded its users yet');
-  const text = `the request needs the ${missing} permission on the database ${database}`;
-  throw new QuorliteError('unauthorized', text);
+  const place = DATABASE_PERMISSIONS.includes(missing)
+    ? `on the database ${database}`
+    : 'on the cluster';
+  const remedy = remedyOf(access, missing, permissions.includes('query'));
+  const text = `the request needs the ${missing} permission ${place}${remedy}`;
+  throw new AccessError(access.isAnonymous === true ? 'no-credentials' : 'no-permission', text);
+}
+
+function remedyOf({ isAnonymous }: Access, missing: Permission, mayBeRead: boolean): string {
+  if (isAnonymous !== true)
+    return missing === 'execute' && mayBeRead ? '. To read without it, use /db/query' : '';
+  const login = '. No credentials were sent: log in, for example with --user';
+  if (missing !== 'ready') return login;
+  return `${login}, or let everybody ask: quorlite user add '*' --allow ready`;
 }

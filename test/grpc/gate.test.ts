@@ -88,7 +88,7 @@ test('every method checks users, permissions and rights on tables', async () => 
   assert.equal(await allowed('SELECT * FROM secret', as('reader')), '');
   assert.equal(await allowed('SELECT * FROM secret', as('writer')), '');
   assert.equal(await allowed('DELETE FROM secret', as('writer')), '');
-  await assert.rejects(client.call(METHOD.changes, {}, as('reader')), /read the whole database/);
+  await assert.rejects(client.call(METHOD.changes, {}, as('reader')), /on the whole database/);
 });
 
 test('gRPC uses the same TLS settings, size limit and origin check as HTTP', async () => {

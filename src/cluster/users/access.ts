@@ -1,3 +1,4 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { DATABASE_PERMISSIONS, type Permission } from './permission.ts';
 import type { DatabaseGrant, Grants } from './user.ts';
@@ -16,6 +17,18 @@ export interface Access {
   rightsOn(database: string, use: 'query' | 'execute'): TableRights | undefined;
   /** True if the node has not loaded its users yet, so a denied request may be allowed later. */
   readonly isPending?: true;
+  /** True if the client sent no credentials, although the cluster has users. */
+  readonly isAnonymous?: true;
+}
+
+/** The error `unauthorized`, with what the client can do about it. */
+export class AccessError extends QuorliteError {
+  readonly kind: 'no-credentials' | 'wrong-credentials' | 'no-permission';
+
+  constructor(kind: AccessError['kind'], message: string) {
+    super('unauthorized', message);
+    this.kind = kind;
+  }
 }
 
 /** Unrestricted access, used when authentication is off. */

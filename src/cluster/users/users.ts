@@ -2,13 +2,10 @@ import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { type Access, accessOf, FULL_ACCESS, PENDING_ACCESS } from './access.ts';
+import { type Access, AccessError, accessOf, FULL_ACCESS, PENDING_ACCESS } from './access.ts';
+import { LoginQueue } from './login-queue.ts';
 import { isPassword } from './password.ts';
 import { EVERYBODY, isManager, type User } from './user.ts';
-
-/** Maximum concurrent password checks. Each uses a thread of Node's pool and 32 MiB of memory. */
-const CHECKS_MAX = 2;
-const WAITING_MAX = 64;
 
 /** Maximum number of cached logins. The cache avoids checking a password on every request. */
 const KNOWN_MAX = 4096;
@@ -34,8 +31,7 @@ export class Users {
   #anonymous: Access = FULL_ACCESS;
   /** True while this node is waiting for the cluster's users to be loaded. */
   #isPending = false;
-  #checks = 0;
-  readonly #waiting: (() => void)[] = [];
+  readonly #queue = new LoginQueue();
 
   /** `own` are the users local to this node. Authentication is off while no users exist. */
   constructor(own: readonly User[]) {
@@ -81,13 +77,14 @@ export class Users {
 
   /**
    * Returns a client's permissions. `authorization` is its `Authorization` header, or null if it
-   * sent none. The result is a promise if a password must be checked.
+   * sent none. The result is a promise if a password must be checked. `address` is the client's
+   * host, by which such checks take turns.
    *
    * @throws {QuorliteError} `unauthorized` for wrong credentials; `not-ready` for unknown
    * credentials while the cluster's users are still loading; `overloaded` if too many password
    * checks are waiting
    */
-  accessFor(authorization: string | null): Access | Promise<Access> {
+  accessFor(authorization: string | null, address = ''): Access | Promise<Access> {
     if (authorization === null || !this.isAuthenticationEnabled) return this.#anonymous;
     const known = this.#known.get(authorization);
     if (known !== undefined) return known.access;
@@ -100,7 +97,7 @@ export class Users {
       case 'basic': {
         const decoded = Buffer.from(credentials, 'base64').toString();
         const canonical = `Basic ${Buffer.from(decoded).toString('base64')}`;
-        return this.#known.get(canonical)?.access ?? this.#checkOnce(canonical, decoded);
+        return this.#known.get(canonical)?.access ?? this.#checkOnce(canonical, decoded, address);
       }
       default:
         throw wrong('the Authorization header must be Basic or Bearer');
@@ -119,33 +116,28 @@ export class Users {
    *
    * @throws {QuorliteError} the same errors as `accessFor`
    */
-  async check(username: string, password: string): Promise<Access> {
+  async check(username: string, password: string, address = ''): Promise<Access> {
     const user = username === EVERYBODY ? null : this.find(username);
-    await this.#enter();
-    try {
-      if (await isPassword(password, user?.password ?? null)) return this.#accessOf(user);
-    } finally {
-      this.#checks--;
-      this.#waiting.shift()?.();
-    }
+    const check = (): Promise<boolean> => isPassword(password, user?.password ?? null);
+    if (await this.#queue.run({ address, username }, check)) return this.#accessOf(user);
     throw this.#unknown('unknown user or wrong password');
   }
 
-  #checkOnce(authorization: string, credentials: string): Promise<Access> {
+  #checkOnce(authorization: string, credentials: string, address: string): Promise<Access> {
     const checking = this.#checking.get(authorization);
     if (checking !== undefined) return checking;
-    const begun = this.#logIn(authorization, credentials).finally(() => {
+    const begun = this.#logIn(authorization, credentials, address).finally(() => {
       if (this.#checking.get(authorization) === begun) this.#checking.delete(authorization);
     });
     this.#checking.set(authorization, begun);
     return begun;
   }
 
-  async #logIn(authorization: string, credentials: string): Promise<Access> {
+  async #logIn(authorization: string, credentials: string, address: string): Promise<Access> {
     const colon = credentials.indexOf(':');
     const [username, password] = [credentials.slice(0, colon), credentials.slice(colon + 1)];
     const before = this.#byName;
-    const access = await this.check(colon < 0 ? '' : username, password);
+    const access = await this.check(colon < 0 ? '' : username, password, address);
     // Do not cache the login if the users changed during the check.
     return before === this.#byName ? this.#keep(authorization, { username, access }) : access;
   }
@@ -183,7 +175,10 @@ export class Users {
     this.#byName = new Map(all.map((user) => [user.username, user]));
     this.#forget(before);
     const everybody = this.#isPending ? PENDING_ACCESS : FULL_ACCESS;
-    this.#anonymous = all.length === 0 ? everybody : this.#accessOf(null);
+    const granted = this.#accessOf(null);
+    const anonymous =
+      granted === FULL_ACCESS ? granted : { ...granted, isAnonymous: true as const };
+    this.#anonymous = all.length === 0 ? everybody : anonymous;
   }
 
   /** Drops the cached logins of users that were changed or removed. `before` has the old users. */
@@ -198,19 +193,8 @@ export class Users {
     for (const [authorization, { username }] of this.#known)
       if (changed.has(username)) this.#known.delete(authorization);
   }
-
-  /** Waits until another password check may start. */
-  async #enter(): Promise<void> {
-    if (this.#waiting.length >= WAITING_MAX)
-      throw new QuorliteError('overloaded', 'too many logins are in progress, try again later');
-    if (this.#checks >= CHECKS_MAX)
-      await new Promise<void>((resolve) => {
-        this.#waiting.push(resolve);
-      });
-    this.#checks++;
-  }
 }
 
 function wrong(reason: string): QuorliteError {
-  return new QuorliteError('unauthorized', reason);
+  return new AccessError('wrong-credentials', reason);
 }

@@ -1,7 +1,6 @@
 import { WaitingCaller } from '../../base/pure/caller.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
 import { parseSince } from '../../base/pure/stream-position.ts';
-import type { Access } from '../../cluster/users/access.ts';
+import { type Access, AccessError } from '../../cluster/users/access.ts';
 import { ChangeCursor } from '../../database/changes/cursor.ts';
 import {
   type ChangedTransaction,
@@ -101,6 +100,7 @@ export class Subscriber {
 export function checkReadsAll(access: Access, database: string): void {
   checkPermissions(access, ['query'], database);
   if (access.rightsOn(database, 'query') === undefined) return;
-  const text = 'subscribing to changes requires permission to read the whole database';
-  throw new QuorliteError('unauthorized', text);
+  const text = 'change streams and live queries need the query permission on the whole database';
+  const remedy = `quorlite user set NAME --db ${database} --allow query`;
+  throw new AccessError('no-permission', `${text}. To grant it: ${remedy}`);
 }

@@ -29,7 +29,10 @@ export interface ServiceParts {
 
 /** The members common to unary and streaming calls. */
 export type Call = EventEmitter &
-  Pick<ServerUnaryCall<unknown, unknown>, 'cancelled' | 'metadata' | 'getHost' | 'getDeadline'>;
+  Pick<
+    ServerUnaryCall<unknown, unknown>,
+    'cancelled' | 'metadata' | 'getHost' | 'getPeer' | 'getDeadline'
+  >;
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
@@ -46,8 +49,7 @@ export async function openCall(
 ): Promise<StreamOptions> {
   const { metadata } = call;
   const name = named === '' ? databaseIn(metadata) : named;
-  const access = (): Access | Promise<Access> =>
-    gate.admit(senderOf(call.getHost(), metadata), false);
+  const access = (): Access | Promise<Access> => gate.admit(senderOf(call, metadata), false);
   const admitted = await access();
   checkMayUse(admitted, name);
   const database = await findDatabase(databases, name, admitted);
@@ -102,9 +104,10 @@ export function databaseIn(metadata: Metadata): string {
 }
 
 /** Extracts the details of a call that the access check needs. */
-export function senderOf(host: string, metadata: Metadata): Sender {
+export function senderOf(call: Pick<Call, 'getHost' | 'getPeer'>, metadata: Metadata): Sender {
   return {
-    host,
+    host: call.getHost(),
+    address: call.getPeer().replace(/:\d+$/, ''),
     origin: fieldOf(metadata, 'origin'),
     site: fieldOf(metadata, 'sec-fetch-site'),
     authorization: fieldOf(metadata, 'authorization'),

@@ -87,7 +87,7 @@ export async function startGrpcServer(
 function admitCalls({ gate, logger }: ServiceParts): ServerInterceptor {
   return ({ path }, call) => {
     const admit = async (metadata: Metadata): Promise<Metadata> => {
-      const access = await gate.admit(senderOf(call.getHost(), metadata), false);
+      const access = await gate.admit(senderOf(call, metadata), false);
       if (path.startsWith(`/${SQL_SERVICE.name}/`)) checkMayUse(access, databaseIn(metadata));
       return metadata;
     };

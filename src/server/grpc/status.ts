@@ -1,8 +1,10 @@
 import { Metadata, status, type StatusObject } from '@grpc/grpc-js';
 
+import { CONSEQUENCES } from '../../base/pure/error-table.ts';
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { AccessError } from '../../cluster/users/access.ts';
 import { reportInternal } from '../internal-error.ts';
 
 /**
@@ -85,6 +87,8 @@ export function statusOf(error: unknown, logger: Logger): StatusObject {
     return { code: status.INTERNAL, details: "internal error: see the node's log", metadata };
   }
   metadata.set('quorlite-error', error.code);
+  metadata.set('quorlite-retry', CONSEQUENCES[error.code].retry);
+  if (error instanceof AccessError) metadata.set('quorlite-access', error.kind);
   if (error instanceof NotLeaderError) metadata.set('quorlite-leader', error.leader);
   if (error instanceof SqlError && error.sqliteCode !== null)
     metadata.set('quorlite-sqlite-error', error.sqliteCode);

@@ -92,12 +92,13 @@ export interface Route {
 }
 
 /** Extracts the headers that tell who sent a request, for use in access checks. */
-export function senderOf({ headers }: IncomingMessage): Sender {
+export function senderOf({ headers, socket }: IncomingMessage): Sender {
   return {
     host: headers.host ?? '',
     origin: headers.origin ?? null,
     site: headers['sec-fetch-site'] ?? null,
     authorization: headers.authorization ?? null,
+    address: socket.remoteAddress,
   };
 }
 

@@ -184,6 +184,12 @@ export class PlainConnection {
     if (body.bytes === head.bodyBytes) this.#answer(gathering);
   }
 
+  #senderOf({ sender }: PlainHead): PlainHead['sender'] {
+    if (sender.authorization === null) return sender;
+    const { host, origin, site, authorization } = sender;
+    return { host, origin, site, authorization, address: this.#socket.remoteAddress };
+  }
+
   /** Passes a fully received request to the handler. */
   #answer({ head, chunks, body: arrived }: Gathering): void {
     const { tracker, batch, handle, budget } = this.#options;
@@ -197,7 +203,7 @@ export class PlainConnection {
         handle({
           method: head.method,
           target: head.target,
-          sender: head.sender,
+          sender: this.#senderOf(head),
           contentType: head.contentType,
           level: head.level,
           key: head.key,
