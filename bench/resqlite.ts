@@ -1,6 +1,7 @@
 /**
  * Runs the SQL benchmark files of ReSqlite, another replicated SQLite, on a three-node quorlite
- * cluster and on plain SQLite. Plain SQLite syncs to disk after each statement.
+ * cluster and on plain SQLite. Plain SQLite syncs to disk after each statement. It also runs them
+ * as ReSqlite did: one statement at a time through `quorlite resqlite`, on one node and on three.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -13,6 +14,7 @@ import { medianOf } from './statistics.ts';
 import { type BatchTarget, openGrpc, openPlain } from './systems/batches.ts';
 import type { Cluster } from './systems/cluster.ts';
 import { startQuorlite } from './systems/quorlite.ts';
+import { timeBatch } from './systems/resqlite.ts';
 
 /** The results for one file. Each sample holds the run times of one round, in seconds. */
 export interface FileSamples {
@@ -20,7 +22,7 @@ export interface FileSamples {
   readonly statements: number;
   /** The number of statements that fail on both quorlite and plain SQLite. */
   readonly errors: number;
-  readonly samples: readonly { readonly plain: number; readonly ours: number }[];
+  readonly samples: readonly Readonly<Record<'plain' | 'ours' | 'batch1' | 'batch3', number>>[];
 }
 
 /** A benchmark file and the statements that prepare the database for it. */
@@ -86,9 +88,20 @@ export function formatFiles(files: readonly FileSamples[]): string {
     medianOf(file.samples, ({ plain }) => plain)?.toFixed(2) ?? '',
     medianOf(file.samples, ({ ours }) => ours)?.toFixed(2) ?? '',
     ratioOf(file).toFixed(2),
+    medianOf(file.samples, ({ batch1 }) => batch1)?.toFixed(2) ?? '',
+    medianOf(file.samples, ({ batch3 }) => batch3)?.toFixed(2) ?? '',
   ]);
   return formatTable(
-    ["ReSqlite's file", 'statements', 'errors', 'SQLite s', '3 nodes s', 'ratio'],
+    [
+      "ReSqlite's file",
+      'statements',
+      'errors',
+      'SQLite s',
+      '3 nodes s',
+      'ratio',
+      '-batch, 1 node s',
+      '-batch, 3 nodes s',
+    ],
     rows,
   );
 }
@@ -117,7 +130,14 @@ async function measureFile(file: BenchmarkFile, cluster: Cluster, run: Run): Pro
           `${plain.results[at]} on SQLite`,
       );
     errors = plain.results.filter((result) => result === 'an error').length;
-    samples.push({ plain: plain.seconds, ours: ours.seconds });
+    const batchOn = (nodes: number): Promise<number> =>
+      timeBatch(file, {
+        ...run,
+        nodes,
+        directory: path.join(run.directory, `${database}-${nodes}`),
+      });
+    const [batch1, batch3] = [await batchOn(1), await batchOn(3)];
+    samples.push({ plain: plain.seconds, ours: ours.seconds, batch1, batch3 });
   }
   return { name, statements: statements.length, errors, samples };
 }
