@@ -2,7 +2,7 @@
 //
 //   npm run check                runs every step, without changing any file
 //   npm run check -- lint tidy   runs only the named steps
-//   npm run fix                  applies the linter's automatic fixes and formats the code
+//   npm run fix                  applies the linter's fixes, formats, and writes the reference
 
 import { spawn } from 'node:child_process';
 
@@ -25,11 +25,13 @@ const CHECK: readonly Step[] = [
   { name: 'pure', args: [TSC, '-p', 'tsconfig.pure.json'] },
   { name: 'console', args: [TSC, '-p', 'console'] },
   { name: 'tidy', args: ['scripts/tidy.ts'] },
+  { name: 'reference', args: ['scripts/reference.ts', '--check'] },
 ];
 
 const FIX: readonly Step[] = [
   { name: 'lint', args: [...OXLINT, '--fix'] },
   { name: 'format', args: [OXFMT, '--write'] },
+  { name: 'reference', args: ['scripts/reference.ts'] },
 ];
 
 const args = process.argv.slice(2);

@@ -33,6 +33,11 @@ export interface CommandSpec<V> {
   readonly run: (options: V, argument: string | null, second: string | null) => Promise<number>;
 }
 
+/** The declaration of each command that was added, for the manual's reference. */
+export const SPECS: WeakMap<Command, GoCommandSpec | Declared> = new WeakMap();
+
+type Declared = Pick<CommandSpec<Record<string, unknown>>, 'options' | 'envPrefix'>;
+
 /** Adds a command that only groups subcommands. */
 export function addGroup(program: Command, name: string, summary: string): Command {
   return program.command(name).summary(summary).description(summary).helpCommand(false);
@@ -45,6 +50,7 @@ export function addCommand<V>(
   onExit: (code: number) => void,
 ): void {
   const command = program.command(spec.name).summary(spec.summary).description(spec.summary);
+  SPECS.set(command, spec);
   const hasShort = optionEntries(spec.options).some(([, { short }]) => short !== '');
   if (hasShort) command.helpOption('-h, --help', 'show this help');
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
@@ -79,7 +85,7 @@ export function addGoCommand(
   spec: GoCommandSpec,
   onExit: (code: number) => void,
 ): void {
-  program
+  const command = program
     .command(spec.name)
     .summary(spec.summary)
     .description(spec.summary)
@@ -91,6 +97,7 @@ export function addGoCommand(
     .action(async (all: readonly string[]) => {
       onExit(await spec.run(all));
     });
+  SPECS.set(command, spec);
 }
 
 function resolve<V>(spec: CommandSpec<V>, given: Readonly<Record<string, string | true>>): V {

@@ -1,0 +1,20 @@
+// Writes docs/options.md and docs/errors.md from the tables in the source. With --check, it only
+// compares them. `npm run fix` and `npm run check` run it.
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { errorsPage } from './reference/errors.ts';
+import { optionsPage } from './reference/options.ts';
+import { ROOT } from './root.ts';
+
+const NOTE = '<!-- `npm run fix` writes this page from the tables in the source. -->\n\n';
+
+for (const [name, page] of Object.entries({ options: optionsPage(), errors: errorsPage() })) {
+  const [path, text] = [join(ROOT, `docs/${name}.md`), NOTE + page];
+  if (!process.argv.includes('--check')) writeFileSync(path, text);
+  else if (!existsSync(path) || readFileSync(path, 'utf8') !== text) {
+    console.error(`docs/${name}.md is out of date: run \`npm run fix -- reference\``);
+    process.exitCode = 1;
+  }
+}

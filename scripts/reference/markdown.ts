@@ -1,0 +1,11 @@
+/** Formats a table. The cells are Markdown, and may contain `|`. */
+export function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const lineOf = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll('|', String.raw`\|`)).join(' | ')} |\n`;
+  return [head, head.map(() => '---'), ...rows].map(lineOf).join('');
+}
+
+/** Escapes plain text for Markdown or HTML. */
+export function escaped(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('*', '&ast;');
+}
