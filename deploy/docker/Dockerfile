@@ -5,11 +5,8 @@ COPY package.json package-lock.json ./
 COPY scripts/node scripts/node
 RUN npm ci --ignore-scripts
 COPY . .
-# Keep only the files of the npm package, and its dependencies as pinned in package-lock.json.
-RUN npm pack \
-  && tar -xzf quorlite-*.tgz \
-  && npm ci --omit=dev --omit=optional --ignore-scripts \
-  && mv node_modules package/
+# Keep only the built package, with its dependencies and the packages for NATS and OpenTelemetry.
+RUN npm run build && node scripts/standalone.ts /build/package
 
 FROM node:24-bookworm-slim
 COPY --from=build /build/package /opt/quorlite

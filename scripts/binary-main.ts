@@ -1,0 +1,79 @@
+// The entry point of the single executable. Worker threads, WebAssembly and gRPC need real files,
+// so it unpacks the package once, and then runs it with the Node that is part of the executable.
+
+import fs from 'node:fs';
+import { createRequire } from 'node:module';
+import os from 'node:os';
+import path from 'node:path';
+import { getAsset } from 'node:sea';
+import { brotliDecompressSync } from 'node:zlib';
+
+import { messageOf } from '../src/base/pure/errors.ts';
+
+const { name, files } = JSON.parse(getAsset('index', 'utf8')) as {
+  readonly name: string;
+  readonly files: readonly (readonly [file: string, size: number])[];
+};
+const directory = findPackage();
+// `quorlite dev` starts its nodes as `node SCRIPT …`, and this executable is that `node`.
+if (/[/\\]dist[/\\]cli[/\\]main\.js$/.test(process.argv[2] ?? '')) process.argv.splice(2, 1);
+// Code in the executable cannot import a file, but a module that it requires can.
+createRequire(path.join(directory, 'start.cjs'))('./start.cjs');
+
+/** Returns the unpacked package: in a cache, or else in a directory that lasts until the exit. */
+function findPackage(): string {
+  try {
+    const { CACHE_DIRECTORY: own, XDG_CACHE_HOME: shared } = process.env;
+    const cache = own || path.join(shared || path.join(os.homedir(), '.cache'), 'quorlite');
+    const target = path.resolve(cache, name);
+    fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
+    if (isWhole(target)) return target;
+    const fresh = unpack(cache);
+    try {
+      if (!isWhole(target)) fs.rmSync(target, { recursive: true, force: true });
+      fs.renameSync(fresh, target);
+    } catch (error) {
+      fs.rmSync(fresh, { recursive: true, force: true });
+      // Another process may have been faster.
+      if (!isWhole(target)) throw error;
+    }
+    return target;
+  } catch (first) {
+    try {
+      const temporary = unpack(os.tmpdir());
+      process.once('exit', () => fs.rmSync(temporary, { recursive: true, force: true }));
+      return temporary;
+    } catch (second) {
+      const remedy = 'Set CACHE_DIRECTORY to a directory that this user can write';
+      console.error(
+        `quorlite: Cannot unpack itself: ${[first, second].map(messageOf).join('; ')}. ${remedy}`,
+      );
+      return process.exit(1);
+    }
+  }
+}
+
+/** A power failure or a cleaner of caches can leave files empty or missing. */
+function isWhole(root: string): boolean {
+  const sizeOf = (file: string): number | undefined =>
+    fs.statSync(path.join(root, file), { throwIfNoEntry: false })?.size;
+  return files.every(([file, size]) => sizeOf(file) === size);
+}
+
+/** Writes the files into a new directory in `parent`, which only this user can enter. */
+function unpack(parent: string): string {
+  const root = fs.mkdtempSync(path.join(parent, 'quorlite-unpacked-'));
+  const bytes = brotliDecompressSync(getAsset('files'));
+  let at = 0;
+  try {
+    for (const [file, size] of files) {
+      fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
+      fs.writeFileSync(path.join(root, file), bytes.subarray(at, at + size));
+      at += size;
+    }
+  } catch (error) {
+    fs.rmSync(root, { recursive: true, force: true });
+    throw error;
+  }
+  return root;
+}
