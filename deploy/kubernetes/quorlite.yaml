@@ -40,7 +40,7 @@ spec:
   template:
     metadata: { labels: { app: quorlite } }
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 35
       automountServiceAccountToken: false
       # Service links would add environment variables named QUORLITE_*, and quorlite uses that
       # prefix for its own options.
@@ -83,7 +83,9 @@ spec:
           startupProbe: { httpGet: { path: /healthz, port: http }, failureThreshold: 60 }
           livenessProbe: { httpGet: { path: /healthz, port: http }, timeoutSeconds: 10 }
           readinessProbe: { httpGet: { path: /readyz, port: http }, timeoutSeconds: 5 }
-          resources: { requests: { cpu: 500m, memory: 512Mi } }
+          resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 1Gi } }
+          # Keep serving until the service no longer sends new connections to this pod.
+          lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -95,7 +97,11 @@ spec:
       volumes:
         - { name: tmp, emptyDir: {} }
         - name: users
-          secret: { secretName: quorlite, items: [{ key: users.json, path: users.json }] }
+          secret:
+            secretName: quorlite
+            # This is 0440: only root and the group of fsGroup can read the files. A TLS key needs that.
+            defaultMode: 288
+            items: [{ key: users.json, path: users.json }]
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -78,13 +78,11 @@ groups:
           summary: 'Event loop delay on {{ $labels.instance }} is {{ $value | humanizeDuration }} (p99)'
           runbook: docs/runbook/QuorliteEventLoopHeldUp.md
       - alert: QuorliteBackupsFail
-        expr: |
-          sum(increase(quorlite_backups_total{outcome="failed"}[1h])) > 0
-            unless sum(increase(quorlite_backups_total{outcome!="failed"}[1h])) > 0
+        expr: max by (database) (quorlite_backup_failing) == 1
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: 'No automatic backup has succeeded for an hour'
+          summary: 'No automatic backup of database {{ $labels.database }} has succeeded for an hour'
           runbook: docs/runbook/QuorliteBackupsFail.md
       - alert: QuorliteChainMemberMissing
         expr: min by (database) (quorlite_chain_members_missing) > 0

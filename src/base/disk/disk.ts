@@ -12,7 +12,7 @@ export interface Disk {
   /** Returns the sorted names of the files and subdirectories in `directory`. */
   list(directory: string): string[];
   /** Creates a directory and any missing parents. To make a directory durable, sync its parent. */
-  makeDirectory(path: string): void;
+  makeDirectory(path: string, access?: 'private'): void;
   /** Reads a whole file into memory. */
   readAll(path: string): Uint8Array;
   rename(from: string, to: string): void;

@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { closeSync, fstatSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
@@ -26,4 +34,18 @@ test('remove() frees the blocks of a large file unless it is open', async (t) =>
   closeSync(witness);
   assert.equal(reader.size(), BYTES);
   reader.close();
+});
+
+test('makeDirectory() closes a new private directory to others, but no existing one', (t) => {
+  const root = mkdtempSync(path.join(tmpdir(), 'quorlite-disk-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const modeAfterMaking = (name: string): number => {
+    new NodeDisk().makeDirectory(path.join(root, name), 'private');
+    return statSync(path.join(root, name)).mode & 0o777;
+  };
+  new NodeDisk().makeDirectory(`${root}/usual`);
+  assert.deepEqual(['a/b', 'a'].map(modeAfterMaking), [
+    0o700,
+    statSync(`${root}/usual`).mode & 0o777,
+  ]);
 });

@@ -32,8 +32,12 @@ export class NodeDisk implements Disk {
     return attempt(`list ${directory}`, () => fs.readdirSync(directory).sort());
   }
 
-  makeDirectory(path: string): void {
-    attempt(`make directory ${path}`, () => fs.mkdirSync(path, { recursive: true }));
+  /** Only the owner can enter a `private` directory. An existing directory keeps its mode. */
+  makeDirectory(path: string, access?: 'private'): void {
+    attempt(`make directory ${path}`, () => {
+      const isNew = fs.mkdirSync(path, { recursive: true }) !== undefined;
+      if (isNew && access === 'private') fs.chmodSync(path, 0o700);
+    });
   }
 
   readAll(path: string): Uint8Array {

@@ -143,7 +143,8 @@ function checkKey(files: CertificateFiles, certificate: X509Certificate, key: Ke
   if (process.platform === 'win32') return;
   const { mode, uid } = statSync(files.key);
   if ((mode & (uid === 0 ? FORBIDDEN_MODE_FOR_ROOT : FORBIDDEN_MODE)) === 0) return;
-  const reason = `other users can access the key file; run chmod 600 ${files.key}`;
+  const remedy = `run chmod 600 ${files.key}, or mount a Kubernetes Secret with defaultMode 0440`;
+  const reason = `other users can access the key file; ${remedy}`;
   throw unusable(files.key, 'private key', reason);
 }
 

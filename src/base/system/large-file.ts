@@ -9,7 +9,7 @@ const SYNC_EVERY_BYTES = 16_777_216;
 
 /**
  * Writes a new file of any length, without slowing down other writes to the same disk. The file is
- * durable when the stream has finished.
+ * durable when the stream has finished. Only its owner can read it.
  */
 export class LargeFile extends Writable {
   /** Bytes written so far. */
@@ -24,7 +24,7 @@ export class LargeFile extends Writable {
   }
 
   override _construct(done: (error?: Error | null) => void): void {
-    open(this.#path, 'wx').then((file) => {
+    open(this.#path, 'wx', 0o600).then((file) => {
       this.#file = file;
       done();
     }, done);

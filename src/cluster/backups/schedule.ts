@@ -50,6 +50,8 @@ interface Job {
   newest: BackupRecord | null;
   failures: number;
   error: string;
+  /** When a backup was last stored or found to be current, in milliseconds since 1970. */
+  goodMs?: number;
   /** When the next backup is due, on the `performance.now()` clock. */
   dueAt: number;
 }
@@ -74,7 +76,10 @@ export class BackupSchedule {
   }
 
   get counts(): BackupCounts {
-    return this.#counts;
+    const databases = [...this.#jobs].map(([name, { failures, goodMs }]) => {
+      return { name, isFailing: failures > 0, goodMs };
+    });
+    return { ...this.#counts, databases };
   }
 
   /**
@@ -136,6 +141,7 @@ export class BackupSchedule {
     let pauseMs = plan.intervalMs;
     try {
       await this.#update(name, job, signal);
+      job.goodMs = Date.now();
       job.failures = 0;
       job.error = '';
     } catch (error) {

@@ -77,6 +77,12 @@ export interface BackupCounts {
   readonly unchanged: number;
   /** The number of backups skipped because another process had already backed up the same data. */
   readonly known: number;
+  /** The databases that this node backs up. `goodMs` is the time of the last good backup. */
+  readonly databases?: readonly {
+    readonly name: string;
+    readonly isFailing: boolean;
+    readonly goodMs: number | undefined;
+  }[];
 }
 
 /** The inputs of `reportOf`. */

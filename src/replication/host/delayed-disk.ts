@@ -53,8 +53,8 @@ export class DelayedDisk implements Disk {
     return this.#disk.list(directory);
   }
 
-  makeDirectory(path: string): void {
-    this.#disk.makeDirectory(path);
+  makeDirectory(path: string, access?: 'private'): void {
+    this.#disk.makeDirectory(path, access);
   }
 
   readAll(path: string): Uint8Array {

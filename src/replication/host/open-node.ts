@@ -348,7 +348,7 @@ function openLockedStorage(
 ): NodeStorage {
   const { clock, random, disk, undo } = parts;
   const { logger } = options;
-  disk.makeDirectory(options.directory);
+  disk.makeDirectory(options.directory, 'private');
   if (options.ports?.disk === undefined) {
     const lock = DirectoryLock.acquire(`${options.directory}/lock`);
     undo.defer(() => lock.close());

@@ -232,6 +232,19 @@ function writeBackups(out: Exposition, backups: BackupCounts | null): void {
           [{ outcome: 'unchanged' }, backups.unchanged + backups.known],
         ],
   );
+  const databases = backups?.databases ?? [];
+  out.gauge(
+    'quorlite_backup_failing',
+    '1 while the last automatic backup of a database has failed.',
+    databases.map(({ name, isFailing }) => [{ database: name }, Number(isFailing)]),
+  );
+  out.gauge(
+    'quorlite_backup_good_time_seconds',
+    'When the backup of a database was last stored or found current, in seconds since 1970.',
+    databases.flatMap(({ name, goodMs }) =>
+      goodMs === undefined ? [] : [[{ database: name }, goodMs / 1000]],
+    ),
+  );
 }
 
 function writeProcess(out: Exposition, { process: measures }: MonitoringSources): void {

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { accessSync, constants, existsSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 
 import { NodeDisk } from '../../../base/disk/node-disk.ts';
@@ -80,12 +80,18 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
   if (stored === null || stored.hasLeft)
     return [judge('data', `${data} belongs to no cluster member: this node will start as new`)];
   const { nodeId } = stored;
+  const isOpen = process.platform !== 'win32' && (statSync(data).mode & 0o001) !== 0;
   return [
-    judge('data', `${data} belongs to node ${nodeId}`, [
-      id !== null && id !== nodeId,
-      'error',
-      `Use --id ${nodeId}, or set --data to another directory.`,
-    ]),
+    judge(
+      'data',
+      `${data} belongs to node ${nodeId}`,
+      [
+        id !== null && id !== nodeId,
+        'error',
+        `Use --id ${nodeId}, or set --data to another directory.`,
+      ],
+      [isOpen, 'warning', `All local users can read the data: run chmod 700 ${data}`],
+    ),
   ];
 }
 

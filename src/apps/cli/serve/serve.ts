@@ -21,6 +21,9 @@ import { httpTlsOf, peerTlsOf } from './tls.ts';
 /** The exit code when the node stops without being asked to (EX_SOFTWARE in sysexits.h). */
 const STOPPED_ITSELF = 70;
 
+/** The exit code of a node that was removed. A restart does not help (EX_CONFIG). */
+const REMOVED = 78;
+
 /** The flag names to use in error messages. */
 export const FLAGS: OptionNames = {
   httpAdvertise: '--http-advertise',
@@ -75,8 +78,9 @@ export async function runNode(
       await node.stop();
       return 0;
     }
-    if (!(reason instanceof RemovedError && settings.leavesOnStop))
+    if (!(reason instanceof RemovedError))
       return giveUp(reason === null ? 'the node stopped' : describeFailure(reason));
+    if (!settings.leavesOnStop) return giveUp(describeFailure(reason), REMOVED);
     const removed = `Node ${node.id} was removed from the cluster`;
     if (!reason.wasAbsent) return giveUp(`${removed}. It joins as a new node at its next start`);
     settings.logger.warn?.(`${removed}. Deleting its data and joining as a new node`);
@@ -84,9 +88,9 @@ export async function runNode(
   }
 }
 
-function giveUp(why: string): number {
+function giveUp(why: string, code = STOPPED_ITSELF): number {
   console.error(`quorlite: Cannot continue: ${why}`);
-  return STOPPED_ITSELF;
+  return code;
 }
 
 async function startNode(
