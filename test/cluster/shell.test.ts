@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -143,10 +144,17 @@ test('quorlite database creates, lists, renames, forks and drops databases', asy
 test('load accepts a backup or SQL, and --db selects the database', async () => {
   const sql = 'CREATE TABLE loaded AS SELECT 7 AS x;\n';
   const { stderr: unknown } = await command(['load', '--db', 'loaded'], sql);
-  assert.match(unknown, /there is no database "loaded"; existing databases: main\n$/);
+  assert.match(
+    unknown,
+    /there is no database "loaded"; existing databases: main\. To create it, add --create\n$/,
+  );
   assert.equal((await command(['load', '--db', 'loaded', '--create'], sql)).stderr, '');
+  assert.match((await command(['load', '--db', 'loaded'], sql)).stderr, /--db NEW --create\n$/);
+  const { stderr: undone } = await shell([], 'BEGIN; SELECT 1; ROLLBACK;');
+  assert.match(undone, /were never run/);
   const saved = join(directory, 'loaded.db');
   assert.equal((await command(['backup', '--db', 'loaded', saved])).code, 0);
+  assert.equal(statSync(saved).mode & 0o777, 0o600);
   await shell(['--db', 'loaded', '--command', 'DROP TABLE loaded']);
   const { code, stderr } = await command(['load', '--db', 'loaded', saved]);
   assert.match(stderr, /^0\.\d MB in \d+\.\d\d s\n$/);

@@ -8,3 +8,10 @@ export function describeFailure(error: unknown): string {
   const full = error instanceof QuorliteError && error.code === 'disk-full';
   return full ? `${message}. ${FREE_SPACE}` : message;
 }
+
+/** Returns `error`, with `remedy` after its message if `applies`. */
+export function withRemedy(error: unknown, applies: boolean, remedy: string): unknown {
+  if (!applies || !(error instanceof QuorliteError)) return error;
+  const text = `${error.message.replace(/\.$/, '')}. ${remedy}`;
+  return new QuorliteError(error.code, text, { cause: error });
+}

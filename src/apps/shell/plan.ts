@@ -86,6 +86,11 @@ export class ScriptPlan {
     return this.#begin;
   }
 
+  /** The number of statements in the open transaction. */
+  get heldCount(): number {
+    return this.#transaction.count;
+  }
+
   /**
    * Adds the next statement, and returns the requests that are ready to send.
    *

@@ -16,6 +16,9 @@ import { Runner } from './runner.ts';
 /** Printed after BEGIN, to explain why the following statements produce no output yet. */
 const BEGUN = 'The following statements run as one transaction when you COMMIT';
 
+const NEVER_RUN =
+  'the statements before this ROLLBACK were never run: the shell sends a transaction at its COMMIT';
+
 const FORMULA =
   'a spreadsheet would run a cell of this CSV as a formula. ' +
   'Use .formulas inert to prevent that, or .formulas keep to hide this warning';
@@ -131,6 +134,8 @@ export class Session {
 
   async #addToPlan(statement: PlacedStatement): Promise<void> {
     let ready: readonly PlannedRequest[];
+    if (this.plan.heldCount > 0 && roleOf(statement.sql) === 'rollback')
+      this.output.warn(NEVER_RUN);
     try {
       ready = this.plan.add(statement);
     } catch (error) {

@@ -29,6 +29,7 @@ import {
   type NodePorts,
   type RestoredGroup,
 } from './node-ports.ts';
+import { RefusalLog } from './refusal-log.ts';
 
 /** How long a removed node stays connected, so that all nodes learn of the removal. */
 const REMOVAL_GRACE_MS = 1000;
@@ -48,6 +49,7 @@ export class NodeHost implements TransportEvents {
   leastFormat = 0;
   /** The entry format of each node that this process has been connected to. */
   readonly #formats = new Map<Incarnation, number>();
+  readonly #refusals = new RefusalLog();
   readonly #options: NodeHostOptions;
   readonly #ports: NodePorts;
   readonly #events: NodeHostEvents;
@@ -234,6 +236,7 @@ export class NodeHost implements TransportEvents {
 
   onConnected(peer: Hello): void {
     if (this.#stopped) return;
+    this.#refusals.forget(peer.peerAddress);
     this.#formats.set(peer.incarnation, peer.entryFormat);
     this.#host.onConnected(peer);
     this.#contacts.onConnected(peer);
@@ -259,7 +262,7 @@ export class NodeHost implements TransportEvents {
   }
 
   onRefused(address: Address, reason: string): void {
-    this.#ports.logger.error?.('A peer rejected this node', { address, reason });
+    this.#refusals.log(address, reason, this.#ports.logger);
     const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
     if (code === undefined) return;
     if (code === 'not-member') {

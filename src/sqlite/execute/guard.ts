@@ -183,8 +183,10 @@ export class Guard {
   check(sql: string, isExplain: boolean, schema: () => Schema): void {
     if (this.#tables === null) return;
     if (this.#tables.permits(sql, isExplain, () => this.asOwner(schema))) return;
-    this.reason = NOT_PERMITTED;
-    throw new SqliteError(RESULT.auth, NOT_PERMITTED);
+    const table = this.#tables.readOnlyTable();
+    this.reason =
+      table === null ? NOT_PERMITTED : `this user may read ${table}, but has no right to change it`;
+    throw new SqliteError(RESULT.auth, this.reason);
   }
 
   /** Whether the last statement uses a view or trigger to reach tables forbidden to the client. */

@@ -27,7 +27,8 @@ const SCHEMA = [
      UPDATE city SET name = new.name WHERE id = new.id; END`,
 ];
 
-const DENIED = /^\[\{"error":"no such table, column or function, or this user has no right/;
+const DENIED =
+  /^\[\{"error":"(?:no such table, .*, or this user|this user may .*, but) has no right/;
 
 function client(): Client {
   const client = new Client();
@@ -131,6 +132,7 @@ test('a client with rights on some tables cannot access the others', () => {
   for (const sql of ['VACUUM', 'CREATE VIRTUAL TABLE x USING fts5(a)'])
     assert.match(runAs(shared, sql, rights), /error/);
   assert.match(runAs(shared, 'SELECT FROM', rights), /syntax error/);
+  assert.match(runAs(shared, 'DELETE FROM city', rights), /may read city, but has no right to/);
 });
 
 test('a restricted client can use the tables that it has rights for', () => {

@@ -115,6 +115,17 @@ export class TableGuard {
     return true;
   }
 
+  /** Returns a table that the statement changes and the client may only read, or null. */
+  readOnlyTable(): string | null {
+    const isReadOnly = (access: Access): boolean =>
+      access.isWrite &&
+      access.user === null &&
+      this.#mayRead(access.table) &&
+      !this.#isGranted(access);
+    const table = this.#accesses.find(isReadOnly)?.table ?? null;
+    return table === null || BUILT_IN.test(table) ? null : table;
+  }
+
   /**
    * Whether the client may execute the prepared statement `sql`. A statement may normally reach
    * forbidden tables through a view or trigger. An EXPLAIN statement may not, because its output

@@ -40,7 +40,11 @@ export async function attempt(
   try {
     return await run();
   } catch (error) {
-    return [{ ...failure, message: messageOf(error) }];
+    const message = messageOf(error);
+    const advice = message.includes('with --ca')
+      ? "Give --ca the file of the authority that signed the nodes' certificates."
+      : failure.advice;
+    return [{ ...failure, advice, message }];
   }
 }
 

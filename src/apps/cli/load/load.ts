@@ -1,5 +1,6 @@
-import { QuorliteError } from '../../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { connectTo } from '../connect.ts';
+import { withRemedy } from '../failure.ts';
 import type { LoadOptions } from '../options.ts';
 import { loadFile, WARNS } from './file.ts';
 
@@ -14,7 +15,14 @@ export async function load(options: LoadOptions, file: string | null): Promise<n
   if (create && !(await port.databases.list()).some(({ name }) => name === db)) {
     await port.databases.create(db);
   }
-  if (file === null || file === '-') await port.load(process.stdin, { ...WARNS, convertFts });
-  else await loadFile(port, file, convertFts);
+  try {
+    if (file === null || file === '-') await port.load(process.stdin, { ...WARNS, convertFts });
+    else await loadFile(port, file, convertFts);
+  } catch (error) {
+    if (error instanceof QuorliteError && error.code === 'unknown-database')
+      throw withRemedy(error, true, 'To create it, add --create');
+    const remedy = 'A script adds to a database, and does not replace it: use --db NEW --create';
+    throw withRemedy(error, messageOf(error).includes('already exists'), remedy);
+  }
   return 0;
 }

@@ -1,7 +1,9 @@
+import { isOutcomeUnknown } from '../../../base/pure/error-table.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { EVERYBODY } from '../../../cluster/users/user.ts';
 import type { UserFields, UserInfo, Users } from '../../../sdk/api/users.ts';
 import { connectTo } from '../connect.ts';
+import { withRemedy } from '../failure.ts';
 import type { ClusterOptions } from '../options.ts';
 import { readNewPassword } from '../password.ts';
 import type { UserOptions } from './options.ts';
@@ -30,9 +32,17 @@ export function add(options: UserOptions, name: string): Promise<number> {
     const isFirst = (await users.list()).length === 0;
     const usual = name === EVERYBODY ? 'none' : 'ask';
     const password = await passwordFor(name, options.password ?? usual);
-    process.stdout.write(describeUser(await users.add(name, { ...rights, ...password })));
-    if (isFirst)
-      process.stdout.write('This is the first user: from now on, all clients must log in.\n');
+    const added = await users.add(name, { ...rights, ...password }).catch((error: unknown) => {
+      const check = `quorlite user list${isFirst ? ` --user ${name}` : ''}`;
+      throw withRemedy(error, isOutcomeUnknown(error), `To see whether the user exists: ${check}`);
+    });
+    process.stdout.write(describeUser(added));
+    if (!isFirst) return;
+    process.stdout.write('This is the first user: from now on, all clients must log in.\n');
+    if (name !== EVERYBODY)
+      process.stdout.write(
+        "To keep /readyz open for health checks: quorlite user add '*' --allow ready\n",
+      );
   });
 }
 
