@@ -6,6 +6,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { BaseFile } from './base-file.ts';
 import type { SharedMainFile } from './main-file.ts';
 import { PageSums } from './page-sums.ts';
+import { ReadAhead } from './read-ahead.ts';
 import { StoredPages } from './stored-pages.ts';
 
 /** Reads the pages of `main.db` on a worker thread. */
@@ -16,7 +17,7 @@ export class MainFileReader implements BaseFile {
   constructor({ path, sums }: SharedMainFile) {
     const shared = new PageSums(sums);
     this.#file = new CurrentFile(path, shared);
-    this.#pages = new StoredPages(this.#file, shared);
+    this.#pages = new StoredPages(new ReadAhead(this.#file, shared), shared);
   }
 
   get pageCount(): number {
