@@ -24,7 +24,9 @@ test('shareReads() delivers chunks that stay unchanged, also across pauses', () 
   check(async (socket) => {
     const chunks: Buffer[] = [];
     socket.on('data', (chunk: Buffer) => {
-      if (chunks.push(chunk) % 3 === 0) setImmediate(() => socket.resume(), socket.pause());
+      if (chunks.push(chunk) % 3 > 0) return;
+      socket.pause();
+      setImmediate(() => socket.resume());
     });
     await once(socket, 'end');
     return Buffer.concat(chunks);

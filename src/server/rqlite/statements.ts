@@ -76,15 +76,23 @@ function toStatements(document: unknown): readonly Statement[] {
   if (values > VALUES_MAX) {
     throw new QuorliteError('too-large', `more than ${VALUES_MAX} parameters in one request`);
   }
-  return elements.map(toStatement);
+  let previous = '';
+  return elements.map((element) => {
+    const statement = toStatement(element, previous);
+    previous = statement.sql;
+    return statement;
+  });
 }
 
-function toStatement(element: unknown): Statement {
+/** A statement with the `previous` text shares that string, so that its own is garbage at once. */
+function toStatement(element: unknown, previous: string): Statement {
   const items: readonly unknown[] = Array.isArray(element) ? element : [element];
-  const sql = items[0];
+  const sql = items[0] === previous ? previous : items[0];
   if (typeof sql !== 'string' || sourceOf(sql) !== null) throw refusal('invalid request');
   if (items.length === 1) return { sql, positional: NO_VALUES, named: NO_NAMES };
-  const positional: Value[] = [];
+  // The copy is overwritten. An array that grows by `push` would have room for 17 values.
+  const positional = items.slice(1) as Value[];
+  let count = 0;
   let named: (readonly [string, Value])[] | null = null;
   for (let at = 1; at < items.length; at++) {
     const item = items[at];
@@ -97,9 +105,10 @@ function toStatement(element: unknown): Statement {
         named.push([name, toValue(value)]);
       }
     } else {
-      positional.push(toValue(item));
+      positional[count++] = toValue(item);
     }
   }
+  if (named !== null) positional.length = count;
   return { sql, positional, named: named ?? NO_NAMES };
 }
 

@@ -37,6 +37,14 @@ const STATEMENT_STEPS = 50;
  */
 export class OverBudget extends Error {
   override readonly name = 'OverBudget';
+
+  constructor() {
+    // A stack trace through WebAssembly takes longer to collect than a small query to run.
+    const limit = Error.stackTraceLimit;
+    Error.stackTraceLimit = 0;
+    super();
+    Error.stackTraceLimit = limit;
+  }
 }
 
 /** Interrupts the statements of one connection when they exceed their limits. */

@@ -86,7 +86,8 @@ export class JsonBytes {
   /** Appends bytes that are already encoded as JSON. */
   raw(from: Uint8Array): void {
     this.#reserve(from.length);
-    this.#copy(from, 0, from.length);
+    this.#bytes.set(from, this.#end);
+    this.#end += from.length;
   }
 
   /** Appends the ASCII character with this code. */
@@ -253,6 +254,8 @@ export class JsonBytes {
     const capacity = needed <= SLAB_BYTES / 2 ? SLAB_BYTES : Math.max(needed, length * 2);
     const grown = new Uint8Array(capacity);
     grown.set(this.#bytes.subarray(this.#start, this.#end));
+    // No other result uses a buffer of this size. Free it now, since it can be large.
+    if (this.#bytes.length > SLAB_BYTES) this.#bytes.buffer.transfer(0);
     this.#bytes = grown;
     this.#start = 0;
     this.#end = length;

@@ -30,6 +30,9 @@ const TYPE_NAMES: readonly Uint8Array[] = ['', '"integer"', '"real"', '"text"', 
   encodeText,
 );
 
+const LAST_INSERT_ID = encodeText('"last_insert_id":');
+const ROWS_AFFECTED = encodeText('"rows_affected":');
+
 /** Writes rqlite's JSON. */
 export class RqliteWriter implements RowsWriter {
   readonly #format: ResultFormat;
@@ -55,12 +58,15 @@ export class RqliteWriter implements RowsWriter {
     const json = this.#json;
     this.#begin();
     if (lastInsertId !== 0n) {
-      json.ascii('"last_insert_id":');
+      const id = Number(lastInsertId);
+      json.raw(LAST_INSERT_ID);
       if (this.#format.integerTexts) this.#quoted(String(lastInsertId));
+      else if (Number.isSafeInteger(id)) json.integer(id);
       else json.ascii(String(lastInsertId));
     }
     if (rowsAffected !== 0) {
-      this.#member('"rows_affected":');
+      if (lastInsertId !== 0n) json.mark(MARK.comma);
+      json.raw(ROWS_AFFECTED);
       json.integer(rowsAffected);
     }
     this.#time(seconds);

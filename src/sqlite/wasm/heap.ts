@@ -1,3 +1,4 @@
+import { LOOP_BYTES_MAX } from '../../base/pure/bytes.ts';
 import type { Heap } from './files.ts';
 import { WASM_PAGE_BYTES } from './webassembly.ts';
 
@@ -53,6 +54,18 @@ export class GrowingHeap implements Heap {
   setInt64(address: number, value: number): void {
     this.int32[address >> 2] = value | 0;
     this.int32[(address >> 2) + 1] = Math.floor(value / 2 ** 32);
+  }
+
+  /** Writes `text` as UTF-8, and returns the number of bytes. The caller must have the room. */
+  writeText(text: string, address: number): number {
+    if (text.length > LOOP_BYTES_MAX) return this.buffer.write(text, address);
+    const { bytes } = this;
+    for (let at = 0; at < text.length; at++) {
+      const code = text.charCodeAt(at);
+      if (code >= 0x80) return this.buffer.write(text, address);
+      bytes[address + at] = code;
+    }
+    return text.length;
   }
 
   /** The UTF-8 text of `length` bytes at `address`. */

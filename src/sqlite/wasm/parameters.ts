@@ -125,7 +125,7 @@ export class Parameters {
     }
     const start = this.#at;
     if (typeof value === 'string') {
-      this.#at = start + heap.buffer.write(value, start);
+      this.#at = start + heap.writeText(value, start);
       return c.sqlite3_bind_text(statement, index, start, this.#at - start, 0);
     }
     heap.bytes.set(value, start);
