@@ -1,5 +1,6 @@
 import { type Server, type Socket, createServer } from 'node:net';
 
+import { shareReads } from '../../base/net/shared-reads.ts';
 import type { Accepted, TlsAcceptor } from '../../base/net/tls-acceptor.ts';
 import { formatAddress, parseAddress } from '../../base/pure/address.ts';
 import { NO_BYTES, encodeText } from '../../base/pure/bytes.ts';
@@ -217,6 +218,7 @@ class IncomingHandshake implements ConnectionOwner {
     this.#remote = `${socket.remoteAddress}:${socket.remotePort}`;
     const { limits } = context;
     socket.setNoDelay(true);
+    if (tunnel === null) shareReads(socket);
     const stream = tunnel && new TunnelStream(socket);
     this.#connection = new Connection({
       socket: stream ?? socket,

@@ -57,6 +57,12 @@ export class Applier {
     if (!this.#deferred) this.#next();
   }
 
+  /** Like `advance`, but lets the rest of this turn of the event loop run first. */
+  advanceLater(through: Index): void {
+    this.#target = Math.max(this.#target, through);
+    if (!this.#deferred) this.#defer();
+  }
+
   /** Applies nothing until `resume`. */
   pause(): void {
     this.#paused = true;
@@ -78,15 +84,19 @@ export class Applier {
     const until = this.#clock.now() + TURN_MS;
     while (!this.#paused && this.#target > this.#applied) {
       if (this.#clock.now() >= until) {
-        this.#deferred = true;
-        this.#clock.defer(() => {
-          this.#deferred = false;
-          this.#next();
-        });
+        this.#defer();
         return;
       }
       this.#applySome();
     }
+  }
+
+  #defer(): void {
+    this.#deferred = true;
+    this.#clock.defer(() => {
+      this.#deferred = false;
+      this.#next();
+    });
   }
 
   #applySome(): void {

@@ -381,7 +381,11 @@ export class Replica {
     for (const context of effects.failedReads) this.#reads.failed(context);
     for (const request of effects.snapshots) this.#port.onSnapshotNeeded(request);
     for (const { from, reason } of effects.protocolErrors) this.#port.onProtocolError(from, reason);
-    if (effects.apply !== null) this.#applier.advance(effects.apply.through);
+    if (effects.apply === null) return;
+    // The leader waits for a follower's write, and nobody for what the follower applies meanwhile.
+    const isWaitedFor = this.isLeader || effects.write === null || this.waiting > 0;
+    if (isWaitedFor) this.#applier.advance(effects.apply.through);
+    else this.#applier.advanceLater(effects.apply.through);
   }
 
   #onDurable(ticket: number): void {
