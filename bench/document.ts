@@ -12,6 +12,8 @@ export function toDocument(options: Options, outcome: Outcome): string {
     timing: options.timing,
     stages: stages.map(stageDocument),
     plain,
+    memory: outcome.memory,
+    scan: outcome.scan,
     library,
     transactions,
     files: outcome.files,

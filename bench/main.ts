@@ -7,7 +7,9 @@ import { formatTable } from '../src/apps/cli/bench/table.ts';
 import { CRAQ_HELP, type CraqOptions, parseCraqOptions, runCraq } from './craq/command.ts';
 import { toDocument } from './document.ts';
 import { formatLibrary } from './library.ts';
+import { formatLongScan } from './long-scan.ts';
 import { formatMachine } from './machine.ts';
+import { formatMemory } from './memory.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
 import {
   formatFailovers,
@@ -44,7 +46,10 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const interrupt = new AbortController();
   process.once('SIGINT', () => interrupt.abort()).once('SIGTERM', () => interrupt.abort());
-  const minutes = ROUND_MINUTES_MAX * ('parts' in options ? 1 : options.timing.rounds);
+  const minutes =
+    'parts' in options
+      ? ROUND_MINUTES_MAX
+      : ROUND_MINUTES_MAX * (options.timing.rounds + Math.ceil(options.memoryLoadMs / 120_000));
   const limit = AbortSignal.timeout(minutes * 60_000);
   const startedMs = performance.now();
   try {
@@ -80,6 +85,8 @@ function print(outcome: Outcome): void {
     for (const problem of problemsOf(rows)) console.log(problem);
   }
   if (failovers.size > 0) console.log(`\n${formatFailovers(failovers)}`);
+  if (outcome.memory.length > 0) console.log(`\n${formatMemory(outcome.memory)}`);
+  if (outcome.scan !== null) console.log(`\n${formatLongScan(outcome.scan)}`);
   if (plain.length > 0) console.log(`\nPlain SQLite, one caller:\n\n${formatPlain(plain)}`);
   if (library.length > 0) {
     console.log(`\nInserts from inside the leader's process:\n\n${formatLibrary(library)}`);

@@ -32,6 +32,10 @@ export interface Options {
   readonly selection: Selection;
   readonly timing: Timing;
   readonly quick: boolean;
+  /** The size of each cluster. */
+  readonly nodes: number;
+  /** How long the memory measurement loads each system. */
+  readonly memoryLoadMs: number;
   /** The delay added to each disk sync to simulate a slow disk. 0 skips the slow-disk stage. */
   readonly syncDelayMs: number;
   /** The data directory for all systems, or null to use the temporary directory. */
@@ -51,7 +55,9 @@ npm run bench -- craq [options]    benchmark chain replication; see craq --help
   --floor           also measure servers that only make the system calls
   --quick           run only the main workloads, for a short time
   --rows LIST       run only workloads whose names have one of these prefixes, for example
-                    insert, tx/1000, read/none, scan or failover
+                    insert, tx/1000, read/none, scan, failover, memory or large
+  --nodes N         the size of each cluster (default: 3)
+  --minutes N       how long "memory" loads each system (default: 90 seconds)
   --rounds N        how many times each workload is measured on each system (default: 3)
   --sync-delay MS   also measure writes with this delay per disk sync; 0 to skip (default: 1)
   --systems LIST    the systems to measure (default: quorlite,sqlite), chosen from
@@ -100,6 +106,8 @@ export function parseOptions(args: readonly string[]): Options | null {
       floor: { type: 'boolean', default: false },
       assert: { type: 'boolean', default: false },
       rows: { type: 'string', default: '' },
+      nodes: { type: 'string', default: '3' },
+      minutes: { type: 'string' },
       rounds: { type: 'string', default: '' },
       'sync-delay': { type: 'string', default: '1' },
       systems: { type: 'string' },
@@ -114,7 +122,11 @@ export function parseOptions(args: readonly string[]): Options | null {
   if (rounds === 0) throw new Error('Cannot use --rounds 0: at least one round is required');
   const usual = values.resqlite === undefined ? ['quorlite', 'sqlite'] : [];
   const systems = new Set((values.systems?.split(',') ?? usual).map(toSystem));
-  const { against = null, rqlited = null, floor } = values;
+  const { against = null, rqlited = null, floor, minutes } = values;
+  const nodes = toCount('--nodes', values.nodes) || 1;
+  if (floor && nodes !== 3) throw new Error('Cannot use --floor with --nodes: it has three nodes');
+  const all = selectRows(values.rows === '' ? [] : values.rows.split(','), values.quick);
+  const workloads = all.workloads.filter(({ role }) => role === 'leader' || nodes > 1);
   const isCompared = against !== null || rqlited !== null || floor;
   if (isCompared || systems.has('tls') || systems.has('changes')) systems.add('quorlite');
   return {
@@ -122,9 +134,11 @@ export function parseOptions(args: readonly string[]): Options | null {
     against,
     rqlited,
     floor,
-    selection: selectRows(values.rows === '' ? [] : values.rows.split(','), values.quick),
+    selection: { ...all, workloads, failover: all.failover && nodes >= 3 },
     timing: { ...timing, rounds },
     quick: values.quick,
+    nodes,
+    memoryLoadMs: 60_000 * (minutes === undefined ? 1.5 : toCount('--minutes', minutes) || 1),
     syncDelayMs: toCount('--sync-delay', values['sync-delay']),
     data: values.data ?? null,
     resqlite: values.resqlite ?? null,

@@ -87,6 +87,7 @@ function nameOf(operation: Operation): string {
     case 'point-read':
       return `read/${operation.form}`;
     case 'scan':
-      return 'scan';
+    case 'mixed':
+      return operation.kind;
   }
 }

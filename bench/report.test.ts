@@ -6,7 +6,8 @@ import type { RowSamples } from './rounds.ts';
 
 /** A row with the answers per second of each system, for each round. */
 function rowOf(name: string, rates: Readonly<Record<string, readonly number[]>>): RowSamples {
-  const costs = { p50Ms: 1, p99Ms: 2, maxMs: 3, cpuMicroseconds: [4], loadMicroseconds: 5 };
+  const times = { p50Ms: 1, p99Ms: 2, p999Ms: 3, maxMs: 3 };
+  const costs = { ...times, cpuMicroseconds: [4], loadMicroseconds: 5 };
   return {
     workload: { name, role: 'leader', clients: 1, operation: { kind: 'insert' }, quick: true },
     samples: Object.entries(rates).flatMap(([cluster, rounds]) =>
@@ -30,7 +31,7 @@ const STAGE: Stage = {
 
 test('formatRows() shows the ratio to each rival as the median of the rounds', () => {
   const lines = formatRows(STAGE).split('\n');
-  const [head, , same, slower] = lines.map((line) => line.split(/ *\| */).slice(7, -1));
+  const [head, , same, slower] = lines.map((line) => line.split(/ *\| */).slice(8, -1));
   assert.deepEqual(head, ['earlier rows/s', 'ratio', 'floor rows/s', 'ratio']);
   assert.deepEqual(same, ['100', '0.95', '100', '0.50']);
   assert.deepEqual(slower, ['100', '0.80', '-', '-']);

@@ -25,6 +25,7 @@ export interface Medians {
   readonly perSecond: number | null;
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
+  readonly p999Ms: number | null;
   /**
    * CPU time per request on each node. The leader is first, then the follower that clients use,
    * then the other followers.
@@ -45,6 +46,7 @@ export function mediansOf(row: RowSamples, cluster: string): Medians {
     perSecond: middle,
     p50Ms: medianOf(results, ({ p50Ms }) => p50Ms),
     p99Ms: medianOf(results, ({ p99Ms }) => p99Ms),
+    p999Ms: medianOf(results, ({ p999Ms }) => p999Ms),
     cpuMicroseconds: Array.from({ length: nodes }, (_, node) =>
       medianOf(results, ({ cpuMicroseconds }) => cpuMicroseconds[node]),
     ),
@@ -75,7 +77,7 @@ export function slowerRows({ ours, rows }: Stage, rival: string): readonly strin
 
 /** Formats this checkout's results as a table, with the rate of each rival and the ratio to it. */
 export function formatRows({ ours, rivals, rows }: Stage): string {
-  const head = ['row', `${ours} rows/s`, 'p50 ms', 'p99 ms', 'CPU us', 'load us'];
+  const head = ['row', `${ours} rows/s`, 'p50 ms', 'p99 ms', 'p99.9 ms', 'CPU us', 'load us'];
   const lines = rows.map((row) => {
     const medians = mediansOf(row, ours);
     return [
@@ -95,7 +97,7 @@ export function formatRows({ ours, rivals, rows }: Stage): string {
 /** Formats the latencies and CPU times of the rivals as a table. */
 export function formatRivals({ rivals, rows }: Stage): string {
   return formatTable(
-    ['row', ...rivals.flatMap((name) => [`${name} p50 ms`, 'p99 ms', 'CPU us'])],
+    ['row', ...rivals.flatMap((name) => [`${name} p50 ms`, 'p99 ms', 'p99.9 ms', 'CPU us'])],
     rows.map((row) => [
       row.workload.name,
       ...rivals.flatMap((rival) => costCells(mediansOf(row, rival))),
@@ -148,9 +150,9 @@ export function formatFailovers(failovers: ReadonlyMap<string, Failovers>): stri
   return formatTable(head, lines);
 }
 
-function costCells({ p50Ms, p99Ms, cpuMicroseconds }: Medians): readonly string[] {
+function costCells({ p50Ms, p99Ms, p999Ms, cpuMicroseconds }: Medians): readonly string[] {
   const cpu = cpuMicroseconds.map((value) => formatNumber(value, 0)).join(' + ');
-  return [formatMs(p50Ms), formatMs(p99Ms), cpu === '' ? '-' : cpu];
+  return [formatMs(p50Ms), formatMs(p99Ms), formatMs(p999Ms), cpu === '' ? '-' : cpu];
 }
 
 function resultsOf({ samples }: RowSamples, cluster: string): readonly LoadResult[] {

@@ -7,6 +7,7 @@ import type { LoadJob, LoadReport, LoadResult } from './load/job.ts';
 import type { Timing } from './options.ts';
 import { type Roles, targetOf } from './systems/cluster.ts';
 import { type Acknowledged, acknowledge } from './systems/fixture.ts';
+import { LARGE_ROWS } from './workloads/schema.ts';
 import type { Workload } from './workloads/workload.ts';
 
 /** A system under test and the number of rows it has acknowledged. */
@@ -19,7 +20,7 @@ export interface Contender {
   runs(workload: Load): boolean;
 }
 
-type Load = Pick<Workload, 'role' | 'clients' | 'operation'>;
+type Load = Pick<Workload, 'role' | 'clients' | 'operation' | 'ratePerSecond'>;
 
 /** One measurement. If it failed, it has an error message instead of a result. */
 export type Sample = { readonly round: number; readonly cluster: string } & (
@@ -71,11 +72,13 @@ export async function measureRounds(settings: RoundsSettings): Promise<readonly 
 
 /** Unmeasured workloads that warm up each cluster's code and caches. */
 const WARM_UP: readonly Load[] = [
+  { role: 'leader', clients: 16, operation: { kind: 'mixed', rows: LARGE_ROWS } },
   { role: 'leader', clients: 16, operation: { kind: 'insert' } },
   { role: 'leader', clients: 1, operation: { kind: 'insert' } },
   { role: 'follower', clients: 16, operation: { kind: 'insert' } },
   { role: 'leader', clients: 4, operation: { kind: 'transaction', rows: 100 } },
   { role: 'leader', clients: 16, operation: { kind: 'point-read', level: 'weak', form: 'text' } },
+  { role: 'leader', clients: 4, operation: { kind: 'scan', level: 'none' } },
   {
     role: 'follower',
     clients: 16,
@@ -108,7 +111,7 @@ export async function warmUp(settings: RoundsSettings): Promise<void> {
 async function measureRow(
   { timing, load, signal }: RoundsSettings,
   contender: Contender,
-  { role, clients, operation }: Load,
+  { role, clients, operation, ratePerSecond }: Load,
   round: number,
 ): Promise<Sample> {
   const { name, acknowledged } = contender;
@@ -117,6 +120,7 @@ async function measureRow(
     target: targetOf(roles, role).target,
     clients,
     operation,
+    ratePerSecond,
     warmUpMs: timing.warmUpMs,
     measureMs: timing.measureMs,
     pids: [roles.leader, ...roles.followers].map(({ pid }) => pid),

@@ -8,7 +8,9 @@ import { ROOT } from '../scripts/root.ts';
 import { Child } from './child.ts';
 import { type Failovers, measureFailovers } from './failover.ts';
 import { LibraryComparison, type LibrarySamples } from './library.ts';
+import { measureLongScan, type ScanTimes } from './long-scan.ts';
 import { describeMachine, type Machine } from './machine.ts';
+import { measureMemory, type MemoryFigures } from './memory.ts';
 import type { Options, Timing } from './options.ts';
 import { PlainBaseline, type PlainSamples } from './plain.ts';
 import type { Stage } from './report.ts';
@@ -22,14 +24,16 @@ import {
 } from './rounds.ts';
 import { measureSidecar, type SidecarFigure } from './sidecar.ts';
 import { Applications } from './systems/applications.ts';
-import { type Cluster, findRoles, urlOf } from './systems/cluster.ts';
-import { compareRows, prepareCluster } from './systems/fixture.ts';
+import { type Cluster, findRoles, type ServerNode, urlOf } from './systems/cluster.ts';
+import { compareRows, execute, prepareCluster } from './systems/fixture.ts';
 import { startFloor } from './systems/floor.ts';
 import { type QuorliteSettings, startQuorlite } from './systems/quorlite.ts';
 import { nameOfRqlite, startRqlite } from './systems/rqlite.ts';
 import { makeCertificate } from './systems/tls.ts';
 import { type AgainstSamples, measureAgainst, noSamples } from './transactions/against.ts';
 import { TransactionComparison, type TransactionSamples } from './transactions/comparison.ts';
+import { MIXED } from './workloads/large.ts';
+import { accountStatements, LARGE_ROWS, SMALL_ROWS } from './workloads/schema.ts';
 import { isWrite, type Workload } from './workloads/workload.ts';
 
 /** All results of a benchmark run. */
@@ -39,6 +43,8 @@ export interface Outcome {
   /** The name of the commit of `--against` in the stages, or null. */
   readonly earlier: string | null;
   readonly plain: readonly PlainSamples[];
+  readonly memory: readonly MemoryFigures[];
+  readonly scan: ScanTimes | null;
   readonly library: readonly LibrarySamples[];
   /** Transactions in the library, beside those of the commit of `--against`. */
   readonly against: readonly AgainstSamples[];
@@ -54,7 +60,6 @@ export interface Outcome {
 export type Progress = (text: string) => void;
 
 const QUORLITE = 'quorlite';
-const NODES = 3;
 /** The read consistency level of the final row count, which must see every acknowledged write. */
 const COUNT_LEVEL = 'strong';
 
@@ -81,17 +86,22 @@ export async function runBenchmark(
   const found = { failovers: new Map<string, Failovers>(), wrong: [], warm: new Set<Contender>() };
   const run: Run = { options, signal, progress, load, directory, earlier, ...found };
   const machine = describeMachine(directory);
-  const others = rqlite === null ? [] : [await prepareRqlite(run, resources, rqlite)];
+  const rivals = resources.use(new AsyncDisposableStack());
+  const others = rqlite === null ? [] : [await prepareRqlite(run, rivals, rqlite)];
   const first = await firstStage(run, others);
   const delayed = await delayedStage(run, others);
   for (const each of others) await checkRows(run, each);
+  await rivals.disposeAsync();
+  const { memory, large, scan } = await freshStage(run, rqlite);
   const library = options.systems.has('library') ? await compareLibrary(run) : [];
   const transactions = options.systems.has('dqlite') ? await compareTransactions(run) : [];
   return {
     machine,
-    stages: [first.stage, delayed].filter((stage) => stage !== null),
+    stages: [first.stage, delayed, large].filter((stage) => stage !== null),
     earlier: earlier?.name ?? null,
     plain: first.plain,
+    memory,
+    scan,
     library,
     against: options.systems.has('library') ? await compareWithEarlier(run) : [],
     transactions,
@@ -122,6 +132,12 @@ interface Run {
 interface Build {
   readonly name: string;
   readonly root: string;
+}
+
+/** rqlite's server program, and its name in the tables. */
+interface Rqlite {
+  readonly name: string;
+  readonly binary: string;
 }
 
 /** A contender that is a real database. Its failover is measured, and its rows are checked. */
@@ -177,6 +193,34 @@ async function delayedStage(run: Run, others: readonly Database[]): Promise<Stag
   const rows = await measure(run, contenders, workloads, async () => undefined);
   for (const each of ours) await checkRows(run, each);
   return { ...namesOf(contenders), syncDelayMs, rows };
+}
+
+/** Measures memory, and then large tables, on clusters that have done nothing else. */
+async function freshStage(
+  run: Run,
+  rqlite: Rqlite | null,
+): Promise<Pick<Outcome, 'memory' | 'scan'> & { readonly large: Stage | null }> {
+  const { selection, systems, memoryLoadMs: loadMs } = run.options;
+  const none = { memory: [], scan: null, large: null };
+  if (!systems.has('quorlite') || !(selection.memory || selection.large)) return none;
+  await using resources = new AsyncDisposableStack();
+  const all = [...(await startVariants(run, resources, 0))];
+  if (rqlite !== null) all.push(await prepareRqlite(run, resources, rqlite));
+  run.progress('measuring memory');
+  const memory = selection.memory ? await measureMemory(all, { ...run, loadMs }) : [];
+  for (const each of all) await checkRows(run, each);
+  if (!selection.large) return { ...none, memory };
+  const leaders = new Map<string, ServerNode>();
+  for (const { name, cluster } of all) {
+    run.progress(`filling the large tables of ${name}`);
+    const { leader } = await findRoles(cluster, run.signal);
+    for (const sql of [SMALL_ROWS, LARGE_ROWS].flatMap(accountStatements))
+      await execute(leader, [[sql]]);
+    leaders.set(name, leader);
+  }
+  const scan = await measureLongScan(leaders, run.directory);
+  const rows = await measure(run, all, MIXED, async () => undefined);
+  return { memory, scan, large: { ...namesOf(all), syncDelayMs: 0, rows } };
 }
 
 function namesOf([, ...rivals]: readonly Contender[]): Pick<Stage, 'ours' | 'rivals'> {
@@ -242,7 +286,7 @@ async function startVariants(
     run.progress(`starting ${name}`);
     const directory = await mkdtemp(path.join(run.directory, 'quorlite-'));
     const program = path.join(root, 'dist/cli/main.js');
-    const settings = { name, nodes: NODES, directory, syncDelayMs, tls, program };
+    const settings = { name, nodes: run.options.nodes, directory, syncDelayMs, tls, program };
     return prepare(run, resources.use(await startQuorlite(settings)));
   };
   const { systems } = run.options;
@@ -261,11 +305,12 @@ async function startVariants(
 async function prepareRqlite(
   run: Run,
   resources: AsyncDisposableStack,
-  rqlite: { readonly name: string; readonly binary: string },
+  rqlite: Rqlite,
 ): Promise<Database> {
   run.progress('starting rqlite');
-  const directory = path.join(run.directory, 'rqlite');
-  return prepare(run, resources.use(await startRqlite({ ...rqlite, nodes: NODES, directory })));
+  const directory = await mkdtemp(path.join(run.directory, 'rqlite-'));
+  const { nodes } = run.options;
+  return prepare(run, resources.use(await startRqlite({ ...rqlite, nodes, directory })));
 }
 
 async function keepChanges({ nodes: [node] }: Cluster): Promise<void> {

@@ -13,8 +13,6 @@ const OK = 200;
 const ERROR_KEY = Buffer.from('"error"');
 /** The number of bytes of an unexpected response to quote in the error message. */
 const EXCERPT_BYTES = 200;
-/** Clients start this far apart in the request list, so that they send different requests. */
-const REQUEST_STRIDE = 61;
 
 /**
  * Runs a job: warms up, measures, and waits for the outstanding responses, so that every request
@@ -32,10 +30,9 @@ export async function runClosedLoop(job: LoadJob): Promise<LoadResult> {
   }
 }
 
-/** A client's connection and its position in the request list. */
+/** A client's connection and the time at which its request was due. */
 interface Client {
   readonly connection: Connection;
-  next: number;
   sentAtMs: number;
 }
 
@@ -48,7 +45,12 @@ class ClosedLoop {
   /** The latencies recorded so far. Null during the warm-up and after the measurement has ended. */
   #latencies: Histogram | null = null;
   #draining = false;
-  #busy = 0;
+  /** The clients that wait for no response. */
+  readonly #free: Client[] = [];
+  /** In an open loop, the times at which the unsent requests became due. */
+  #due: number[] | null = null;
+  #pacer: NodeJS.Timeout | null = null;
+  #sent = 0;
   #acknowledged = 0;
   #watch: NodeJS.Timeout | null = null;
 
@@ -70,7 +72,7 @@ class ClosedLoop {
         onAnswer: (answer) => this.#onAnswer(client, answer),
         onFailure: (error) => this.#failed.reject(error),
       });
-      const client: Client = { connection, next: n * REQUEST_STRIDE, sentAtMs: 0 };
+      const client: Client = { connection, sentAtMs: 0 };
       this.#clients.push(client);
     }
   }
@@ -78,8 +80,9 @@ class ClosedLoop {
   async run(): Promise<LoadResult> {
     const job = this.#job;
     this.#watchForSilence();
-    this.#busy = this.#clients.length;
-    for (const client of this.#clients) this.#send(client);
+    this.#free.push(...this.#clients);
+    if (job.ratePerSecond === undefined) this.#sendDue();
+    else this.#pace(job.ratePerSecond);
     await pause(job.warmUpMs);
 
     const latencies = new Histogram();
@@ -94,6 +97,7 @@ class ClosedLoop {
     const cpuAfter = job.pids.map(readCpuMicroseconds);
 
     this.#draining = true;
+    this.#sendDue();
     await this.#drained.promise;
     const answers = latencies.count;
     if (answers === 0) throw new Error(`No response arrived within ${job.measureMs} ms`);
@@ -102,6 +106,7 @@ class ClosedLoop {
       elapsedMs,
       p50Ms: latencies.percentileMs(0.5),
       p99Ms: latencies.percentileMs(0.99),
+      p999Ms: latencies.percentileMs(0.999),
       maxMs: latencies.maxMs,
       acknowledged: this.#acknowledged,
       cpuMicroseconds: cpuAfter.map((after, i) => perAnswer(cpuBefore[i], after, answers)),
@@ -111,14 +116,37 @@ class ClosedLoop {
 
   close(): void {
     if (this.#watch !== null) clearInterval(this.#watch);
+    if (this.#pacer !== null) clearInterval(this.#pacer);
     for (const { connection } of this.#clients) connection.close();
   }
 
-  #send(client: Client): void {
+  /** Makes requests due at a fixed rate, in steps of a millisecond. */
+  #pace(ratePerSecond: number): void {
+    const due: number[] = [];
+    this.#due = due;
+    const startedMs = performance.now();
+    let count = 0;
+    this.#pacer = setInterval(() => {
+      const nowMs = performance.now();
+      for (; count < ((nowMs - startedMs) * ratePerSecond) / 1000; count++) due.push(nowMs);
+      this.#sendDue();
+    }, 1);
+  }
+
+  #sendDue(): void {
+    if (this.#draining && this.#free.length === this.#clients.length) this.#drained.resolve();
+    while (!this.#draining && this.#due?.length !== 0) {
+      const client = this.#free.pop();
+      if (client === undefined) return;
+      this.#send(client, this.#due?.shift() ?? performance.now());
+    }
+  }
+
+  #send(client: Client, dueMs: number): void {
     const { all } = this.#requests;
-    const request = all[client.next++ % all.length];
+    const request = all[this.#sent++ % all.length];
     if (request === undefined) return;
-    client.sentAtMs = performance.now();
+    client.sentAtMs = dueMs;
     client.connection.send(request);
   }
 
@@ -130,8 +158,8 @@ class ClosedLoop {
       return;
     }
     this.#acknowledged++;
-    if (!this.#draining) this.#send(client);
-    else if (--this.#busy === 0) this.#drained.resolve();
+    this.#free.push(client);
+    this.#sendDue();
   }
 
   #isGood({ status, body }: Answer): boolean {

@@ -1,11 +1,16 @@
 import type { Operation } from '../workloads/workload.ts';
 import type { Target } from './connection.ts';
 
-/** A closed-loop measurement: each client waits for a response before sending its next request. */
+/** A measurement. Each client waits for a response before it sends its next request. */
 export interface LoadJob {
   readonly target: Target;
   readonly clients: number;
   readonly operation: Operation;
+  /**
+   * Makes it an open loop: requests become due at this rate, and wait for a free client. Their
+   * latency includes that wait.
+   */
+  readonly ratePerSecond?: number | undefined;
   readonly warmUpMs: number;
   readonly measureMs: number;
   /** Processes whose CPU time is read at the start and end of the measurement. */
@@ -19,6 +24,7 @@ export interface LoadResult {
   readonly elapsedMs: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly p999Ms: number;
   readonly maxMs: number;
   /** The number of successful responses, including those outside the measurement period. */
   readonly acknowledged: number;

@@ -90,6 +90,8 @@ function prepare(database: DatabaseSync, operation: Operation): (n: number) => v
       const select = database.prepare(SELECT_ITEMS);
       return () => select.all();
     }
+    case 'mixed':
+      throw new Error('The mixed workload has no baseline');
   }
 }
 

@@ -13,10 +13,16 @@ export const WORKLOADS: readonly Workload[] = [
 /** The name that selects the failover measurement. */
 export const FAILOVER = 'failover';
 
+/** The names that select the measurements of memory, and of the large tables. */
+const MEMORY = 'memory';
+const LARGE = 'large';
+
 /** The workloads to measure. */
 export interface Selection {
   readonly workloads: readonly Workload[];
   readonly failover: boolean;
+  readonly memory: boolean;
+  readonly large: boolean;
 }
 
 /**
@@ -27,10 +33,11 @@ export interface Selection {
  */
 export function selectRows(names: readonly string[], quick: boolean): Selection {
   if (names.length === 0) {
-    return { workloads: WORKLOADS.filter((each) => each.quick || !quick), failover: true };
+    const workloads = WORKLOADS.filter((each) => each.quick || !quick);
+    return { workloads, failover: true, memory: !quick, large: !quick };
   }
   const begins = (row: string, name: string): boolean => `${row}/`.startsWith(`${name}/`);
-  const rows = [...WORKLOADS.map((each) => each.name), FAILOVER];
+  const rows = [...WORKLOADS.map((each) => each.name), FAILOVER, MEMORY, LARGE];
   for (const name of names) {
     if (rows.some((row) => begins(row, name))) continue;
     throw new Error(`No workload matches ${name}: choose from ${rows.join(', ')}`);
@@ -38,5 +45,7 @@ export function selectRows(names: readonly string[], quick: boolean): Selection 
   return {
     workloads: WORKLOADS.filter((each) => names.some((name) => begins(each.name, name))),
     failover: names.some((name) => begins(FAILOVER, name)),
+    memory: names.includes(MEMORY),
+    large: names.includes(LARGE),
   };
 }

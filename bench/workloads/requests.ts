@@ -21,6 +21,9 @@ export interface Requests {
 /** The number of distinct insert requests that are encoded in advance and then reused. */
 const DIFFERENT_INSERTS = 1000;
 const DIFFERENT_TRANSACTIONS = 8;
+const DIFFERENT_MIXED = 100_000;
+const GOLDEN_RATIO = 1.618_033_988_749_895;
+const LARGE_PRIME = 15_485_863;
 
 /** Encodes all requests in advance, so that encoding is not measured. */
 export function makeRequests(operation: Operation, target: Target): Requests {
@@ -44,12 +47,32 @@ export function makeRequests(operation: Operation, target: Target): Requests {
         all: Array.from({ length: SCAN_ROWS }, (_, n) => pointRead(target, operation, n + 1)),
         expected: Buffer.from('"values":[['),
       };
+    case 'mixed':
+      return {
+        all: Array.from({ length: DIFFERENT_MIXED }, (_, n) => mixed(target, operation.rows, n)),
+        // The end of a row that was found, and of `"rows_affected":1`.
+        expected: Buffer.from('":1}]}'),
+      };
     case 'scan': {
       const path = `/db/query?level=${operation.level}&q=${encode(SELECT_ITEMS)}`;
       // Expect the last row of the table, to detect a truncated response.
       return { all: [get(target, path)], expected: Buffer.from(`[${SCAN_ROWS},"name `) };
     }
   }
+}
+
+/**
+ * The rank of the key has Zipf's distribution: a request is as likely to be for one of the ten most
+ * frequent keys as for one of the next ninety. Ranks are scattered over the table.
+ */
+function mixed(target: Target, rows: number, n: number): Buffer {
+  const rank = Math.floor(rows ** ((n * GOLDEN_RATIO) % 1));
+  const id = 1 + ((rank * LARGE_PRIME) % rows);
+  const update = `UPDATE account${rows} SET balance = balance + 1 WHERE id = ?`;
+  const select = `SELECT balance, note, 1 AS one FROM account${rows} WHERE id = ?`;
+  return n % 10 === 0
+    ? post(target, '/db/execute', [[update, id]])
+    : post(target, '/db/query?level=weak&associative', [[select, id]]);
 }
 
 function pointRead(

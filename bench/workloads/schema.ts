@@ -38,3 +38,23 @@ export function itemStatements(): readonly Statement[] {
     ...personOf(n + 1),
   ]);
 }
+
+/** The sizes of the two tables of accounts. The larger is ten times quorlite's page memory. */
+export const SMALL_ROWS = 1_000_000;
+export const LARGE_ROWS = 10_000_000;
+const FILL_ROWS = 250_000;
+
+export const LONG_SCAN: string =
+  `SELECT count(*), sum(balance), max(length(note)) FROM account${SMALL_ROWS} ` +
+  'WHERE balance % 7 < 3';
+
+/** Returns the statements that create a table of `rows` accounts, of about 70 bytes each. */
+export function accountStatements(rows: number): readonly string[] {
+  const fill = (first: number): string =>
+    `WITH RECURSIVE n(i) AS (SELECT ${first} UNION ALL SELECT i + 1 FROM n LIMIT ${FILL_ROWS}) ` +
+    `INSERT INTO account${rows} SELECT i, i % 1000, printf('%056d', i) FROM n`;
+  return [
+    `CREATE TABLE account${rows} (id INTEGER PRIMARY KEY, balance INTEGER, note TEXT)`,
+    ...Array.from({ length: rows / FILL_ROWS }, (_, part) => fill(1 + part * FILL_ROWS)),
+  ];
+}

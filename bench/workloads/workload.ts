@@ -18,7 +18,9 @@ export type Operation =
   | { readonly kind: 'insert' }
   | { readonly kind: 'transaction'; readonly rows: number }
   | { readonly kind: 'point-read'; readonly level: ReadLevel; readonly form: ReadForm }
-  | { readonly kind: 'scan'; readonly level: ReadLevel };
+  | { readonly kind: 'scan'; readonly level: ReadLevel }
+  /** Nine point reads and one update, on the table of `rows` accounts. */
+  | { readonly kind: 'mixed'; readonly rows: number };
 
 /**
  * An operation that clients repeat against one node. Each client waits for a response before it
@@ -30,6 +32,8 @@ export interface Workload {
   readonly role: Role;
   readonly clients: number;
   readonly operation: Operation;
+  /** If set, requests are due at this rate, whether or not earlier ones have been answered. */
+  readonly ratePerSecond?: number;
   /** Whether `--quick` includes this workload. */
   readonly quick: boolean;
 }
@@ -39,6 +43,7 @@ export function rowsPerRequest(operation: Operation): number {
   switch (operation.kind) {
     case 'insert':
     case 'point-read':
+    case 'mixed':
       return 1;
     case 'transaction':
       return operation.rows;
