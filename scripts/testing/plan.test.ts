@@ -52,6 +52,12 @@ test('planTests() includes a long test when a path contains it', () => {
   assert.deepEqual(integration, ['test/releases/upgrade.long.test.ts']);
 });
 
+test('planTests() with --ci leaves out the slowest files', () => {
+  const files = ['test/fault/full-disk.test.ts', 'test/fault/kill.test.ts'];
+  const { integration, flags } = planTests(['--ci', 'test'], () => files);
+  assert.deepEqual([integration, flags], [['test/fault/kill.test.ts'], []]);
+});
+
 test('planTests() includes the tests of services only when a path names them', () => {
   assert.equal(planTests(['test'], list).integration.length, 3);
   const { integration } = planTests(['test/services'], list);

@@ -41,6 +41,21 @@ const LONG_FILES: ReadonlySet<string> = new Set([
   'test/releases/0.1/crash.test.ts',
 ]);
 
+/** This flag selects all tests for which CI has the time. */
+const CI = '--ci';
+
+/** CI leaves these to `LONG`. The simulators inject the same kinds of faults. */
+const BEYOND_CI: ReadonlySet<string> = new Set([
+  'test/fault/full-disk.test.ts',
+  'test/fault/leave.test.ts',
+  'test/fault/load.test.ts',
+  'test/fault/many-databases.test.ts',
+  'test/fault/memory.test.ts',
+  'test/fault/pause.test.ts',
+  'test/fault/sleep.test.ts',
+  'test/sidecar/kill.test.ts',
+]);
+
 /** Tests of real applications and servers, which must be installed. Only a path selects them. */
 const SERVICES = 'test/services';
 
@@ -60,16 +75,17 @@ export function planTests(
   args: readonly string[],
   list: (path: string) => readonly string[],
 ): Plan {
-  const flags = args.filter((arg) => arg.startsWith('-') && arg !== LONG);
+  const flags = args.filter((arg) => arg.startsWith('-') && arg !== LONG && arg !== CI);
   const paths = args.filter((arg) => !arg.startsWith('-')).map(tidyPath);
   const named = (paths.length === 0 ? FOLDERS : paths)
     .flatMap((path) => list(path))
     .filter((file) => paths.length > 0 || !(file.endsWith(LONG_FILE) || LONG_FILES.has(file)));
   const files = args.includes(LONG) ? list('test').filter((file) => !named.includes(file)) : named;
+  const isCi = args.includes(CI);
   const hasServices = paths.some((path) => path.startsWith(SERVICES));
-  const tests = [...new Set(files)].filter(
-    (file) => file.endsWith('.test.ts') && (hasServices || !file.startsWith(SERVICES)),
-  );
+  const tests = [...new Set(files)]
+    .filter((file) => !(isCi && BEYOND_CI.has(file)))
+    .filter((file) => file.endsWith('.test.ts') && (hasServices || !file.startsWith(SERVICES)));
   const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
   return {
     simulated: tests.filter((file) => SIMULATED.test(file)),
