@@ -1,11 +1,31 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { build } from 'rolldown';
+import { build, type Plugin } from 'rolldown';
 
 import { PROGRAMS } from '../src/base/system/package-files.ts';
 import { ROOT } from './root.ts';
 import { type Manifest, exportedSources } from './tidy/manifest.ts';
+
+/**
+ * An `import` of `node:http` reads all its exports, which loads Node's `fetch` and HTTP/2 code. A
+ * node uses neither. This replaces it with a module that reads only the exports listed here.
+ */
+const LEAN_HTTP: Plugin = {
+  name: 'lean-http',
+  resolveId: {
+    filter: { id: /^node:http$/ },
+    // The client keeps its import, for the bundlers of applications.
+    handler: (id, importer) =>
+      /[\\/]src[\\/]sdk[\\/]/.test(importer ?? '') ? { id, external: true } : 'lean-http',
+  },
+  load: {
+    filter: { id: /^lean-http$/ },
+    handler: () =>
+      'export const { Agent, createServer, request, STATUS_CODES } = ' +
+      "process.getBuiltinModule('node:http');",
+  },
+};
 
 /**
  * Writes the package's JavaScript to `dist`. Modules that are always loaded together are merged
@@ -23,7 +43,8 @@ export async function bundle(): Promise<void> {
     cwd: ROOT,
     input: Object.fromEntries(entries.map(([name, source]) => [name, `./src/${source}.ts`])),
     platform: 'neutral',
-    external: [/^node:/, ...Object.keys({ ...dependencies, ...peerDependencies })],
+    plugins: [LEAN_HTTP],
+    external: [/^node:(?!http$)/, ...Object.keys({ ...dependencies, ...peerDependencies })],
     // The package must run on Node 22, which does not support `using` declarations.
     transform: { target: 'es2024' },
     checks: { bundlerTimings: false },

@@ -1,8 +1,8 @@
 import os from 'node:os';
 
+import { memoryShare } from '../base/system/memory.ts';
 import type { NodeOptions } from '../cluster/catalog/node-options.ts';
 
-const MEBIBYTE = 1024 * 1024;
 const READ_WORKERS_MAX = 4;
 
 /** The node options that have defaults. */
@@ -37,7 +37,11 @@ export const NODE_DEFAULTS: Tuning = {
   writeTimeoutMs: 30_000,
   transactionLimits: { idleMs: 5000, totalMs: 60_000 },
   sleepAfterMs: 10_000,
-  compactBytes: 32 * MEBIBYTE,
+  get compactBytes() {
+    return memoryShare('log');
+  },
   persist: null,
-  trailingBytes: 16 * MEBIBYTE,
+  get trailingBytes() {
+    return Math.floor(memoryShare('log') / 2);
+  },
 };

@@ -13,6 +13,7 @@ import type { Address } from '../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../base/pure/logger.ts';
 import type { Role } from '../base/pure/role.ts';
 import { abortable } from '../base/system/abortable.ts';
+import { setMemoryBytes } from '../base/system/memory.ts';
 import { checkNodeVersion } from '../base/system/node-version.ts';
 import { storeForeignKeys } from '../cluster/catalog/ask.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
@@ -145,6 +146,11 @@ export interface OpenOptions extends Partial<Defaults> {
    * and at most 4.
    */
   readonly readWorkers?: number;
+  /**
+   * The memory from which the limits of all nodes in this process derive, such as the size of a
+   * result. Default: the container's limit, or the machine's memory.
+   */
+  readonly memoryBytes?: number;
   /** Time limit of one write request. Default 30,000. */
   readonly writeTimeoutMs?: number;
   /** A transaction's maximum idle time (up to 50 s) and total duration. Default 5 s and 60 s. */
@@ -200,6 +206,7 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   electionTimeoutMs: true,
   heartbeatIntervalMs: true,
   readWorkers: true,
+  memoryBytes: true,
   writeTimeoutMs: true,
   transactionLimits: { idleMs: true, totalMs: true },
   timeoutMs: true,
@@ -247,6 +254,7 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   // Drop undefined options (such as unset environment variables), so that defaults apply.
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
   const options = Object.fromEntries(defined) as unknown as OpenOptions;
+  if (options.memoryBytes !== undefined) setMemoryBytes(options.memoryBytes);
   const settings = settingsOf(options);
   checkSettings(settings, NAMES);
   const node = await (isTemporary(options.directory) ? assembleTemporary : assembleNode)(settings);

@@ -5,6 +5,7 @@ import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { Changes } from '../../database/changes/changes.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
 import { Headers } from '../../database/requests/headers.ts';
@@ -43,9 +44,6 @@ import {
 } from '../../sqlite/request/database-settings.ts';
 import type { InitialFile, NodeOptions } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
-
-/** Maximum number of worker threads for all databases together. Each uses 15 MiB. */
-const THREADS_MAX = 64;
 
 /**
  * The minimum idle time before a database is unloaded from memory, as a multiple of the transaction
@@ -113,7 +111,7 @@ export class DatabaseNode {
       timeZone: sql.timeZone,
       functions: url === null ? null : await declareFunctions(url),
     });
-    const shared = { sqlite, slots: new ThreadSlots(THREADS_MAX) };
+    const shared = { sqlite, slots: new ThreadSlots(memoryShare('threads')) };
     const common = { logger, readWorkers, writeTimeoutMs, sql, ...shared };
     const machines = new Map<GroupId, DatabaseMachine>();
     const late: { node: DatabaseNode | null } = { node: null };

@@ -4,6 +4,7 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { ConnectionState } from '../../sqlite/execute/connection-state.ts';
 import { DEFAULT_LIMITS } from '../../sqlite/execute/work.ts';
 import { checkDatabase, foreignCollations, LACKING } from '../../sqlite/load/check.ts';
@@ -23,7 +24,6 @@ import { TemporaryFile } from '../state/temporary-file.ts';
 import { partsOf } from './script-parts.ts';
 import { type StagedDatabase, StagedFile } from './staged-file.ts';
 
-const HEAP_BYTES_MAX = 536_870_912;
 const CACHE = 'PRAGMA cache_size = -16000; PRAGMA temp_store = file;';
 const LIMITS = { ...DEFAULT_LIMITS, statementMs: Infinity };
 
@@ -82,7 +82,7 @@ class Run implements Disposable {
     this.#now = () => clock.now();
     this.sqlite = new Sqlite({
       ...options,
-      heapBytesMax: HEAP_BYTES_MAX,
+      heapBytesMax: memoryShare('loadHeap'),
       clock: () => clock.calendar(),
       files: {
         exists: null,

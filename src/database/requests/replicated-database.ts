@@ -4,6 +4,7 @@ import { decodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Settle } from '../../base/pure/settle.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import type { ClusterRequests } from '../../replication/host/membership/requests.ts';
 import type { Transfers } from '../../replication/host/membership/transfers.ts';
 import { decodePong } from '../../replication/host/pong.ts';
@@ -13,7 +14,7 @@ import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { checkBackup } from '../../sqlite/request/backup.ts';
 import type { Statement, Work } from '../../sqlite/request/command.ts';
-import { checkWork, WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
+import { checkWork } from '../../sqlite/request/limits.ts';
 import { takeSession } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { Changes, ChangesRequest } from '../changes/changes.ts';
@@ -53,12 +54,6 @@ const COPY_MS = 30_000;
 /** Timeout for ending an abandoned transaction. */
 const ABANDON_MS = 5000;
 const NO_WORK: Work = { ...ROLLBACK, statements: [] };
-
-/**
- * Limit on the total size of pending requests, which stay in memory while a transaction or a long
- * write blocks them.
- */
-const PENDING_BYTES_MAX = 32 * WORK_BYTES_MAX;
 
 /**
  * This many bytes of each request are exempt from the limit on pending bytes, so that small
@@ -103,7 +98,7 @@ export interface DatabaseParts {
 /** A replicated database on this node. All client protocols use this class. */
 export class ReplicatedDatabase implements Database {
   readonly #parts: DatabaseParts;
-  /** The bytes of pending requests that count towards `PENDING_BYTES_MAX`. */
+  /** The bytes of requests that stay in memory while a transaction or a long write blocks them. */
   #bytes = 0;
 
   constructor(parts: DatabaseParts) {
@@ -290,7 +285,7 @@ export class ReplicatedDatabase implements Database {
   #answer(work: Work, run: (settle: Settle<WrittenReply>) => void): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const bytes = Math.max(0, checkWork(work) - UNCOUNTED_BYTES);
-      if (bytes > 0 && this.#bytes + bytes > PENDING_BYTES_MAX) {
+      if (bytes > 0 && this.#bytes + bytes > memoryShare('pending')) {
         const text = `too many large requests are in progress (${this.#bytes} bytes in total)`;
         throw new QuorliteError('overloaded', `${text}, try again later`);
       }

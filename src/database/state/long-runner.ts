@@ -4,6 +4,7 @@ import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { ChangeRecorder } from '../../sqlite/execute/change-recorder.ts';
 import {
   DEFAULT_LIMITS,
@@ -11,7 +12,7 @@ import {
   type Limits,
   type Unfinished,
 } from '../../sqlite/execute/work.ts';
-import type { BaseFile } from '../../sqlite/pages/base-file.ts';
+import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { DetachedWriter } from '../../sqlite/pages/detached-writer.ts';
 import { PageReader } from '../../sqlite/pages/page-reader.ts';
 import { DETACHED_SETTINGS, READER_SETTINGS } from '../../sqlite/pages/settings.ts';
@@ -31,18 +32,6 @@ import { sendPiece } from './piece-channel.ts';
 import { packSettings } from './settings.ts';
 import { sizeLimit } from './size-limit.ts';
 import { TemporaryFile } from './temporary-file.ts';
-
-/** SQLite's heap limit on a worker thread. Large sorts and temporary tables spill to files. */
-const HEAP_BYTES_MAX = 268_435_456;
-
-/** Memory limit for the pages that one write changes. Further pages spill to a temporary file. */
-const CHANGED_BYTES_MAX = 33_554_432;
-
-/**
- * Maximum compressed bytes that one request may add to the log. Every node holds them in memory
- * until it has applied them.
- */
-const LOG_BYTES_MAX = 268_435_456;
 
 /** A node takes writes only while its disk has room for this much. */
 const RESERVED_BYTES = 16_777_216;
@@ -125,7 +114,7 @@ export class LongRunner {
     this.#files = new Files(this.#reader, directory);
     this.#sqlite = new Sqlite({
       module,
-      heapBytesMax: HEAP_BYTES_MAX,
+      heapBytesMax: memoryShare('workerHeap'),
       files: this.#files,
       clock: () => Math.max(this.#clockMs, this.#isClockStopped ? 0 : clock.calendar()),
       timeZone: options.timeZone,
@@ -259,7 +248,7 @@ export class LongRunner {
     this.#recorder.recheckSchema();
     this.#clockMs = job.clockMs;
     this.#reader.begin(job);
-    this.#memory ??= new SharedArrayBuffer(CHANGED_BYTES_MAX);
+    this.#memory ??= new SharedArrayBuffer(memoryShare('changedPages') & -PAGE_BYTES);
     this.#files.writer ??= new DetachedWriter({
       reader: this.#reader,
       spillPath: `${directory}/changes-${number}.tmp`,
@@ -324,7 +313,7 @@ export class LongRunner {
     sqlite.forgetFailure();
     const outcome = runner.run(
       work,
-      { ...DEFAULT_LIMITS, ...limits, statementMs, stop },
+      { ...DEFAULT_LIMITS, resultBytesMax: memoryShare('result'), ...limits, statementMs, stop },
       settings,
       from,
     );
@@ -344,7 +333,7 @@ function sendTo(channel: SharedArrayBuffer): SendPiece {
 /**
  * Encodes the changed pages as compressed log entries.
  *
- * @throws {QuorliteError} `too-large` if the entries exceed `LOG_BYTES_MAX` in total; `disk-full`
+ * @throws {QuorliteError} `too-large` if the entries take too much memory; `disk-full`
  *   if the journal could not take them, which would stop the node
  */
 function pack(
@@ -353,6 +342,7 @@ function pack(
   onMore: () => void,
 ): PackedBody[] {
   const bodies: PackedBody[] = [];
+  const bytesMax = memoryShare('logOfRequest');
   let [bytes, diskBytes] = [0, 0];
   for (const body of parts) {
     if (bodies.length === 1) onMore();
@@ -367,8 +357,9 @@ function pack(
     // might keep it for a long time.
     if (packed.bytes !== body) body.buffer.transfer(0);
     bytes += packed.bytes.length;
-    if (bytes > LOG_BYTES_MAX) {
-      const text = `the request would create more than ${LOG_BYTES_MAX} bytes of log entries`;
+    // Every node holds the entries in memory until it has applied them.
+    if (bytes > bytesMax) {
+      const text = `the request would create more than ${bytesMax} bytes of log entries`;
       throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
     }
     bodies.push(packed);

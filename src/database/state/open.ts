@@ -1,6 +1,7 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { TimeZone } from '../../sqlite/wasm/system.ts';
@@ -48,7 +49,9 @@ export interface SqlPort {
 /** Runs long statements on worker threads. */
 export const THREADED_SQL: SqlPort = {
   timeZone: 'system',
-  pageMemoryBytes: 67_108_864,
+  get pageMemoryBytes() {
+    return memoryShare('pages');
+  },
   spillPath: (directory) => `${directory}/versions.tmp`,
   workers: (parts) => new ThreadedWork({ ...parts, main: parts.main.share }),
   files: threadedFileWork,

@@ -1,4 +1,5 @@
 import { decodeText } from '../../base/pure/bytes.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { OverBudget } from '../../sqlite/execute/watch.ts';
 import type { FunctionsFile } from '../../sqlite/functions/declare.ts';
 import type { Connection } from '../../sqlite/wasm/connection.ts';
@@ -9,9 +10,6 @@ import type { OpenOptions } from '../../sqlite/wasm/open-database.ts';
 import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
 import type { TimeZone } from '../../sqlite/wasm/system.ts';
 import type { ConnectionOwner, Connections } from './lazy-runner.ts';
-
-/** SQLite's heap limit on the main thread. Requests that need more continue on a worker. */
-const HEAP_BYTES_MAX = 67_108_864;
 
 /** Maximum number of open connections. Each caches up to 2 MB of pages. */
 const CONNECTIONS_MAX = 24;
@@ -66,7 +64,7 @@ export class SharedSqlite {
     this.functions = functions;
     this.#sqlite = new Sqlite({
       module: loadModule(),
-      heapBytesMax: HEAP_BYTES_MAX,
+      heapBytesMax: memoryShare('mainHeap'),
       files: new SharedFiles(this.#files),
       clock: () => this.calendar(),
       timeZone,

@@ -1,3 +1,8 @@
+import { checkMemory } from '../../base/system/memory-watch.ts';
+
+/** With short memory, one thread is for a long job or a transaction, and one for the others. */
+const TAKEN_MAX = { none: Infinity, short: 2, exhausted: 1 };
+
 /**
  * Limits the worker threads of a process, across all databases. When all slots are taken, an idle
  * thread is stopped so that a new one can start.
@@ -24,7 +29,8 @@ export class ThreadSlots {
    * freed, so that the caller can retry.
    */
   take(again: () => void): boolean {
-    if (this.#taken < this.#max) {
+    // A thread takes memory before its job does, so with little memory the jobs take turns.
+    if (this.#taken < Math.min(this.#max, TAKEN_MAX[checkMemory()])) {
       this.#taken++;
       return true;
     }
@@ -47,7 +53,7 @@ export class ThreadSlots {
 
   /** Marks `thread` as idle. `end` is called to stop it if its slot is needed. */
   markIdle(thread: object, end: () => void): void {
-    if (this.#waiting.size > 0) end();
+    if (this.#waiting.size > 0 || checkMemory() !== 'none') end();
     else this.#idle.set(thread, end);
   }
 

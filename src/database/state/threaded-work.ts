@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Settle } from '../../base/pure/settle.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { programFile } from '../../base/system/package-files.ts';
 import type { SharedMainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions, SharedPages } from '../../sqlite/pages/versions.ts';
@@ -87,7 +88,8 @@ export class ThreadedWork implements LongWork {
     this.#readers = new Threads({ ...common, countMax, finishesCancelled: true });
     // Every pool reserves one thread for short jobs. Streams cannot use that thread, so this pool
     // needs one thread more than STREAMS_MAX.
-    const streams = { countMax: STREAMS_MAX + 1, waitMsMax: STREAM_WAIT_MS, areLong: true };
+    const streamsMax = Math.min(STREAMS_MAX, Math.floor(memoryShare('threads') / 2));
+    const streams = { countMax: streamsMax + 1, waitMsMax: STREAM_WAIT_MS, areLong: true };
     this.#streams = new Threads({ ...common, ...streams, finishesCancelled: false });
     const keeps = ({ transaction, rest }: Written): boolean =>
       transaction === 'open' || rest !== null;

@@ -4,6 +4,7 @@ import { flushCompileCache } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 
 import { must } from '../../base/pure/assert.ts';
+import { checkMemory } from '../../base/system/memory-watch.ts';
 import { loadFunctions } from '../../sqlite/functions/load.ts';
 import { MainFileReader } from '../../sqlite/pages/main-file-reader.ts';
 import { failureOf } from './failure.ts';
@@ -29,6 +30,7 @@ const runner = new LongRunner({
   timeZone: 'system',
 });
 
+checkMemory();
 port.on('message', (asked: Asked<LongRead | LongWrite | LongBackup>) => {
   let answered: Answered<Uint8Array | Written>;
   try {
@@ -38,6 +40,7 @@ port.on('message', (asked: Asked<LongRead | LongWrite | LongBackup>) => {
     answered = { code, error: text };
   }
   port.postMessage(answered, 'result' in answered ? transferable(answered.result) : []);
+  checkMemory();
 });
 
 function run({

@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { type ErrorCode, libsqlCodeOf, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { refuse } from '../http/error.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -36,10 +37,10 @@ export interface HranaRoutesOptions {
 }
 
 /**
- * Size limit for the results of one pipeline (a list of requests), which are all kept in memory.
+ * The results of one pipeline (a list of requests) may be this many times the largest result.
  * Once the limit is exceeded, the pipeline's remaining statements are rejected.
  */
-const RESULTS_BYTES_MAX = 134_217_728;
+const RESULTS_MAX = 2;
 
 /**
  * How often a pipeline of requests yields to the event loop. Without this, a series of requests
@@ -162,7 +163,7 @@ export async function runPipeline(
       yieldAtMs = performance.now() + YIELD_MS;
     }
     const mayStayOpen = requests[at + 1]?.['type'] !== 'close';
-    const isRefused = bytes > RESULTS_BYTES_MAX && request['type'] !== 'close';
+    const isRefused = bytes > RESULTS_MAX * memoryShare('result') && request['type'] !== 'close';
     // Closing the stream rolls back any open transaction. Otherwise the client could commit the
     // transaction even though some of its statements were refused.
     if (isRefused) context.stream.close();

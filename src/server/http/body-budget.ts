@@ -1,3 +1,4 @@
+import { checkMemory } from '../../base/system/memory-watch.ts';
 import { CLIENT_RATE_MIN } from './limits.ts';
 
 /**
@@ -60,7 +61,9 @@ export class BodyBudget {
     const have = body.bytes + more;
     const bytes = countedOf(have) - countedOf(body.bytes);
     if (bytes > 0) {
-      if (!this.#freeSpace(bytes, body)) return false;
+      const pressure = checkMemory();
+      const bytesMax = pressure === 'none' ? this.#bytesMax : Math.max(this.#bytesMax / 2, have);
+      if (pressure === 'exhausted' || !this.#freeSpace(bytes, body, bytesMax)) return false;
       this.#bytes += bytes;
       const gained = have - body.mark.bytes;
       if (!this.#counted.has(body) || gained >= CLIENT_RATE_MIN * RATE_MS) {
@@ -80,13 +83,13 @@ export class BodyBudget {
     body.bytes = 0;
   }
 
-  #freeSpace(bytes: number, forBody: ArrivingBody): boolean {
+  #freeSpace(bytes: number, forBody: ArrivingBody, bytesMax: number): boolean {
     const slowMs = performance.now() - RATE_MS;
     for (const body of this.#counted) {
-      if (this.#bytes + bytes <= this.#bytesMax || body.mark.ms > slowMs) break;
+      if (this.#bytes + bytes <= bytesMax || body.mark.ms > slowMs) break;
       if (body !== forBody) body.giveUp();
     }
-    return this.#bytes + bytes <= this.#bytesMax;
+    return this.#bytes + bytes <= bytesMax;
   }
 }
 

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 
+import { checkMemory } from '../../base/system/memory-watch.ts';
 import { ArrivingBody, type BodyBudget } from './body-budget.ts';
 import { answerLate } from './client-error.ts';
 
@@ -89,6 +90,7 @@ class Reading {
   #onData(chunk: Buffer): void {
     if (this.#state !== 'reading') {
       this.#discarded += chunk.length;
+      checkMemory();
       if (this.#discarded > 2 * this.#bytesMax) this.#request.destroy();
     } else if (this.#body.bytes + chunk.length > this.#bytesMax) {
       this.#settle({ kind: 'too-large', bytesMax: this.#bytesMax });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { memoryShare } from '../../base/system/memory.ts';
 import { receiveBody } from './exchange.ts';
-import { DEFAULT_HTTP_LIMITS } from './limits.ts';
 
 test('concurrent large bodies are returned in separate event loop iterations', async () => {
   let turn = 0;
@@ -25,7 +25,7 @@ test('concurrent large bodies are returned in separate event loop iterations', a
 });
 
 test('large bodies waiting to be parsed use bounded memory', async () => {
-  const bytes = Buffer.alloc(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax / 4);
+  const bytes = Buffer.alloc(memoryShare('bodies') / 4);
   const read = (): Promise<Buffer> => receiveBody({ body: bytes });
   const waiting = Promise.all([read(), read(), read(), read()]);
   await assert.rejects(read(), { code: 'overloaded' });

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 
 import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import type { TraceFields } from '../../base/system/tracer.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Permission } from '../../cluster/users/permission.ts';
@@ -9,7 +10,6 @@ import type { Database } from '../../database/requests/database.ts';
 import type { Sender } from '../gate.ts';
 import type { StreamPort } from './answer-port.ts';
 import type { BodyOutcome } from './body.ts';
-import { DEFAULT_HTTP_LIMITS } from './limits.ts';
 import type { Parameters } from './parameters.ts';
 
 /** The default database. */
@@ -193,9 +193,9 @@ export async function receiveBody({ body }: Pick<Exchange, 'body'>): Promise<Buf
  */
 export function waitToParse(bytes: number): Promise<void> | null {
   if (bytes < LONG_BODY_BYTES) return null;
-  const isOverloaded = waitingBytes + bytes > DEFAULT_HTTP_LIMITS.bodyBytesTotalMax;
+  const isOverloaded = waitingBytes + bytes > memoryShare('bodies');
   // Always accept a body if no other is waiting. The configured size limit for one body may exceed
-  // `bodyBytesTotalMax`, and a body of that size would otherwise never be accepted.
+  // the total, and a body of that size would otherwise never be accepted.
   if (isOverloaded && waitingBytes > 0) throw bodyError({ kind: 'overloaded' });
   waitingBytes += bytes;
   readyToParse = readyToParse.then(async () => {

@@ -1,6 +1,7 @@
 /** Checks on JSON text that run before it is parsed. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 
 /** Any JSON up to this length parses in milliseconds, so it is not checked. */
 const UNCHECKED_LENGTH_MAX = 65_536;
@@ -20,7 +21,7 @@ const NAMES_MAX = 100_000;
 const NAME_LENGTH_MAX = 1_000;
 
 /**
- * Rejects JSON that would take seconds to parse. Long strings and number arrays are allowed.
+ * Rejects JSON that would take seconds, or too much memory, to parse. Long strings are allowed.
  *
  * @throws {QuorliteError} `too-large`, naming the limit
  */
@@ -29,6 +30,7 @@ export function checkJson(json: string): void {
   const names = new Set<string>();
   let containers = 0;
   let strings = 0;
+  let items = 0;
   let start = 0;
   let end = 0;
   for (let at = 0; at < json.length; at++) {
@@ -38,6 +40,9 @@ export function checkJson(json: string): void {
         end = endOfString(json, at);
         at = end;
         strings++;
+        break;
+      case 0x2c: // ,
+        items++;
         break;
       case 0x5b: // [
       case 0x7b: // {
@@ -57,6 +62,8 @@ export function checkJson(json: string): void {
   }
   if (containers > CONTAINERS_MAX) throw tooLarge(CONTAINERS_MAX, 'JSON arrays and objects');
   if (strings > STRINGS_MAX) throw tooLarge(STRINGS_MAX, 'JSON strings');
+  if (items > memoryShare('items'))
+    throw tooLarge(memoryShare('items'), 'JSON values. Split it, or give the node more memory');
   if (names.size > NAMES_MAX) throw tooLarge(NAMES_MAX, 'distinct JSON keys');
 }
 

@@ -1,3 +1,5 @@
+import { memoryShare } from '../../base/system/memory.ts';
+
 /** Resource limits of the HTTP server. Exceeding one causes an error response or a disconnect. */
 export interface HttpLimits {
   /** Maximum size of one request body. */
@@ -31,16 +33,20 @@ export interface HttpLimits {
  */
 export const CLIENT_RATE_MIN = 1_024;
 
-const MEBIBYTE = 1024 * 1024;
-
-/** The default limits of the HTTP server. */
+/** The default limits of the HTTP server. Some follow the memory budget. */
 export const DEFAULT_HTTP_LIMITS: HttpLimits = {
-  bodyBytesMax: 64 * MEBIBYTE,
-  // Four bodies of the maximum size.
-  bodyBytesTotalMax: 256 * MEBIBYTE,
-  // Eight responses of the maximum size.
-  unreadBytesMax: 512 * MEBIBYTE,
-  connectionsMax: 10_000,
+  get bodyBytesMax() {
+    return memoryShare('body');
+  },
+  get bodyBytesTotalMax() {
+    return memoryShare('bodies');
+  },
+  get unreadBytesMax() {
+    return memoryShare('unread');
+  },
+  get connectionsMax() {
+    return memoryShare('connections');
+  },
   // This limits how long a request waits behind others. At 40,000 writes per second, 4,096 requests
   // take about 0.1 s.
   inFlightMax: 4_096,

@@ -6,6 +6,7 @@ import { withTimeout } from '../../base/system/waiting.ts';
 import type { NodeView, Reply } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { replyFailure } from '../../sqlite/result/failure.ts';
+import { UNCOUNTED_BYTES } from '../http/body-budget.ts';
 import { refuse } from '../http/error.ts';
 import {
   type Admitted,
@@ -59,18 +60,20 @@ export class DataRoutes {
     const { answers, inFlight } = this.#options;
     return async (exchange) => {
       try {
-        const body = exchange.method === 'POST' ? readyBody(exchange) : NO_BODY;
-        const statements = statementsOf(kind, exchange, body ?? (await bodyOf(exchange)));
+        const isPost = exchange.method === 'POST';
+        const body = isPost ? (readyBody(exchange) ?? (await bodyOf(exchange))) : NO_BODY;
+        const isLarge = body.length > UNCOUNTED_BYTES;
+        const statements = statementsOf(kind, exchange, body);
         if (kind === 'execute' && exchange.parameters.queue) {
           await this.#queue(exchange, statements);
           return;
         }
         let reply: Reply;
-        inFlight.enter();
+        inFlight.enter(isLarge);
         try {
           reply = await this.#ask(kind, exchange, statements);
         } finally {
-          inFlight.leave();
+          inFlight.leave(isLarge);
         }
         // If there is no memory to buffer the response, fail the request. This is done only for
         // reads, because a client can safely retry a read.

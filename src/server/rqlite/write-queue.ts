@@ -4,6 +4,7 @@ import type { Caller } from '../../base/pure/caller.ts';
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -40,12 +41,6 @@ const FORMAT = formatToNumber(PLAIN_FORMAT);
 const ATTEMPT_MS = 30_000;
 /** The pause before a failed batch is retried. */
 const RETRY_MS = 1000;
-
-/** Maximum total size of the requests in one queue. */
-const BYTES_MAX = 67_108_864;
-
-/** Maximum total size of the requests that wait for space in one queue. */
-const WAITER_BYTES_MAX = 67_108_864;
 
 /**
  * The queue appends this statement to any request that might leave a transaction open. Otherwise,
@@ -140,7 +135,7 @@ export class WriteQueue {
     const all = mayStayOpen ? [...statements, ROLLBACK] : statements;
     const bytes = checkWork(this.#workOf(all));
     if (!this.#isFull(bytes)) return this.#push(all, bytes);
-    if (this.#isClosing || this.#waiterBytes + bytes > WAITER_BYTES_MAX) throw queueFull();
+    if (this.#isClosing || this.#waiterBytes + bytes > memoryShare('queued')) throw queueFull();
     const { promise, resolve, reject } = Promise.withResolvers<Accepted>();
     const waiter: Waiter = { bytes, admit: () => resolve(this.#push(all, bytes)) };
     this.#waiters.add(waiter);
@@ -192,7 +187,7 @@ export class WriteQueue {
 
   #isFull(bytes: number): boolean {
     const isLong = this.#queue.length >= this.#options.capacity;
-    return isLong || (this.#bytes > 0 && this.#bytes + bytes > BYTES_MAX);
+    return isLong || (this.#bytes > 0 && this.#bytes + bytes > memoryShare('queued'));
   }
 
   #write(): void {

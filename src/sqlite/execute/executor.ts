@@ -8,7 +8,7 @@ import { bindingOf } from './parameters.ts';
 import type { PragmaUse } from './pragmas.ts';
 import type { Compiled } from './statements.ts';
 import { OverBudget } from './watch.ts';
-import type { ConnectionWork, Limits, Settings } from './work.ts';
+import { type ConnectionWork, DEFAULT_LIMITS, type Limits, type Settings } from './work.ts';
 
 const NO_COLUMNS: readonly ResultColumn[] = [];
 
@@ -217,7 +217,8 @@ export class Executor {
     const { budget, resultBytesMax, rowsMax } = this.#limits;
     const isBudget = budget !== null && this.#writer.length > budget.resultBytesMax;
     const limit = `${rowsMax} rows or ${resultBytesMax} bytes`;
-    const reason = `result too large: more than ${limit}; fetch fewer rows per request`;
+    const more = resultBytesMax < DEFAULT_LIMITS.resultBytesMax ? ', or add memory' : '';
+    const reason = `result too large: more than ${limit}; fetch fewer rows per request${more}`;
     this.#session.watch.interrupt(isBudget ? new OverBudget() : reason);
   }
 

@@ -24,6 +24,9 @@ const FIRST_SLOT = 3;
  */
 const RESERVE = 1 / 8;
 
+/** Fraction of page memory that may be used only to cache pages which main.db has too. */
+const CACHED = 1 / 16;
+
 /** While free memory is low, pages are evicted once per this many allocations. */
 const TAKES_PER_EVICTION = 16;
 
@@ -98,6 +101,9 @@ export class Slots {
 
   /** Allocates a memory slot for a version of `page`. */
   take(page: number): number {
+    // Prefer the memory of a saved page to memory that was never used, and so takes no space yet.
+    if (this.#freeMemory.length === 0 && this.#memoryEnd > this.contents.memorySlots * CACHED)
+      this.#evictSaved(TAKES_PER_EVICTION, true);
     const free = this.freeMemory;
     if (free === 0 || (free < this.#reserve && this.#takes++ % TAKES_PER_EVICTION === 0)) {
       this.#refillReserve();
@@ -169,6 +175,17 @@ export class Slots {
     return scratch;
   }
 
+  /** Evicts up to `count` pages that main.db has too. Returns how many are still missing. */
+  #evictSaved(count: number, evenRecent: boolean): number {
+    let missing = count;
+    for (; this.#evictionCursor < this.#memoryEnd && missing > 0; this.#evictionCursor++) {
+      const slot = this.#evictionCursor;
+      if ((evenRecent || this.#recent[slot] === 0) && this.#owner.evict(slot)) missing--;
+    }
+    if (evenRecent && missing < count) this.#owner.reclaim();
+    return missing;
+  }
+
   /**
    * Frees memory slots until `#reserve` of them are free. It first evicts pages that are already
    * saved in the database file, and then moves the least recently used pages to the temporary file.
@@ -176,11 +193,7 @@ export class Slots {
   #refillReserve(): void {
     const { memorySlots } = this.contents;
     this.#owner.reclaim();
-    let missing = this.#reserve - this.freeMemory;
-    for (; this.#evictionCursor < memorySlots && missing > 0; this.#evictionCursor++) {
-      if (this.#recent[this.#evictionCursor] === 0 && this.#owner.evict(this.#evictionCursor))
-        missing--;
-    }
+    let missing = this.#evictSaved(this.#reserve - this.freeMemory, false);
     // Go through the slots up to twice. The first pass skips recently used slots and clears their
     // flags, so that the second pass can free them.
     for (let step = 0; step < 2 * memorySlots && missing > 0; step++) {

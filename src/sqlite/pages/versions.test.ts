@@ -256,9 +256,9 @@ test('PageReader reads pages beyond the end of a database that has shrunk since'
     [1, 1, 1, 1],
   );
   reader.end();
-  // The truncated pages can be freed now.
+  // The truncated pages can be freed now, and saved ones have made room for others.
   pages.versions.commit(4);
-  assert.equal(pages.used, 10);
+  assert.equal(pages.used, 2);
   pages.commit(5, 5, [11, 12], 12);
   assert.deepEqual(
     [10, 11, 12].map((page) => pages.byteAt(page)),

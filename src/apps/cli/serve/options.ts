@@ -1,9 +1,9 @@
 import type { Address } from '../../../base/pure/ids.ts';
 import { type Role, ROLES } from '../../../base/pure/role.ts';
+import { MEMORY_BYTES_MIN } from '../../../base/system/memory.ts';
 import { DISCOVERY_MODES, type DiscoveryMode } from '../../../cluster/discovery/discovery.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import { TRANSPORT_NAMES, type TransportName } from '../../../replication/peer/transports.ts';
-import { DEFAULT_HTTP_LIMITS } from '../../../server/http/limits.ts';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, NODES_MAX } from '../options.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import {
@@ -85,9 +85,10 @@ export interface ServeOptions {
   readonly writeTimeout: number;
   readonly transactionIdle: number;
   readonly transactionTimeout: number;
-  readonly compactBytes: number;
-  readonly trailingBytes: number;
-  readonly maxBody: number;
+  readonly memory: number | null;
+  readonly compactBytes: number | null;
+  readonly trailingBytes: number | null;
+  readonly maxBody: number | null;
   readonly syncDelay: number;
 }
 
@@ -314,20 +315,25 @@ export const serveOptions: OptionTable<ServeOptions> = {
     about: 'time limit for a transaction that spans several requests',
     default: '60s',
   }),
-  compactBytes: option(size({ min: '64KiB', max: '64GiB' }), {
+  memory: optional(size({ min: sizeText(MEMORY_BYTES_MIN), max: '1024GiB' }), {
     group: TUNING,
-    about: 'log size at which the database is written to disk and the log is compacted',
-    default: sizeText(NODE_DEFAULTS.compactBytes),
+    about: "memory that the node may use (default: the container's limit, or the machine's memory)",
   }),
-  trailingBytes: option(size({ min: '0', max: '64GiB' }), {
+  compactBytes: optional(size({ min: '64KiB', max: '64GiB' }), {
     group: TUNING,
-    about: 'amount of log kept after compaction, so that lagging nodes can catch up from it',
-    default: sizeText(NODE_DEFAULTS.trailingBytes),
+    about:
+      'log size at which the database is written to disk and the log is compacted ' +
+      '(default: 1/32 of --memory, at most 16MiB)',
   }),
-  maxBody: option(size({ min: '1KiB', max: '1GiB' }), {
+  trailingBytes: optional(size({ min: '0', max: '64GiB' }), {
     group: TUNING,
-    about: 'maximum size of a request body',
-    default: sizeText(DEFAULT_HTTP_LIMITS.bodyBytesMax),
+    about:
+      'amount of log kept after compaction, so that lagging nodes can catch up from it ' +
+      '(default: 1/64 of --memory, at most 8MiB)',
+  }),
+  maxBody: optional(size({ min: '1KiB', max: '1GiB' }), {
+    group: TUNING,
+    about: 'maximum size of a request body (default: 1/32 of --memory, at most 64MiB)',
   }),
   syncDelay: option(duration({ min: '0', max: '1s' }), {
     group: TUNING,

@@ -4,6 +4,8 @@ import { pathToFileURL } from 'node:url';
 import { isLoopback } from '../../../base/pure/address.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { watchMemory } from '../../../base/system/memory-watch.ts';
+import { memoryShare, setMemoryBytes } from '../../../base/system/memory.ts';
 import { type AssembledNode, assembleNode } from '../../../node/assemble.ts';
 import { checkSettings, type OptionNames } from '../../../node/check.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
@@ -70,6 +72,7 @@ export async function runNode(
 ): Promise<number> {
   exitWithParent();
   limitNewSpace();
+  watchMemory();
   const asked = stopOnSignals().then(() => 'asked' as const);
   for (;;) {
     const node = await startNode(settings, onStarted);
@@ -109,9 +112,10 @@ async function startNode(
   return node;
 }
 
-/** Converts the command-line options to node settings. */
+/** Converts the command-line options to node settings, and sets the process's memory budget. */
 export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings {
   checkJoinOptions(options);
+  if (options.memory !== null) setMemoryBytes(options.memory);
   return {
     directory: options.data,
     id: options.id,
@@ -147,9 +151,9 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     writeTimeoutMs: options.writeTimeout,
     transactionLimits: { idleMs: options.transactionIdle, totalMs: options.transactionTimeout },
     sleepAfterMs: NODE_DEFAULTS.sleepAfterMs,
-    compactBytes: options.compactBytes,
+    compactBytes: options.compactBytes ?? NODE_DEFAULTS.compactBytes,
     persist: NODE_DEFAULTS.persist,
-    trailingBytes: options.trailingBytes,
+    trailingBytes: options.trailingBytes ?? NODE_DEFAULTS.trailingBytes,
     syncDelayMs: options.syncDelay,
     logger,
     ...serversOf(options),
@@ -162,7 +166,7 @@ function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {
     advertise: options.httpAdvertise,
     allowHosts: options.httpAllowHost,
     allowOrigin: options.httpAllowOrigin,
-    bodyBytesMax: options.maxBody,
+    bodyBytesMax: options.maxBody ?? memoryShare('body'),
     allowAnonymous: options.allowAnonymous,
     writeQueue: DEFAULT_WRITE_QUEUE,
     tls: httpTlsOf(options),

@@ -1,0 +1,131 @@
+/**
+ * Keeps a process within its memory budget. V8 does not know the budget, so garbage is collected
+ * here before it piles up. When memory is still short, callers take on less work.
+ *
+ * A process that embeds a node has other uses for its memory, so only `quorlite` commands watch.
+ */
+
+import { readFileSync } from 'node:fs';
+import v8 from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+
+import { memoryBytes } from './memory.ts';
+
+/**
+ * With `short` memory, large requests take turns. With `exhausted` memory a node runs no request,
+ * until worker threads have ended and idle databases have fallen asleep.
+ */
+export type Pressure = 'none' | 'short' | 'exhausted';
+
+/** The parts of the budget at which those levels begin. The rest is for work that has begun. */
+const SHORT_FROM = 0.45;
+const EXHAUSTED_FROM = 0.75;
+
+/** If that long a pause has not freed enough, a longer one would not either. */
+const EXHAUSTED_MS_MAX = 45_000;
+
+/**
+ * Garbage is collected when a thread's buffers have grown by this part of the budget. While memory
+ * is short, so it is when the whole process has.
+ */
+const GROWTH = 1 / 20;
+
+/** Memory is measured again before it can be short, if it grows no faster than this. */
+const GROWTH_BYTES_PER_MS = 8 * 1_048_576;
+const SAMPLE_MS_MIN = 2;
+/** While memory is exhausted, garbage is collected this often. */
+const COLLECT_MS = 500;
+
+/** The name under which worker threads learn that memory is watched. */
+const INHERITED = 'quorlite:memory-watch';
+
+/** The measurements and remedies of a `MemoryWatch`. */
+export interface MemoryPort {
+  readonly budget: number;
+  now(): number;
+  /** The memory that the process cannot give back to the system without freeing it. */
+  used(): number;
+  /** The size of this thread's buffers, garbage included. */
+  buffers(): number;
+  collect(): void;
+}
+
+/** Measures memory as often as needed. */
+export class MemoryWatch {
+  readonly #port: MemoryPort;
+  #pressure: Pressure = 'none';
+  #sampleAt = -Infinity;
+  #collectAt = -Infinity;
+  #exhaustedAt: number | null = null;
+  /** The least that was measured since the last collection. */
+  #buffersMin = Infinity;
+  #usedMin = Infinity;
+
+  constructor(port: MemoryPort) {
+    this.#port = port;
+  }
+
+  check(): Pressure {
+    const port = this.#port;
+    const now = port.now();
+    if (now < this.#sampleAt) return this.#pressure;
+    const growth = GROWTH * port.budget;
+    const isPiledUp = port.buffers() > this.#buffersMin + growth;
+    let used = port.used();
+    const hasGrown = used > Math.max(this.#usedMin + growth, SHORT_FROM * port.budget);
+    if (isPiledUp || hasGrown || (this.#pressure === 'exhausted' && now >= this.#collectAt)) {
+      port.collect();
+      used = port.used();
+      [this.#collectAt, this.#buffersMin, this.#usedMin] = [now + COLLECT_MS, Infinity, used];
+    }
+    this.#buffersMin = Math.min(this.#buffersMin, port.buffers());
+    this.#usedMin = Math.min(this.#usedMin, used);
+    const left = SHORT_FROM * port.budget - used;
+    this.#sampleAt = now + Math.max(SAMPLE_MS_MIN, left / GROWTH_BYTES_PER_MS);
+    this.#exhaustedAt = used > EXHAUSTED_FROM * port.budget ? (this.#exhaustedAt ?? now) : null;
+    const isExhausted = this.#exhaustedAt !== null && now - this.#exhaustedAt < EXHAUSTED_MS_MAX;
+    this.#pressure = isExhausted ? 'exhausted' : left < 0 ? 'short' : 'none';
+    return this.#pressure;
+  }
+}
+
+let watch = getEnvironmentData(INHERITED) === true ? systemWatch() : null;
+
+/** Makes `checkMemory` work, in this thread and in those that it starts. Set the budget first. */
+export function watchMemory(): void {
+  setEnvironmentData(INHERITED, true);
+  watch = systemWatch();
+}
+
+/** Collects garbage if that is due, and returns the pressure. Call it wherever memory is taken. */
+export function checkMemory(): Pressure {
+  return watch?.check() ?? 'none';
+}
+
+function systemWatch(): MemoryWatch {
+  let gc: ((options: object) => void) | null = null;
+  return new MemoryWatch({
+    budget: memoryBytes(),
+    now: () => performance.now(),
+    used,
+    buffers: () => v8.getHeapStatistics().external_memory,
+    collect: () => {
+      // Only a context that is created after the flag was set has the function.
+      v8.setFlagsFromString('--expose-gc');
+      gc ??= runInNewContext('gc') as (options: object) => void;
+      // This flavor also returns the heap's empty pages to the system.
+      gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+    },
+  });
+}
+
+function used(): number {
+  try {
+    const [, resident = '', shared = ''] = readFileSync('/proc/self/statm', 'latin1').split(' ');
+    return process.memoryUsage.rss() * (1 - Number(shared) / Number(resident));
+  } catch {
+    // This is not Linux, or no file can be opened. Count the pages of the program's file too.
+    return process.memoryUsage.rss();
+  }
+}

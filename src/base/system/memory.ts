@@ -1,0 +1,91 @@
+/**
+ * The memory budget of this process, and the limits that derive from it. A limit keeps one request
+ * or one database within the budget. Together they can exceed it, which `memory-watch.ts` prevents.
+ */
+
+import { totalmem } from 'node:os';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+
+import { QuorliteError } from '../pure/errors.ts';
+
+const MIB = 1_048_576;
+
+/** Node itself and an idle node take about half of this. */
+export const MEMORY_BYTES_MIN: number = 192 * MIB;
+
+/** The limits that derive from the budget. */
+type Share =
+  | 'body'
+  | 'bodies'
+  | 'items'
+  | 'pending'
+  | 'queued'
+  | 'result'
+  | 'unread'
+  | 'connections'
+  | 'threads'
+  | 'mainHeap'
+  | 'workerHeap'
+  | 'loadHeap'
+  | 'pages'
+  | 'changedPages'
+  | 'log'
+  | 'logOfRequest';
+
+const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> = {
+  /** One request body, and all that are being received or parsed. */
+  body: [32, 64 * MIB],
+  bodies: [16, 256 * MIB],
+  /** The elements of a JSON body. Each takes up to 300 bytes until the request is answered. */
+  items: [2048, Infinity],
+  /** The statements and parameters of one database's pending requests, and of a write queue. */
+  pending: [16, 512 * MIB],
+  queued: [32, 64 * MIB],
+  /** The results of one request, and all responses that clients have not read yet. */
+  result: [32, 64 * MIB],
+  unread: [16, 512 * MIB],
+  /** Each connection can hold 64 KiB of a request and of a response outside those limits. */
+  connections: [262_144, 10_000],
+  /** Worker threads of all databases. Each takes 15 MiB before it does any work. */
+  threads: [64 * MIB, 64],
+  /** SQLite's heap on the main thread, on a worker thread, and for a file that is being loaded. */
+  mainHeap: [8, 64 * MIB],
+  workerHeap: [8, 256 * MIB],
+  loadHeap: [4, 512 * MIB],
+  /** The recent pages of one database, and those that one long write changes. More go to disk. */
+  pages: [32, 64 * MIB],
+  changedPages: [32, 32 * MIB],
+  /** The log of one database between checkpoints, and what one request may add to it. */
+  log: [32, 16 * MIB],
+  logOfRequest: [8, 256 * MIB],
+};
+
+/** The name under which worker threads inherit the budget. */
+const INHERITED = 'quorlite:memory';
+
+let budget = getEnvironmentData(INHERITED) as number | undefined;
+
+/** The budget in bytes: the one that was set, or else the container's or the machine's memory. */
+export function memoryBytes(): number {
+  budget ??= Math.max(
+    MEMORY_BYTES_MIN,
+    Math.min(totalmem(), process.constrainedMemory() || Infinity),
+  );
+  return budget;
+}
+
+/** Sets the budget, before a node starts. @throws {QuorliteError} `configuration` */
+export function setMemoryBytes(bytes: number): void {
+  if (!(bytes >= MEMORY_BYTES_MIN)) {
+    const text = `Cannot run in ${bytes} bytes of memory: give at least ${MEMORY_BYTES_MIN}`;
+    throw new QuorliteError('configuration', text);
+  }
+  budget = bytes;
+  setEnvironmentData(INHERITED, bytes);
+}
+
+/** Returns a limit that derives from the budget: a number of things, or of bytes. */
+export function memoryShare(name: Share): number {
+  const [divisor, max] = SHARES[name];
+  return Math.min(max, Math.floor(memoryBytes() / divisor));
+}
