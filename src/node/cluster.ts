@@ -2,7 +2,7 @@ import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/regis
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { Database } from '../database/requests/database.ts';
 import { type Cluster, memberOf } from '../sdk/api/cluster.ts';
-import { type Databases, piecesOf, reportWarnings } from '../sdk/api/databases.ts';
+import { atText, type Databases, piecesOf, reportWarnings } from '../sdk/api/databases.ts';
 import type { Users } from '../sdk/api/users.ts';
 
 /** Timeout for cluster management requests. */
@@ -34,8 +34,15 @@ export function databasesOf(databases: NodeDatabases): Databases {
       await databases.configure(name, change, CLUSTER_MS);
     },
     rename: (name, to) => databases.rename(name, to, CLUSTER_MS),
-    fork: async (name, to) => {
-      await databases.fork(name, to);
+    fork: async (name, to, { at } = {}) => {
+      await databases.fork(name, to, atText(at));
+    },
+    restore: (name, { at } = {}) => databases.restore(name, atText(at)),
+    history: (name, { at, limit = 100, schema = false } = {}) =>
+      databases.commits(name, { at: atText(at), limit, isSchemaOnly: schema }),
+    dropped: async () => {
+      await databases.list(CLUSTER_MS);
+      return databases.dropped();
     },
     load: async (name, source, options = {}) => {
       const given = { isForced: options.force, convertsFts: options.convertFts };

@@ -7,7 +7,7 @@ const READ_WORKERS_MAX = 4;
 
 /** The node options that have defaults. */
 type Tuning = Pick<
-  NodeOptions,
+  Required<NodeOptions>,
   | 'role'
   | 'zone'
   | 'joinAs'
@@ -22,6 +22,7 @@ type Tuning = Pick<
   | 'compactBytes'
   | 'persist'
   | 'trailingBytes'
+  | 'historyBytesMax'
 >;
 
 /** The default node options. */
@@ -44,4 +45,5 @@ export const NODE_DEFAULTS: Tuning = {
   get trailingBytes() {
     return Math.floor(memoryShare('log') / 2);
   },
+  historyBytesMax: 8192 * MEBIBYTE,
 };

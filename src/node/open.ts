@@ -121,6 +121,8 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly autoBackup?: string;
   /** Path of a configuration file that says which backup to restore when a cluster is created. */
   readonly autoRestore?: string;
+  /** Disk space for the earlier states of all databases. 0 keeps none. Default: 8 GiB. */
+  readonly historyBytesMax?: number;
 
   /**
    * Stores `PRAGMA foreign_keys` in the database `main`, for all clients. By default it stays as it
@@ -199,6 +201,7 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   functions: true,
   autoBackup: true,
   autoRestore: true,
+  historyBytesMax: true,
   foreignKeys: true,
   forward: true,
   signal: true,

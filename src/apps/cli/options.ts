@@ -112,6 +112,7 @@ export interface SetOptions extends ClusterOptions, ProtocolOptions {
   readonly foreignKeys: 'on' | 'off' | null;
   readonly changesSize: number | null;
   readonly changesAge: number | null;
+  readonly history: number | null;
 }
 
 /** Options of `quorlite database drop`. */
@@ -259,6 +260,9 @@ export const setOptions: OptionTable<SetOptions> = {
   }),
   changesAge: optional(duration({ min: '1s', max: '24000h' }), {
     about: 'how long recorded changes are kept',
+  }),
+  history: optional(duration({ min: '0', max: '24000h' }), {
+    about: 'how far back the database can be restored; 0 deletes its history',
   }),
   ...protocolOptions,
   ...accessOptions,

@@ -40,6 +40,15 @@ export function runTask<T>(task: Task<T>, cancellation: Cancellation, done: Done
   advance(null);
 }
 
+/** Runs `task` to its end. */
+export function finished<T>(task: Task<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    runTask(task, { cancelled: false }, ({ error, result }) =>
+      error === null ? resolve(result) : reject(error),
+    );
+  });
+}
+
 /** Yields to the event loop, so that other work can run. */
 export function pause(clock: Clock): Wait {
   return (resume) => clock.defer(() => resume(null));

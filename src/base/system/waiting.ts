@@ -19,6 +19,11 @@ export function sleep(clock: Clock, ms: number, signal: AbortSignal | null = nul
   });
 }
 
+/** Resolves after the other events of this turn of the event loop. */
+export function nextTurn(clock: Clock): Promise<void> {
+  return new Promise((resolve) => clock.defer(resolve));
+}
+
 /** Options of `retry`. */
 export interface Retrying extends Backoff {
   readonly clock: Clock;

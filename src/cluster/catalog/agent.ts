@@ -9,6 +9,7 @@ import type { ReplicatedDatabase } from '../../database/requests/replicated-data
 import type { Layout } from '../../replication/chain/layout.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { followHistory } from '../history/keeping.ts';
 import { chainsOf, saveLayouts } from './chains.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { MAIN } from './names.ts';
@@ -184,6 +185,7 @@ export class Agent {
   #match(catalog: Catalog, isCurrent: boolean): void {
     const { node } = this.#parts;
     if (catalog.isUpgraded) node.refuseOlderNodes();
+    followHistory(node, catalog);
     const records = [...catalog.databases.values()];
     const moving = new Set([
       ...records.map(({ replaces }) => replaces),

@@ -6,19 +6,15 @@ import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { memoryShare } from '../../base/system/memory.ts';
-import { Changes } from '../../database/changes/changes.ts';
+import { Recorder } from '../../database/history/recorder.ts';
+import { HistoryStore } from '../../database/history/store.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
-import { Headers } from '../../database/requests/headers.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
-import { isSingleSelect, NO_DATA } from '../../database/requests/no-data.ts';
-import { ReadService } from '../../database/requests/read.ts';
-import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import { NO_DATA } from '../../database/requests/no-data.ts';
+import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { replicatedPart } from '../../database/requests/replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import { rpcOver } from '../../database/requests/rpc-over-calls.ts';
-import { Verification } from '../../database/requests/verify.ts';
-import { WriteService } from '../../database/requests/write.ts';
 import { ENTRY_FORMAT } from '../../database/state/entry.ts';
 import { newMark } from '../../database/state/import.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
@@ -37,11 +33,13 @@ import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { declareFunctions } from '../../sqlite/functions/declare.ts';
+import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import {
   type DatabaseLimits,
   type DatabaseSettings,
   DEFAULT_SETTINGS,
 } from '../../sqlite/request/database-settings.ts';
+import { assembleDatabase } from './assemble-database.ts';
 import type { InitialFile, NodeOptions } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 
@@ -70,6 +68,7 @@ export class DatabaseNode {
   readonly uploads: UploadParts;
   /** See `SqlPort.copiedScriptBytes`. */
   readonly copiedScriptBytes: number;
+  readonly history: HistoryStore;
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
@@ -91,6 +90,8 @@ export class DatabaseNode {
     const [sql, functions] = [options.ports?.sql ?? THREADED_SQL, sqlite.functions?.url ?? null];
     this.uploads = { ...place, random, work: sql.files({ ...place, slots, functions }) };
     this.copiedScriptBytes = sql.copiedScriptBytes;
+    const [path, bytesMax] = [`${storage.directory.path}/history`, options.historyBytesMax ?? 0];
+    this.history = new HistoryStore({ disk, clock, logger: options.logger, path, bytesMax });
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
     });
@@ -132,10 +133,13 @@ export class DatabaseNode {
           const given = stored ?? opened().#limits.get(group) ?? DEFAULT_SETTINGS;
           return records && !given.changes ? { ...given, changes: true } : given;
         };
-        const machine = await openDatabase({ ...place, ...common, limits });
+        const makeRecorder = (main: MainFile): Recorder | null =>
+          group === CLUSTER_GROUP ? null : new Recorder(opened().history, group, main);
+        const machine = await openDatabase({ ...place, ...common, limits, makeRecorder });
         machines.set(group, machine);
         return machine;
       },
+      beforeRemoval: (group, directory) => opened().history.retire(group, directory),
       events: {
         onEntered: (group) => {
           events.onEntered(opened().#assemble(group));
@@ -151,12 +155,27 @@ export class DatabaseNode {
         },
         onStopped: (error) => {
           void late.node?.uploads.work.close();
+          late.node?.history.close();
           events.onStopped(error);
         },
       },
     });
     late.node = new DatabaseNode(options, node, { machines, ...shared });
     return late.node;
+  }
+
+  /** The node's storage, connections and groups. */
+  get opened(): OpenedNode {
+    return this.#node;
+  }
+
+  /** The state machines that are in memory. */
+  get machines(): ReadonlyMap<GroupId, DatabaseMachine> {
+    return this.#machines;
+  }
+
+  get isArchived(): boolean {
+    return this.#options.isArchived === true;
   }
 
   get id(): NodeId {
@@ -373,6 +392,7 @@ export class DatabaseNode {
 
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
   checkFreeSpace(bytes: number): void {
+    this.history.makeRoom(bytes);
     this.#node.checkFreeSpace(bytes);
   }
 
@@ -409,66 +429,13 @@ export class DatabaseNode {
   /** Stops the node, first transferring leadership if it is a leader. */
   async stop(): Promise<void> {
     await this.#node.stop();
+    this.history.close();
     await this.uploads.work.close();
   }
 
-  /** Creates the `ReplicatedDatabase` for a loaded group. */
   #assemble(group: Group): ReplicatedDatabase {
-    const { host, calls, clock, random, transport } = this.#node;
-    const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = this.#options;
-    const { replica, transfers } = group;
+    const [node, options] = [this.#node, this.#options];
     const machine = this.#machines.get(group.id) ?? NO_DATA;
-    const rpc = rpcOver(calls, group.id);
-    // How long a request waits for a leader. This is long enough for an election to finish.
-    const leaderWaitMs = 3 * electionTimeoutMs;
-    const self = (): NodeId => host.self.id;
-    const common = { self, replica, rpc, clock, random, limits };
-    return new ReplicatedDatabase({
-      self: () => host.self,
-      version: VERSION,
-      replica,
-      writes: new WriteService({
-        ...common,
-        execute: (work, deadline, terms) => machine.execute(work, deadline, terms),
-      }),
-      reads: new ReadService({
-        ...common,
-        engine: machine,
-        leaderWaitMs,
-        durations: host.measures.reads,
-        leaderContactAgeMs: () => replica.core.leaderContactAge(clock.now()),
-      }),
-      verification: new Verification({ self, replica, machine, rpc, clock }),
-      changes: new Changes({
-        self,
-        replica,
-        rpc,
-        clock,
-        kept: machine.changes,
-        isClosed: () => machine.isSealed,
-        isRenamed: (epoch) => !machine.accepts(epoch, true),
-        show: this.#options.showChanges,
-      }),
-      rpc,
-      cluster: () => host.config,
-      requests: host.requests,
-      transfers,
-      clock,
-      leaderWaitMs,
-      trailingBytes,
-      backup: (job, settle) => machine.backup(job, settle),
-      machine,
-      headers: new Headers({ replica, machine, rpc, clock }),
-      onlyReads: (statements, rights) =>
-        replica.isOutside
-          ? statements.every(isSingleSelect)
-          : machine.onlyReads(statements, rights),
-      connected: () => transport.connected(),
-      usable: () =>
-        !replica.core.status().recovering &&
-        !replica.damaged &&
-        (!replica.isChain || host.chains.coordinator !== null),
-      status: () => this.status(group),
-    });
+    return assembleDatabase(group, { node, options, machine, status: () => this.status(group) });
   }
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { DatabaseGate, lostName, type Names } from '../../database/requests/database-gate.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -15,8 +16,10 @@ import {
   type DatabaseSettings,
   limitsOf,
   mergeSettings,
+  NEW_SETTINGS,
 } from '../../sqlite/request/database-settings.ts';
 import { withStamps } from '../../sqlite/request/sink-settings.ts';
+import { TimeTravel } from '../history/time-travel.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
@@ -29,7 +32,13 @@ import { Operations } from './operations.ts';
 import type { Parts } from './parts.ts';
 import { Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, recordOf, settingsOf } from './records.ts';
-import type { DatabaseInfo, DatabaseRegistry, LoadOptions, SinkPosition } from './registry.ts';
+import type {
+  CommitsRequest,
+  DatabaseInfo,
+  DatabaseRegistry,
+  LoadOptions,
+  SinkPosition,
+} from './registry.ts';
 import { INDEX_GAP } from './staging.ts';
 import { CatalogTable } from './table.ts';
 import { configure, create, saveSinkPosition } from './transitions.ts';
@@ -48,6 +57,7 @@ interface Member extends Parts {
   readonly reconciler: Reconciler;
   readonly operations: Operations;
   readonly upkeep: Upkeep;
+  readonly past: TimeTravel;
 }
 
 /** The databases of a cluster, as the clients of one node use and manage them. */
@@ -98,7 +108,8 @@ export class NodeDatabases implements DatabaseRegistry {
 
   /** Starts following the catalog. Called once the node is a cluster member. */
   enter(node: DatabaseNode, catalog: ReplicatedDatabase): void {
-    const table = new CatalogTable(catalog, this.#ports.random);
+    const isOld = /^0\.[12]\./.test(node.opened.storage.directory.createdBy);
+    const table = new CatalogTable(catalog, this.#ports.random, isOld ? {} : NEW_SETTINGS);
     const agent = new Agent(
       { ...this.#ports, node, table },
       { onUsers: (documents) => this.users.follow(documents), onMatched: () => this.#onMatched() },
@@ -106,7 +117,9 @@ export class NodeDatabases implements DatabaseRegistry {
     const parts = { ...this.#ports, node, table, agent };
     const reconciler = new Reconciler(parts);
     const upkeep = new Upkeep(parts, (name) => this.#gateOf(name));
-    this.#member = { ...parts, reconciler, upkeep, operations: new Operations(parts, reconciler) };
+    const operations = new Operations(parts, reconciler);
+    const past = new TimeTravel({ ...parts, operations });
+    this.#member = { ...parts, reconciler, upkeep, operations, past };
     node.keepMembersUntil((id) => reconciler.knowsGroupsOf(id));
     agent.start(catalog);
   }
@@ -136,7 +149,23 @@ export class NodeDatabases implements DatabaseRegistry {
 
   async list(timeoutMs: number): Promise<readonly DatabaseInfo[]> {
     await this.#entered.agent.catchUp(timeoutMs);
-    return this.known();
+    const windows = this.#entered.past.windows();
+    return this.known().map((info) => {
+      const history = windows.get(info.name);
+      return history === undefined ? info : { ...info, history };
+    });
+  }
+
+  dropped(): readonly DroppedDatabase[] {
+    return this.#entered.past.dropped();
+  }
+
+  async commits(name: string, request: CommitsRequest): Promise<readonly Commit[]> {
+    return await this.#entered.past.commits(name, request);
+  }
+
+  async restore(name: string, at: string | null): Promise<Restored> {
+    return await this.#entered.past.restore(name, at);
   }
 
   async lacking(timeoutMs: number): Promise<number> {
@@ -161,7 +190,7 @@ export class NodeDatabases implements DatabaseRegistry {
     checkNames(settings.chain ?? {}, members, null);
     checkMinimum(settings.chain ?? {}, members);
     checkName(name);
-    const created = await this.#create(name, null, settings, timeoutMs);
+    const created = await this.#create(name, null, { ...NEW_SETTINGS, ...settings }, timeoutMs);
     await this.#storeKeys(name, foreignKeys, timeoutMs);
     return created;
   }
@@ -243,7 +272,8 @@ export class NodeDatabases implements DatabaseRegistry {
     });
   }
 
-  async fork(name: string, to: string): Promise<DatabaseInfo> {
+  async fork(name: string, to: string, at: string | null = null): Promise<DatabaseInfo> {
+    if (at !== null) return this.#describe(to, await this.#entered.past.fork(name, to, at));
     checkName(to);
     const { operations } = this.#withData;
     await operations.settle([name, to], FIND_MS);

@@ -13,6 +13,7 @@ import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import { newMark } from '../../database/state/import.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
+import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import type { Named } from './agent.ts';
 import type { Operations } from './operations.ts';
@@ -70,7 +71,8 @@ export class Load implements Disposable {
         await this.#upload.publish(path, newMark(clock, state));
         return state.index;
       };
-      const copy = { like: old?.id ?? null, patch: {}, write, caller: this.#caller };
+      const patch = old === null ? NEW_SETTINGS : {};
+      const copy = { like: old?.id ?? null, patch, write, caller: this.#caller };
       return { kind: 'load', old, name, isForced, copy };
     });
     return { made, warnings };
@@ -147,7 +149,7 @@ export class Load implements Disposable {
 }
 
 /** Returns the log index and the PRAGMA values with which a file replaces a database. */
-function after(
+export function after(
   { held, record }: Named,
   isForced: boolean,
 ): Promise<{ index: number; settings: number }> {

@@ -39,6 +39,10 @@ export interface DatabaseRecord {
   readonly named: number;
   /** Tells this database from others that had its name. Loads keep it. 0 stands for any. */
   readonly generation: number;
+  /** The first id of the groups that have held this database. */
+  readonly lineage: GroupId;
+  /** When the group was dropped or replaced, in Unix milliseconds; null if it was not. */
+  readonly endedMs: number | null;
   /** The log index of the copy from which the group started, or 0. */
   readonly begins: Index;
   /** The log index at which a rename gave the database its present name, or 0. */
@@ -69,6 +73,8 @@ export interface Operation {
 export interface Catalog {
   /** Sorted by name. */
   readonly databases: ReadonlyMap<GroupId, DatabaseRecord>;
+  /** The groups that were dropped or replaced, and whose history may still be kept. */
+  readonly retired: ReadonlyMap<GroupId, DatabaseRecord>;
   /** The highest database id assigned so far. */
   readonly newestId: number;
   /** Whether the catalog has operations and headers, which release 0.2 does not know. */
@@ -89,6 +95,7 @@ export const QUERIES = {
   databases: 'SELECT * FROM databases ORDER BY name',
   sqlite_sequence: "SELECT seq FROM sqlite_sequence WHERE name = 'databases'",
   operations: "SELECT * FROM operations WHERE phase IN ('staging', 'decided')",
+  retired: 'SELECT * FROM retired',
   departures: 'SELECT incarnation FROM departures',
   users: 'SELECT name, document FROM users',
   chains: 'SELECT id, layout FROM chains',
@@ -97,13 +104,14 @@ export const QUERIES = {
 /** The rows that `QUERIES` returned, for the tables that exist. */
 export type Tables = Partial<Record<keyof typeof QUERIES, readonly Row[]>>;
 
-/** Interprets the rows of the catalog. Without tables, only `main` exists. */
-export function catalogOf(tables: Tables): Catalog {
-  const { databases = [{ id: 1, name: MAIN }], operations, departures = [] } = tables;
+/** Interprets the rows of the catalog. Without tables, only `main` exists, with `settings`. */
+export function catalogOf(tables: Tables, settings: string = '{}'): Catalog {
+  const { databases = [{ id: 1, name: MAIN, settings }], operations, departures = [] } = tables;
   const isUpgraded = operations !== undefined;
   const records = databases.map((row) => recordOf(row, isUpgraded));
   return {
     databases: new Map(records.map((record) => [record.id, record])),
+    retired: new Map(tables.retired?.map((row) => [Number(row['id']), recordOf(row, true)])),
     newestId: Number(tables.sqlite_sequence?.[0]?.['seq'] ?? 1),
     isUpgraded,
     operations: (operations ?? []).map(operationOf),
@@ -133,6 +141,7 @@ interface DatabaseRow {
   readonly generation?: number | null;
   readonly begins?: number;
   readonly renamed?: number;
+  readonly ended?: number;
 }
 
 /** Interprets a row of the table `databases`. */
@@ -156,6 +165,8 @@ export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
     named: row.named ?? 0,
     // No other database can take the name `main`, and release 0.2 cannot read a generation.
     generation: name === MAIN || !isUpgraded ? 0 : (row.generation ?? id),
+    lineage: row.generation ?? id,
+    endedMs: row.ended ?? null,
     begins: row.begins ?? 0,
     renamed: row.named === epoch ? (row.renamed ?? 0) : 0,
   };

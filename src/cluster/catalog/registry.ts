@@ -1,5 +1,6 @@
 import type { Caller } from '../../base/pure/caller.ts';
 import type { ChainView } from '../../base/pure/chain-policy.ts';
+import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
@@ -13,6 +14,16 @@ export interface DatabaseInfo {
   readonly settings: DatabaseSettings;
   /** The chain's nodes, if the database uses chain replication. */
   readonly chain?: ChainView;
+  /** Only in a list, and only if this node has an earlier state of the database. */
+  readonly history?: HistoryWindow;
+}
+
+/** Which commits of a database to list. */
+export interface CommitsRequest {
+  /** The time or log index at which the list begins, going back. Null for the newest commit. */
+  readonly at: string | null;
+  readonly limit: number;
+  readonly isSchemaOnly: boolean;
 }
 
 /** Options of a load. */
@@ -60,8 +71,18 @@ export interface DatabaseRegistry {
   saveSinkPosition(position: SinkPosition, timeoutMs: number): Promise<boolean>;
   /** Renames a database. It keeps its change history, its sinks and its stored replies. */
   rename(name: string, to: string, timeoutMs: number): Promise<void>;
-  /** Creates the database `to` as an independent copy of `name`. */
-  fork(name: string, to: string): Promise<DatabaseInfo>;
+  /** Creates the database `to` as an independent copy of `name`, now or as it was `at`. */
+  fork(name: string, to: string, at?: string | null): Promise<DatabaseInfo>;
+  /**
+   * Replaces a database with its state at an RFC 3339 time or a log index, or brings back one that
+   * was dropped. Only that works without `at`.
+   * @throws {QuorliteError} `not-kept` if no node has that state; the message says what they have
+   */
+  restore(name: string, at: string | null): Promise<Restored>;
+  /** Lists commits of a database, which may have been dropped, newest first. */
+  commits(name: string, request: CommitsRequest): Promise<readonly Commit[]>;
+  /** Lists the dropped databases that can be brought back, without contacting other nodes. */
+  dropped(): readonly DroppedDatabase[];
   /**
    * Creates or replaces the database `name` from a SQLite file or a script. The old content stays
    * in use until the whole file is received and checked.

@@ -8,7 +8,7 @@ import type { Work } from '../../sqlite/request/command.ts';
 import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
 import { type Change, workOf } from './ask.ts';
 import { type Catalog, catalogOf, QUERIES, type Row } from './records.ts';
-import { SCHEMA } from './transitions.ts';
+import { schemaOf } from './transitions.ts';
 
 /** Timeout for reading the local copy of the catalog. */
 export const READ_MS = 30_000;
@@ -33,7 +33,8 @@ export class CatalogReader {
     this.#query = query;
   }
 
-  async read(): Promise<Catalog> {
+  /** `main` has the stored `settings` until the catalog's first change. */
+  async read(settings: string = '{}'): Promise<Catalog> {
     for (;;) {
       const asked = this.#tables;
       const [found = [], ...rows] = await this.select([
@@ -43,7 +44,7 @@ export class CatalogReader {
       const all = Object.keys(QUERIES) as TableName[];
       this.#tables = all.filter((name) => found.some((row) => row['name'] === name));
       if (isDeepStrictEqual(asked, this.#tables))
-        return catalogOf(Object.fromEntries(asked.map((name, at) => [name, rows[at]])));
+        return catalogOf(Object.fromEntries(asked.map((name, at) => [name, rows[at]])), settings);
     }
   }
 
@@ -62,8 +63,11 @@ export class CatalogTable {
   readonly #catalog: ReplicatedDatabase;
   readonly #random: Random;
   readonly #reader: CatalogReader;
+  readonly #settings: string;
 
-  constructor(catalog: ReplicatedDatabase, random: Random) {
+  /** `settings` are those of `main` in an empty catalog. */
+  constructor(catalog: ReplicatedDatabase, random: Random, settings: object = {}) {
+    this.#settings = JSON.stringify(settings);
     this.#catalog = catalog;
     this.#random = random;
     const local = { ...NO_BOUNDS, level: 'none', timeoutMs: READ_MS, forward: false } as const;
@@ -82,7 +86,7 @@ export class CatalogTable {
 
   /** Reads the local copy of the catalog. */
   read(): Promise<Catalog> {
-    return this.#reader.read();
+    return this.#reader.read(this.#settings);
   }
 
   /**
@@ -113,7 +117,7 @@ export class CatalogTable {
   async change(changes: readonly Change[], timeoutMs: number): Promise<Changed> {
     const client = hexadecimal(this.#random, 32);
     const { body } = await this.#catalog.execute({
-      work: workOf([...SCHEMA, ...changes], true),
+      work: workOf([...schemaOf(this.#settings), ...changes], true),
       timeoutMs,
       forward: true,
       key: { client, number: 1, received: 0, since: this.index, digest: '' },

@@ -12,8 +12,15 @@ import { MAIN } from './names.ts';
 import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
 import type { SinkPosition } from './registry.ts';
 
-/** The tables of release 0.2. These statements precede every change. */
-export const SCHEMA: readonly Change[] = [
+/** Returns the statements that precede every change. `main` gets `stored` as its settings. */
+export function schemaOf(stored: string): Change[] {
+  const sql = `INSERT INTO databases(id, name, settings) SELECT 1, '${MAIN}', ?
+    WHERE NOT EXISTS (SELECT 1 FROM databases)`;
+  return [...TABLES, [sql, stored]];
+}
+
+/** The tables of release 0.2. */
+const TABLES: readonly Change[] = [
   [
     `CREATE TABLE IF NOT EXISTS databases (
      id INTEGER PRIMARY KEY AUTOINCREMENT,
@@ -27,10 +34,6 @@ export const SCHEMA: readonly Change[] = [
    ) STRICT`,
   ],
   ['CREATE TABLE IF NOT EXISTS departures (id INTEGER PRIMARY KEY, incarnation TEXT NOT NULL)'],
-  [
-    `INSERT INTO databases(id, name) SELECT 1, '${MAIN}'
-     WHERE NOT EXISTS (SELECT 1 FROM databases)`,
-  ],
 ];
 
 /** Adds operations and headers. It fails, and changes nothing, if that was done before. */
@@ -56,6 +59,19 @@ export const UPGRADE: readonly Change[] = [
 
 /** How many ended operations, and how many departed nodes, stay listed for delayed requests. */
 const KEPT_MAX = 1000;
+
+/** The databases that were dropped or replaced. A row stays for its window, or at least an hour. */
+const RETIRED = `CREATE TABLE IF NOT EXISTS retired (
+  id INTEGER PRIMARY KEY,
+  name TEXT,
+  settings TEXT NOT NULL,
+  revision INTEGER NOT NULL,
+  begins INTEGER NOT NULL,
+  generation INTEGER,
+  ended INTEGER NOT NULL
+) STRICT`;
+
+const NOW = "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)";
 
 const ACTIVE = "phase IN ('staging', 'decided')";
 
@@ -234,13 +250,23 @@ export function noteHeader(id: GroupId, sent: number, found: Revision): Change[]
 /** Ends a decided operation whose databases have their headers: the name moves. */
 export function finish(token: string): Change[] {
   const own = "operations AS o WHERE o.phase = 'ending'";
+  const isOld = `id = (SELECT old FROM ${own} AND kind <> 'rename')`;
   return [
     [
       `UPDATE operations SET phase = 'ending' WHERE token = ?1 AND phase = 'decided' AND (forced OR
        NOT EXISTS (SELECT 1 FROM databases WHERE id IN (old, made) AND applied <> revision))`,
       token,
     ],
-    [`DELETE FROM databases WHERE id = (SELECT old FROM ${own} AND kind <> 'rename')`],
+    [RETIRED],
+    [
+      `DELETE FROM retired
+       WHERE ended + max(ifnull(settings ->> 'historyMs', 0), 3600000) < ${NOW}`,
+    ],
+    [
+      `INSERT INTO retired SELECT id, name, settings, revision, begins, generation, ${NOW}
+       FROM databases WHERE ${isOld}`,
+    ],
+    [`DELETE FROM databases WHERE ${isOld}`],
     [
       `UPDATE databases SET name = o.name, named = epoch, replaces = NULL
        FROM ${own} AND databases.id = ifnull(made, old)`,

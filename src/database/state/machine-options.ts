@@ -5,6 +5,7 @@ import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
+import type { Recorder } from '../history/recorder.ts';
 import type { LongWork } from './long-work.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
 
@@ -27,6 +28,8 @@ export interface DatabaseMachineOptions {
   /** Returns the free disk space. Default: there is always enough. */
   readonly freeBytes?: () => number;
   readonly makeLongWork: (versions: PageVersions) => LongWork;
+  /** Default: the database has no history. */
+  readonly makeRecorder?: ((main: MainFile) => Recorder | null) | undefined;
 }
 
 /** Options for executing one command. */

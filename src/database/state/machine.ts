@@ -15,6 +15,7 @@ import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { KeptChanges } from '../changes/kept-changes.ts';
+import type { Recorder } from '../history/recorder.ts';
 import { type BegunBackup, Copies } from './copies.ts';
 import { NO_BODY, NO_REPLIES, type PackedBody, packBody, unpackBody } from './entry.ts';
 import { failureOf } from './failure.ts';
@@ -50,6 +51,8 @@ export class DatabaseMachine implements Machine {
   onDamaged: () => void = () => {};
   /** The history of recently changed rows. */
   readonly changes: KeptChanges;
+  /** Keeps earlier states, or null if the database has no history. */
+  readonly recorder: Recorder | null;
   readonly #options: DatabaseMachineOptions;
   readonly #versions: PageVersions;
   readonly #sqlite: LocalSqlite;
@@ -86,6 +89,7 @@ export class DatabaseMachine implements Machine {
     const limits = (): DatabaseLimits => options.limits(this.#header?.limits ?? null);
     this.changes = new KeptChanges(main, clock, limits);
     main.beforeCheckpoint = () => this.changes.save();
+    this.recorder = options.makeRecorder?.(main) ?? null;
     this.#longWork = options.makeLongWork(this.#versions);
     this.#copies = new Copies({
       ...options,
@@ -348,6 +352,7 @@ export class DatabaseMachine implements Machine {
       this.#replies = new Replies(replies);
       this.#applied = mark.index;
       this.changes.begin(mark.index);
+      this.recorder?.begin(start);
       this.#adoptTip();
       this.#isBroken = false;
       done(mark.index);
@@ -465,6 +470,7 @@ export class DatabaseMachine implements Machine {
     if (ends) this.#versions.commit(index);
     this.#replies.commit(index, replies);
     this.changes.take(index, step);
+    this.recorder?.take(entry, this.#sequence.last);
     if (holds) this.#copies.held.hold(index);
     if (body !== null) this.#adoptTip();
   }

@@ -71,6 +71,7 @@ export interface OpenDatabaseOptions {
   readonly readWorkers: number;
   readonly writeTimeoutMs: number;
   readonly limits: DatabaseMachineOptions['limits'];
+  readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
   readonly sqlite: SharedSqlite;
   readonly slots: ThreadSlots;
   readonly sql: SqlPort;
@@ -103,6 +104,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     spillBytesMax: SPILL_BYTES_MAX,
     writeTimeoutMs,
     limits,
+    makeRecorder: options.makeRecorder,
     freeBytes: () => disk.freeBytes(directory),
     sqlite,
     makeLongWork: (versions) => {

@@ -77,6 +77,8 @@ export interface OpenNodeOptions extends Participation {
   readonly entryFormat: number;
   /** Opens the database of a replication group. The database's directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
+  /** Called before the files of a group are deleted, and may move them elsewhere. */
+  readonly beforeRemoval?: (group: GroupId, directory: string) => void;
   readonly events: NodeHostEvents;
   readonly journal?: StorageOptions['journal'] | undefined;
   readonly ports?: Partial<SystemPorts>;
@@ -169,7 +171,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
       restored: (group) => storage.restored(group),
       openMachine: (group, done) => machines.open(group, done),
       closeMachine: (machine, done) => void machines.close(machine).then(done),
-      removeGroup: (group) => removeGroup(storage, snapshots, group),
+      removeGroup: (group) => removeGroup(storage, snapshots, group, options),
       snapshots,
       rememberCluster: (joined) => rememberCluster(storage, joined),
     },
@@ -321,9 +323,15 @@ function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId
  * Removes a replication group from disk. Its directory is deleted last, because an interrupted
  * removal is retried as long as the directory exists.
  */
-function removeGroup({ directory, journal }: NodeStorage, store: SnapshotStore, group: GroupId) {
+function removeGroup(
+  { directory, journal }: NodeStorage,
+  store: SnapshotStore,
+  group: GroupId,
+  { beforeRemoval }: OpenNodeOptions,
+) {
   journal.forget(group, () => {
     store.forget(group);
+    beforeRemoval?.(group, `${directory.path}/databases/${group}`);
     directory.removeDatabase(group);
   });
   journal.flush();

@@ -118,6 +118,11 @@ export class DataDirectory {
     return this.#identification.rejoin;
   }
 
+  /** The version of quorlite that created the directory. */
+  get createdBy(): string {
+    return this.#identification.createdBy;
+  }
+
   get node(): NodeId {
     return this.#identification.nodeId;
   }
@@ -228,7 +233,13 @@ function clear(disk: Disk, path: string): void {
     disk.exists(`${path}/${directory}`)
       ? disk.list(`${path}/${directory}`).map((name) => `${directory}/${name}`)
       : [];
-  for (const directory of ['journal', 'snapshots', ...namesIn('databases'), 'databases']) {
+  for (const directory of [
+    'journal',
+    'snapshots',
+    'history',
+    ...namesIn('databases'),
+    'databases',
+  ]) {
     for (const name of namesIn(directory)) remove(name);
     remove(directory);
   }

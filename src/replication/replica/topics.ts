@@ -41,6 +41,10 @@ export const TOPIC = {
   close: 25,
   /** Asks the leader to write the header of a database. */
   header: 26,
+  /** Asks a node to list, fork or restore from its own history. */
+  history: 27,
+  /** Asks a node for data that the archive lacks. It uses the channel for bulk data. */
+  archive: 32_796,
   /** A one-way chain replication message that carries no log entries. */
   chain: 30,
   /** A one-way chain replication message with log entries. It uses the channel for bulk data. */

@@ -1,5 +1,6 @@
 import type { ChainView } from '../../base/pure/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 
@@ -11,6 +12,27 @@ export interface DatabaseInfo {
   readonly settings: DatabaseSettings;
   /** The nodes of the chain, if the database uses chain replication. */
   readonly chain?: ChainView;
+  /** How far back the database can be restored. Absent if the node has no earlier state of it. */
+  readonly history?: HistoryWindow;
+}
+
+/** A moment in the past of a database: a time, as a `Date` or in RFC 3339, or a log index. */
+export type At = Date | string | number;
+
+/** Options of `Databases.fork` and `Databases.restore`. */
+export interface PastOptions {
+  /** Uses the state after the last commit up to this moment. */
+  readonly at?: At;
+}
+
+/** Options of `Databases.history`. */
+export interface HistoryOptions {
+  /** Leaves out the commits after this moment. */
+  readonly at?: At;
+  /** From 1 to 10,000. Default: 100. */
+  readonly limit?: number;
+  /** Lists only the commits that change the schema. */
+  readonly schema?: boolean;
 }
 
 /** Where a SQLite file or an SQL script comes from: its path, or its bytes. */
@@ -66,15 +88,48 @@ export interface Databases {
   rename(name: string, to: string): Promise<void>;
 
   /**
-   * Creates an independent copy of a database. Later writes to one do not affect the other.
+   * Creates an independent copy of a database. Later writes to one do not affect the other. With
+   * `at`, it copies an earlier state.
    *
-   * @throws {QuorliteError} `unknown-database`, `name-taken`, and others
+   * @throws {QuorliteError} `unknown-database`, `name-taken`, `not-kept`, and others
    *
    * @example
    * await db.databases.fork('main', 'experiment');
    * await db.database('experiment').execute`DELETE FROM city`;
    */
-  fork(name: string, to: string): Promise<void>;
+  fork(name: string, to: string, options?: PastOptions): Promise<void>;
+
+  /**
+   * Replaces a database with an earlier state, or brings back a dropped one. Only that works
+   * without `at`. The result has the log index that undoes the restore.
+   *
+   * @throws {QuorliteError} `not-kept` if no node has that state; the message says what they have
+   *
+   * @example
+   * await db.databases.create('notes');
+   * const { index } = await db.database('notes').execute`CREATE TABLE note (text)`;
+   * await db.database('notes').execute`DROP TABLE note`;
+   * await db.databases.restore('notes', { at: index });
+   */
+  restore(name: string, options?: PastOptions): Promise<Restored>;
+
+  /**
+   * Lists the commits of a database, newest first.
+   *
+   * @throws {QuorliteError} `unknown-database`; `not-kept` if it keeps no history
+   *
+   * @example
+   * const [lastMigration] = await db.databases.history('main', { schema: true, limit: 1 });
+   */
+  history(name: string, options?: HistoryOptions): Promise<readonly Commit[]>;
+
+  /**
+   * Lists the dropped databases that `restore` can bring back, newest first.
+   *
+   * @example
+   * const names = (await db.databases.dropped()).map(({ name }) => name);
+   */
+  dropped(): Promise<readonly DroppedDatabase[]>;
 
   /**
    * Replaces or creates a database from a SQLite file or an SQL dump, which may be compressed.
@@ -90,7 +145,7 @@ export interface Databases {
   load(name: string, source: DatabaseSource, options?: LoadOptions): Promise<void>;
 
   /**
-   * Deletes a database and all of its data.
+   * Deletes a database. Its data stays on the nodes until its history has expired.
    *
    * @throws {QuorliteError} `unknown-database`, and others
    *
@@ -115,6 +170,12 @@ export interface LoadOptions extends ForceOptions {
   readonly convertFts?: boolean;
   /** Is told about each part of the file that quorlite cannot use. Default: a process warning. */
   readonly onWarning?: (message: string) => void;
+}
+
+/** Returns a moment as the nodes take it. They refuse an invalid `Date`. */
+export function atText(at: At | undefined): string | null {
+  if (at === undefined) return null;
+  return at instanceof Date && !Number.isNaN(at.getTime()) ? at.toISOString() : String(at);
 }
 
 /** Passes the warnings of a load to its caller. */

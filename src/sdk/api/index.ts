@@ -3,7 +3,15 @@
 export type { BackupOptions } from './backup.ts';
 export type { ChangesOptions, RowChange, TransactionChanges } from './changes.ts';
 export type { Cluster, ClusterMember } from './cluster.ts';
-export type { DatabaseInfo, Databases, DatabaseSource } from './databases.ts';
+export type {
+  At,
+  DatabaseInfo,
+  Databases,
+  DatabaseSource,
+  HistoryOptions,
+  PastOptions,
+} from './databases.ts';
+export type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 export type { Permission } from '../../cluster/users/permission.ts';
 export type { DatabaseGrant } from '../../cluster/users/user.ts';
 export type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';

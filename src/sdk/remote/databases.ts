@@ -1,6 +1,9 @@
 import { randomUUID } from 'node:crypto';
 
+import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
 import {
+  type At,
+  atText,
   type DatabaseInfo,
   type Databases,
   type LoadOptions,
@@ -19,12 +22,12 @@ const COPY_LIMITS = { timeoutMs: 86_400_000, retryForMs: CHANGE_MS, usesFullTime
 
 /** Implements the `Databases` API over HTTP. */
 export function databasesOf(send: Send): Databases {
-  const change = async (
+  const request = async (
     method: Task['method'],
     name: string,
     action = '',
     { settings, copies = false }: { readonly settings?: object; readonly copies?: boolean } = {},
-  ): Promise<void> => {
+  ): Promise<string> => {
     const target = `/databases/${encodeURIComponent(name)}${action}`;
     // The server ignores the idempotency key on this route. The key only tells `send` that the
     // request is a write. If a response is lost and the retry fails, `send` then reports that the
@@ -32,7 +35,20 @@ export function databasesOf(send: Send): Databases {
     const key = randomUUID();
     const body = settings === undefined ? null : JSON.stringify(settings);
     const limits = copies ? COPY_LIMITS : { timeoutMs: CHANGE_MS, usesFullTimeout: false };
-    await send({ method, target, body, signal: null, key, ...limits });
+    return (await send({ method, target, body, signal: null, key, ...limits })).text;
+  };
+  const change = async (...given: Parameters<typeof request>): Promise<void> => {
+    await request(...given);
+  };
+  const get = async <T>(target: string, timeoutMs: number): Promise<T> => {
+    const task = {
+      method: 'GET',
+      target,
+      body: null,
+      signal: null,
+      usesFullTimeout: true,
+    } as const;
+    return JSON.parse((await send({ ...task, timeoutMs, retryForMs: CHANGE_MS })).text) as T;
   };
   return {
     list: async () => {
@@ -40,19 +56,35 @@ export function databasesOf(send: Send): Databases {
       const { text } = await send({ ...task, timeoutMs: CHANGE_MS });
       return (JSON.parse(text) as { readonly databases: readonly DatabaseInfo[] }).databases;
     },
+    dropped: async () =>
+      (await get<{ dropped?: DroppedDatabase[] }>('/databases', CHANGE_MS)).dropped ?? [],
+    history: async (name, { at, limit = 100, schema = false } = {}) => {
+      const query = `limit=${limit}${schema ? '&schema' : ''}${atOf('&', at)}`;
+      const target = `/databases/${encodeURIComponent(name)}/history?${query}`;
+      return (await get<{ commits: Commit[] }>(target, COPY_LIMITS.timeoutMs)).commits;
+    },
+    restore: async (name, { at } = {}) =>
+      JSON.parse(
+        await request('POST', name, `/restore${atOf('?', at)}`, { copies: true }),
+      ) as Restored,
     create: (name, settings) =>
       settings === undefined ? change('PUT', name) : change('POST', name, '/create', { settings }),
     configure: (name, settings) =>
       change('POST', name, '/settings', { settings, copies: settings.protocol !== undefined }),
     rename: (name, to) =>
       change('POST', name, `/rename?to=${encodeURIComponent(to)}`, { copies: true }),
-    fork: (name, to) =>
-      change('POST', name, `/fork?to=${encodeURIComponent(to)}`, { copies: true }),
+    fork: (name, to, { at } = {}) =>
+      change('POST', name, `/fork?to=${encodeURIComponent(to)}${atOf('&', at)}`, { copies: true }),
     load: async (name, source, options = {}) => {
       await upload(send, `/databases/${encodeURIComponent(name)}/load`, piecesOf(source), options);
     },
     drop: (name, { force = false } = {}) => change('DELETE', name, force ? '?force' : ''),
   };
+}
+
+function atOf(separator: '?' | '&', at: At | undefined): string {
+  const text = atText(at);
+  return text === null ? '' : `${separator}at=${encodeURIComponent(text)}`;
 }
 
 /** Options of `upload`. */

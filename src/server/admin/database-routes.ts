@@ -13,7 +13,9 @@ export function databaseRoutes(
 ): Readonly<Record<string, Route>> {
   const list: Handler = async ({ response, parameters }) => {
     const all = await databases.list(parameters.timeoutMs);
-    answers.json(response, { databases: all }, parameters.pretty);
+    const dropped = databases.dropped();
+    const body = { databases: all, ...(dropped.length === 0 ? {} : { dropped }) };
+    answers.json(response, body, parameters.pretty);
   };
   const create: Handler = async (exchange) => {
     const { response, parameters } = exchange;
@@ -37,9 +39,32 @@ export function databaseRoutes(
     await databases.drop(nameIn(exchange), timeoutMs, force);
     answers.empty(exchange.response, 200);
   };
-  const change: Handler = async (exchange) => {
+  const history: Handler = async (exchange) => {
     const { response, parameters, target } = exchange;
-    const { to, timeoutMs, pretty } = parameters;
+    const [, name] = /^([^/]*)\/history$/.exec(nameIn(exchange)) ?? [];
+    if (name === undefined) {
+      const text = `Unknown resource ${target.path}: use GET /databases/NAME/history`;
+      throw new QuorliteError('invalid-request', text);
+    }
+    const commits = await databases.commits(name, parameters.past);
+    answers.json(response, { commits }, parameters.pretty);
+  };
+  const change = changeOf(databases, answers);
+  return {
+    '/databases': { permissions: ['status'], methods: { GET: list } },
+    '/databases/*': {
+      permissions: ['databases'],
+      methods: { PUT: create, DELETE: drop, POST: change, GET: history },
+      hasLongBody: true,
+    },
+  };
+}
+
+/** `POST /databases/NAME/ACTION` */
+function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
+  return async (exchange) => {
+    const { response, parameters, target } = exchange;
+    const { to, past, timeoutMs, pretty } = parameters;
     const [, name = '', action] = /^([^/]*)\/(\w+)$/.exec(nameIn(exchange)) ?? [];
     switch (action) {
       case 'rename':
@@ -47,7 +72,10 @@ export function databaseRoutes(
         answers.empty(response, 200);
         return;
       case 'fork':
-        answers.json(response, await databases.fork(name, to), pretty);
+        answers.json(response, await databases.fork(name, to, past.at), pretty);
+        return;
+      case 'restore':
+        answers.json(response, await databases.restore(name, past.at), pretty);
         return;
       case 'create': {
         const settings = parseObject(await bodyOf(exchange));
@@ -66,18 +94,11 @@ export function databaseRoutes(
       }
       default: {
         const text =
-          'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /create, /settings or /load';
+          'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /restore?at=TIME, /create, ' +
+          '/settings or /load';
         throw new QuorliteError('invalid-request', `Unknown action ${target.path}: ${text}`);
       }
     }
-  };
-  return {
-    '/databases': { permissions: ['status'], methods: { GET: list } },
-    '/databases/*': {
-      permissions: ['databases'],
-      methods: { PUT: create, DELETE: drop, POST: change },
-      hasLongBody: true,
-    },
   };
 }
 

@@ -1,6 +1,7 @@
 import { parseDuration } from '../../base/pure/duration.ts';
 import type { ReadLevel } from '../../base/pure/read-level.ts';
 import { Recent } from '../../base/pure/recent.ts';
+import type { CommitsRequest } from '../../cluster/catalog/registry.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { ReadBounds, WriteRequest } from '../../database/requests/request.ts';
 import {
@@ -50,6 +51,8 @@ export interface Parameters {
   readonly database: string | null;
   /** quorlite extension: the new database name for a rename or fork. */
   readonly to: string;
+  /** quorlite extension: the moment of a fork or a restore, or which commits to list. */
+  readonly past: CommitsRequest;
   readonly backup: BackupContent;
   /** The SQL in the `q` parameter, or null if absent. */
   readonly query: string | null;
@@ -248,6 +251,11 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
     promise: values.get('acknowledge') === 'head' ? { acknowledge: 'head' } : {},
     database: values.get('db') ?? null,
     to: values.get('to') ?? '',
+    past: {
+      at: values.get('at') ?? null,
+      limit: Number(values.get('limit') ?? 100),
+      isSchemaOnly: values.has('schema'),
+    },
     backup: {
       format: formatOf(values) ?? 'binary',
       vacuum: values.has('vacuum'),

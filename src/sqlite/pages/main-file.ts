@@ -4,7 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage } from './base-file.ts';
 import { openCopy, writeCopy, type WrittenCopy } from './copy.ts';
 import { hashPages } from './hash-pages.ts';
-import { LiveState } from './live-state.ts';
+import { type Change, LiveState } from './live-state.ts';
 import { recover } from './recovery.ts';
 import { StateDirectory, type StatePlace } from './state-directory.ts';
 import type { CheckpointInfo, StateMark } from './state-record.ts';
@@ -51,6 +51,8 @@ export class MainFile implements BaseFile {
    * `main.db` after a crash.
    */
   beforeCheckpoint: () => Task<void> = function* nothing() {};
+  /** Runs before a checkpoint or a snapshot changes the files, while `read` gives the old pages. */
+  beforeChange: (change: Change) => Task<void> = function* nothing() {};
   readonly #directory: StateDirectory;
   readonly #state: LiveState;
   readonly #changes: TaskMutex;
@@ -105,6 +107,11 @@ export class MainFile implements BaseFile {
 
   get pageCount(): number {
     return this.#state.pageCount;
+  }
+
+  /** The checksum of the checksums of all pages. */
+  get sum(): number {
+    return this.#state.sums.sum;
   }
 
   read(page: number, into: Uint8Array, at: number): void {
@@ -201,6 +208,7 @@ export class MainFile implements BaseFile {
     yield* this.#finish(versions);
     pages.check();
     const changed = versions.changedSince(this.mark?.index ?? 0, pages.version);
+    yield* this.beforeChange({ mark, pages, changed });
     yield* this.#preserve(versions, changed, pages.pageCount);
     yield* this.#state.commit({ mark, pages, changed });
     yield* this.#finish(versions);
@@ -211,6 +219,7 @@ export class MainFile implements BaseFile {
     yield* this.#finish(versions);
     const { mark, pages, file } = yield* openCopy(this.#placeOf(path));
     try {
+      yield* this.beforeChange({ mark, pages, changed: null });
       yield* this.#state.commit({ mark, pages, changed: null }, () => {
         this.#replacement.cancelled = true;
         this.#replacement = { cancelled: false };

@@ -104,6 +104,11 @@ export class PageSums {
     this.#words.set(other.#words.subarray(SUMS + from, SUMS + until), SUMS + from);
   }
 
+  /** The checksum of all checksums. */
+  get sum(): number {
+    return checksum(this.bytes(1, this.pageCount + 1));
+  }
+
   /** Returns a byte view of the checksums for pages `from` up to but not including `until`. */
   bytes(from: number, until: number): Uint8Array {
     this.#reserve(until - 1);

@@ -35,6 +35,11 @@ export interface DatabaseSettings {
   /** How long recorded changes are retained. 0 means no limit. */
   readonly changesMaxAgeMs: number;
   /**
+   * How far back the database can be restored. 0 keeps no history. A new database gets 24 hours.
+   * Deleted data stays on the nodes' disks for this long.
+   */
+  readonly historyMs: number;
+  /**
    * The id of the preferred leader node, or empty for no preference. Used only in sidecar mode,
    * where each database replicates one shard of the rows in an application's own SQLite file.
    */
@@ -51,6 +56,7 @@ export type DatabaseLimits = Omit<
   DatabaseSettings,
   | 'optimizeIntervalMs'
   | 'vacuumIntervalMs'
+  | 'historyMs'
   | 'shardLeader'
   | 'sinks'
   | 'protocol'
@@ -75,11 +81,15 @@ export const DEFAULT_SETTINGS: DatabaseSettings = {
   changes: false,
   changesMaxBytes: 1_073_741_824,
   changesMaxAgeMs: DAY_MS,
+  historyMs: 0,
   shardLeader: '',
   sinks: {},
   protocol: 'raft',
   chain: {},
 };
+
+/** What a new database stores. Those of earlier releases lack it, and so keep no history. */
+export const NEW_SETTINGS: Partial<DatabaseSettings> = { historyMs: DAY_MS };
 
 /** The minimum and maximum of each numeric setting. 0 is always allowed as well. */
 const RANGES: Readonly<
@@ -97,6 +107,7 @@ const RANGES: Readonly<
   vacuumIntervalMs: [1000, 1000 * DAY_MS],
   changesMaxBytes: [65_536, Number.MAX_SAFE_INTEGER],
   changesMaxAgeMs: [1000, 1000 * DAY_MS],
+  historyMs: [1000, 1000 * DAY_MS],
 };
 
 /**

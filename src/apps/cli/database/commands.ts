@@ -3,6 +3,9 @@ import type { Command } from 'commander';
 import type { Databases } from '../../../sdk/api/databases.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
 import { type ClusterOptions, clusterOptions, dropOptions, setOptions } from '../options.ts';
+import { option } from '../options/table.ts';
+import { flag } from '../options/value.ts';
+import { addHistoryCommands } from './history-commands.ts';
 import { type ProtocolOptions, protocolOptions, protocolSettings } from './protocol-options.ts';
 
 const COMMON = {
@@ -12,33 +15,32 @@ const COMMON = {
   envPrefix: 'QUORLITE_DATABASE_',
 } as const;
 
-const COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
-  {
-    ...COMMON,
-    name: 'list',
-    summary: 'Print the names of all databases.',
-    argument: null,
-    run: async (options) => (await import('./databases.ts')).list(options),
+const LIST: CommandSpec<ClusterOptions & { readonly dropped: boolean }> = {
+  ...COMMON,
+  name: 'list',
+  summary: 'Print the names of all databases.',
+  argument: null,
+  options: {
+    dropped: option(flag(), {
+      about: 'list the dropped databases that can be restored',
+      default: 'false',
+    }),
+    ...clusterOptions,
   },
-  {
-    ...COMMON,
-    name: 'rename',
-    summary: 'Rename a database.',
-    second: { name: '<to>', about: 'the new name' },
-    run: change((databases, name, to) => databases.rename(name, to)),
-  },
-  {
-    ...COMMON,
-    name: 'fork',
-    summary: 'Create a new database as a copy of an existing one.',
-    second: { name: '<to>', about: 'the name of the copy' },
-    run: change((databases, name, to) => databases.fork(name, to)),
-  },
-];
+  run: async (options) => (await import('./databases.ts')).list(options),
+};
+
+const RENAME: CommandSpec<ClusterOptions> = {
+  ...COMMON,
+  name: 'rename',
+  summary: 'Rename a database.',
+  second: { name: '<to>', about: 'the new name' },
+  run: change((databases, name, to) => databases.rename(name, to)),
+};
 
 /** Adds `database` and its subcommands. */
 export function addDatabaseCommands(program: Command, onExit: (code: number) => void): void {
-  const summary = 'List, create, change and drop the databases of a cluster.';
+  const summary = 'List, create, change, restore and drop the databases of a cluster.';
   const database = addGroup(program, 'database', summary);
   addCommand<ClusterOptions & ProtocolOptions>(
     database,
@@ -55,7 +57,9 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
     },
     onExit,
   );
-  for (const command of COMMANDS) addCommand(database, command, onExit);
+  addCommand(database, LIST, onExit);
+  addCommand(database, RENAME, onExit);
+  addHistoryCommands(database, onExit);
   addCommand(
     database,
     {
@@ -72,7 +76,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
     {
       ...COMMON,
       name: 'drop',
-      summary: 'Remove a database with all of its data.',
+      summary: 'Remove a database. It can be restored while its history lasts.',
       options: dropOptions,
       run: async (options, name) => (await import('./databases.ts')).drop(options, name ?? ''),
     },

@@ -17,9 +17,15 @@ export async function withDatabases(
 }
 
 /** `quorlite database list` */
-export function list(options: ClusterOptions): Promise<number> {
+export function list(options: ClusterOptions & { readonly dropped: boolean }): Promise<number> {
   return withDatabases(options, async (databases) => {
-    for (const { name } of await databases.list()) process.stdout.write(`${name}\n`);
+    const lines = options.dropped
+      ? (await databases.dropped()).map(
+          ({ name, droppedAt, keptUntil }) =>
+            `${name}  dropped ${droppedAt}, kept until ${keptUntil}`,
+        )
+      : (await databases.list()).map(({ name }) => name);
+    for (const line of lines) process.stdout.write(`${line}\n`);
   });
 }
 
@@ -34,6 +40,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
     foreignKeys: given.foreignKeys === null ? null : given.foreignKeys === 'on',
     changesMaxBytes: given.changesSize,
     changesMaxAgeMs: given.changesAge,
+    historyMs: given.history,
     ...protocolSettings(given),
   };
   const changes = Object.entries(change).filter(([, value]) => value !== null);
@@ -51,6 +58,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
       ['changes', settings.changes ? 'on' : 'off'],
       ['changes-size', sizeText(settings.changesMaxBytes)],
       ['changes-age', durationText(settings.changesMaxAgeMs)],
+      ['history', durationText(settings.historyMs)],
       ['protocol', settings.protocol],
       ...Object.entries(chain ?? {}).map(([key, value]) => [`chain-${key}`, String(value)]),
     ];

@@ -76,6 +76,7 @@ export interface ServeOptions {
   readonly peerVerifyName: string | null;
   readonly peerNoVerify: boolean;
   readonly functions: string | null;
+  readonly historySize: number;
   readonly autoBackup: string | null;
   readonly cdcConfig: string | null;
   readonly autoRestore: string | null;
@@ -272,6 +273,11 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   functions: optional(filePath('file'), {
     about: 'JavaScript module with user-defined SQL functions; set it on all nodes',
+  }),
+  historySize: option(size({ min: '0', max: '64TiB' }), {
+    group: BACKUPS,
+    about: 'disk space for the earlier states of all databases; 0 keeps none on this node',
+    default: sizeText(NODE_DEFAULTS.historyBytesMax),
   }),
   autoBackup: optional(filePath('file'), {
     group: BACKUPS,

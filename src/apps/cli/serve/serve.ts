@@ -136,6 +136,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     functions: options.functions === null ? null : pathToFileURL(options.functions).href,
     autoBackup: options.autoBackup,
     autoRestore: options.autoRestore,
+    historyBytesMax: options.historySize,
     cdcConfig: options.cdcConfig,
     discovery:
       options.discovery === null

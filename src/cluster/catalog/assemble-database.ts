@@ -1,0 +1,82 @@
+import type { NodeId } from '../../base/pure/ids.ts';
+import { VERSION } from '../../base/pure/version.ts';
+import { Changes } from '../../database/changes/changes.ts';
+import { Headers } from '../../database/requests/headers.ts';
+import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-data.ts';
+import { ReadService } from '../../database/requests/read.ts';
+import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import type { DatabaseStatus } from '../../database/requests/request.ts';
+import { rpcOver } from '../../database/requests/rpc-over-calls.ts';
+import { Verification } from '../../database/requests/verify.ts';
+import { WriteService } from '../../database/requests/write.ts';
+import type { Group } from '../../replication/host/groups/group.ts';
+import type { OpenedNode } from '../../replication/host/open-node.ts';
+import type { NodeOptions } from './node-options.ts';
+
+/** What a database needs from its node. */
+export interface DatabaseHost {
+  readonly node: OpenedNode;
+  readonly options: NodeOptions;
+  readonly machine: DatabaseEngine;
+  readonly status: () => DatabaseStatus;
+}
+
+/** Creates the `ReplicatedDatabase` for a loaded group. */
+export function assembleDatabase(
+  group: Group,
+  { node, options, machine, status }: DatabaseHost,
+): ReplicatedDatabase {
+  const { host, calls, clock, random, transport } = node;
+  const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = options;
+  const { replica, transfers } = group;
+  const rpc = rpcOver(calls, group.id);
+  // How long a request waits for a leader. This is long enough for an election to finish.
+  const leaderWaitMs = 3 * electionTimeoutMs;
+  const self = (): NodeId => host.self.id;
+  const common = { self, replica, rpc, clock, random, limits };
+  return new ReplicatedDatabase({
+    self: () => host.self,
+    version: VERSION,
+    replica,
+    writes: new WriteService({
+      ...common,
+      execute: (work, deadline, terms) => machine.execute(work, deadline, terms),
+    }),
+    reads: new ReadService({
+      ...common,
+      engine: machine,
+      leaderWaitMs,
+      durations: host.measures.reads,
+      leaderContactAgeMs: () => replica.core.leaderContactAge(clock.now()),
+    }),
+    verification: new Verification({ self, replica, machine, rpc, clock }),
+    changes: new Changes({
+      self,
+      replica,
+      rpc,
+      clock,
+      kept: machine.changes,
+      isClosed: () => machine.isSealed,
+      isRenamed: (epoch) => !machine.accepts(epoch, true),
+      show: options.showChanges,
+    }),
+    rpc,
+    cluster: () => host.config,
+    requests: host.requests,
+    transfers,
+    clock,
+    leaderWaitMs,
+    trailingBytes,
+    backup: (job, settle) => machine.backup(job, settle),
+    machine,
+    headers: new Headers({ replica, machine, rpc, clock }),
+    onlyReads: (statements, rights) =>
+      replica.isOutside ? statements.every(isSingleSelect) : machine.onlyReads(statements, rights),
+    connected: () => transport.connected(),
+    usable: () =>
+      !replica.core.status().recovering &&
+      !replica.damaged &&
+      (!replica.isChain || host.chains.coordinator !== null),
+    status,
+  });
+}

@@ -1,0 +1,78 @@
+import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { waitUntil } from '../../base/pure/polling.ts';
+import { hexadecimal } from '../../base/pure/prng.ts';
+import { PageFile } from '../../database/history/page-file.ts';
+import { openRetired, sealOf, type Source, startsOf } from '../../database/history/past.ts';
+import { moved } from '../../database/state/moved.ts';
+import { DamagedPage } from '../../sqlite/pages/base-file.ts';
+import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+
+/** Returns the groups that are or were databases, in the order in which they were made. */
+export function holdersIn({ databases, retired }: Catalog): DatabaseRecord[] {
+  const all = [...retired.values(), ...databases.values()];
+  return all.filter(({ name }) => name !== null).sort((a, b) => a.id - b.id);
+}
+
+/** Calls `use` with this node's history of a group, which includes all acknowledged writes. */
+export async function withSource<T>(
+  parts: Parts,
+  { id: group, endedMs, header }: DatabaseRecord,
+  use: (source: Source) => Promise<T>,
+): Promise<T> {
+  const { node } = parts;
+  const [store, held] = [node.history, node.held.get(group)];
+  try {
+    if (endedMs !== null) {
+      await whenRemoved(parts, group);
+      using saved = await openRetired(store, group);
+      return await use({ store, group, saved, end: sealOf(store, group, header.revision) });
+    }
+    if (held === undefined) throw moved();
+    return await held.use(async (database) => {
+      await database.caughtUp(STEP_MS);
+      const recorder = node.machines.get(group)?.recorder ?? null;
+      if (recorder === null) throw moved();
+      recorder.flush();
+      return use({ store, group, saved: recorder.main, end: recorder.last });
+    });
+  } catch (error) {
+    if (held?.isRemoved === true) throw moved();
+    throw error instanceof DamagedPage ? new QuorliteError('corrupt', error.message) : error;
+  }
+}
+
+/** Waits until a group that has left the catalog is closed, and its files have moved. */
+export async function whenRemoved({ node, clock }: Parts, group: GroupId): Promise<void> {
+  const { disk, storage } = node.opened;
+  const isGone = (): boolean => !disk.exists(`${storage.directory.path}/databases/${group}`);
+  const polling = { clock, everyMs: 20, deadline: clock.now() + STEP_MS };
+  if (!(await new Promise((resolve) => waitUntil(polling, isGone, resolve)))) throw moved();
+}
+
+/** Returns the time from which this node has a lineage without a break. It wakes no database. */
+export function sinceMsOf({ node }: Parts, lineage: readonly DatabaseRecord[]): number | null {
+  const store = node.history;
+  let sinceMs: number | null = null;
+  for (const { id: group, begins } of lineage.toReversed()) {
+    let own = store.oldest(group);
+    const recorder = node.machines.get(group)?.recorder ?? null;
+    if (own === null && recorder !== null) {
+      recorder.flush();
+      [own = null] = startsOf({ store, group, saved: recorder.main, end: recorder.last });
+    }
+    if (own === null || own.clockMs === 0) break;
+    sinceMs = Math.min(own.clockMs, sinceMs ?? Infinity);
+    if (own.index > begins) break;
+  }
+  return sinceMs;
+}
+
+/** Creates a temporary file for `bytes` of pages. @throws {QuorliteError} `disk-full` */
+export function makePages({ node }: Pick<Parts, 'node'>, bytes: number): PageFile {
+  const { disk, directory, random } = node.uploads;
+  checkFreeSpace(disk, directory, bytes);
+  return new PageFile(disk, `${directory}/upload-${hexadecimal(random, 16)}-past.tmp`);
+}

@@ -1,0 +1,123 @@
+/**
+ * History consists of blocks, on a node's disk and in an archive. docs/formats.md has their layout.
+ * A block of *entries* leads from one state to a later one. *Undo* blocks lead from a checkpoint
+ * back to the previous one, so history needs no second copy of the database.
+ */
+
+// Not imported by name, so that an older Node gets as far as `checkNodeVersion`.
+import zlib from 'node:zlib';
+
+import { checksum } from '../../base/disk/crc.ts';
+import { ByteReader, ByteWriter, toHex } from '../../base/pure/bytes.ts';
+import type { Entry, Index } from '../../replication/raft/entry.ts';
+
+/** "QLH1" */
+const MAGIC = 0x31484c51;
+const KINDS = ['entries', 'undo'] as const;
+const DIGEST_BYTES = 16;
+const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
+
+/** A block ends with the first entry that fills it, and an entry has at most 64 MiB of pages. */
+const PAYLOAD_BYTES_MAX = 268_435_456;
+
+/** The length of a block's header. */
+export const HEAD_BYTES = 97;
+
+/** A block is written when it holds this much. Compressing it takes about a millisecond. */
+export const BLOCK_BYTES = 262_144;
+
+/** A committed state of a database. */
+export interface Point {
+  readonly index: Index;
+  readonly digest: string;
+  /** The time of the commit. It is 0 for the empty state before the first entry. */
+  readonly clockMs: number;
+  /** The replicated PRAGMA values, encoded by `packSettings`. */
+  readonly settings: number;
+}
+
+/** A state that `main.db` has had. */
+export interface Checkpoint extends Point {
+  readonly pageCount: number;
+  /** The CRC-32 of the CRC-32s of all pages. */
+  readonly sum: number;
+}
+
+/** A log entry without its term. */
+export type KeptEntry = Pick<Entry, 'index' | 'data'>;
+
+/** What a block says about itself. */
+export interface BlockFacts {
+  readonly kind: (typeof KINDS)[number];
+  /** The earlier state. A block of entries has 0 for `pageCount` and `sum`. */
+  readonly from: Checkpoint;
+  readonly to: Omit<Point, 'settings'>;
+}
+
+/** The header of a block. */
+export interface BlockHead extends BlockFacts {
+  /** The size of the whole block. */
+  readonly bytes: number;
+}
+
+/** Encodes and compresses a block. */
+export function encodeBlock({ kind, from, to }: BlockFacts, payload: Uint8Array): Uint8Array {
+  const packed = zlib.zstdCompressSync(payload, ZSTD);
+  const writer = new ByteWriter(HEAD_BYTES + packed.length);
+  writer.u32(MAGIC).u8(KINDS.indexOf(kind)).u32(packed.length);
+  for (const { index, clockMs, digest } of [from, to])
+    writer.u53(index).u53(clockMs).raw(Buffer.from(digest, 'hex'));
+  writer.u53(from.settings).u32(from.pageCount).u32(from.sum).u32(checksum(packed));
+  return writer.u32(checksum(writer.view())).raw(packed).view();
+}
+
+/** Decodes the header with which `block` begins. Returns null if it is damaged. */
+export function decodeHead(block: Uint8Array): BlockHead | null {
+  const reader = new ByteReader(block);
+  const [magic, kind, length] = [reader.u32(), KINDS[reader.u8()], reader.u32()];
+  const point = (): BlockFacts['to'] => ({
+    index: reader.u53(),
+    clockMs: reader.u53(),
+    digest: toHex(reader.raw(DIGEST_BYTES)),
+  });
+  const [start, to] = [point(), point()];
+  const from = { ...start, settings: reader.u53(), pageCount: reader.u32(), sum: reader.u32() };
+  reader.u32();
+  const isIntact = reader.u32() === checksum(block.subarray(0, HEAD_BYTES - 4));
+  if (reader.failed || magic !== MAGIC || kind === undefined || !isIntact) return null;
+  return { kind, from, to, bytes: HEAD_BYTES + length };
+}
+
+/** Whether a block has the bytes with which it was written. */
+export function isIntact(block: Uint8Array): boolean {
+  if (decodeHead(block)?.bytes !== block.length) return false;
+  return new ByteReader(block, HEAD_BYTES - 8).u32() === checksum(block.subarray(HEAD_BYTES));
+}
+
+/** Returns the payload of an intact block. */
+export function payloadOf(block: Uint8Array): Uint8Array {
+  const limit = { maxOutputLength: PAYLOAD_BYTES_MAX };
+  return zlib.zstdDecompressSync(block.subarray(HEAD_BYTES), limit);
+}
+
+/** Encodes the entries that lead from one state to another. */
+export function encodeEntries(from: Point, to: Point, entries: readonly KeptEntry[]): Uint8Array {
+  const writer = new ByteWriter(entries.reduce((sum, { data }) => sum + data.length + 8, 16));
+  let previous = from.index;
+  for (const { index, data } of entries) {
+    writer.varint(index - previous).blob(data);
+    previous = index;
+  }
+  const start = { ...from, pageCount: 0, sum: 0 };
+  return encodeBlock({ kind: 'entries', from: start, to }, writer.view());
+}
+
+/** Returns the entries of an intact block. */
+export function entriesOf(block: Uint8Array): KeptEntry[] {
+  const [reader, entries] = [new ByteReader(payloadOf(block)), [] as KeptEntry[]];
+  for (let index = decodeHead(block)?.from.index ?? 0; reader.left > 0 && !reader.failed;) {
+    index += reader.varint();
+    entries.push({ index, data: reader.blob() });
+  }
+  return entries;
+}

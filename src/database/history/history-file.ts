@@ -1,0 +1,101 @@
+import type { Disk } from '../../base/disk/disk.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { type BlockHead, decodeHead, HEAD_BYTES, isIntact } from './block.ts';
+
+/** A block on disk. */
+export interface StoredBlock extends BlockHead {
+  /** Returns the whole block, or null if it is damaged or has been deleted. */
+  read(): Uint8Array | null;
+}
+
+/** What is known about the content of a file. */
+export interface Summary {
+  bytes: number;
+  /** The time of its newest block. */
+  newestMs: number;
+  /** Its highest log index. */
+  through: Index;
+}
+
+/** A file of blocks. Only the process that has created it appends to it, so its end may be torn. */
+export class HistoryFile {
+  readonly path: string;
+  readonly #disk: Disk;
+  #summary: Summary | null = null;
+  /** No block before this position goes beyond this log index. */
+  #skipped = { position: 0, through: 0 };
+
+  constructor(disk: Disk, path: string) {
+    this.#disk = disk;
+    this.path = path;
+  }
+
+  /** Creates an empty file. */
+  static create(disk: Disk, path: string): HistoryFile {
+    disk.open(path, 'create').close();
+    const file = new HistoryFile(disk, path);
+    file.#summary = { bytes: 0, newestMs: 0, through: 0 };
+    return file;
+  }
+
+  /** Whether `summary` needs no disk access. */
+  get isKnown(): boolean {
+    return this.#summary !== null;
+  }
+
+  get summary(): Summary {
+    if (this.#summary !== null) return this.#summary;
+    const summary = { bytes: 0, newestMs: 0, through: 0 };
+    for (const head of this.blocks(-1)) add(summary, head);
+    this.#summary = summary;
+    return summary;
+  }
+
+  append(block: Uint8Array): void {
+    const file = this.#disk.open(this.path, 'existing');
+    try {
+      file.write(block, this.summary.bytes);
+    } finally {
+      file.close();
+    }
+    add(this.summary, decodeHead(block) as BlockHead);
+  }
+
+  /** Lists the blocks that go beyond the log index `after`, up to the first damaged header. */
+  blocks(after: Index): StoredBlock[] {
+    if (after >= (this.#summary?.through ?? Infinity)) return [];
+    const [blocks, bytes] = [[] as StoredBlock[], new Uint8Array(HEAD_BYTES)];
+    const file = this.#disk.open(this.path, 'existing');
+    try {
+      const size = this.#summary?.bytes ?? file.size();
+      for (let at = after >= this.#skipped.through ? this.#skipped.position : 0; at < size;) {
+        const [position, head] = [at, decodeHead(bytes.subarray(0, file.read(bytes, at)))];
+        if (head === null || position + head.bytes > size) break;
+        at += head.bytes;
+        if (head.to.index > after) blocks.push({ ...head, read: () => this.#read(position, head) });
+        else if (blocks.length === 0) this.#skipped = { position: at, through: after };
+      }
+    } finally {
+      file.close();
+    }
+    return blocks;
+  }
+
+  #read(position: number, { bytes }: BlockHead): Uint8Array | null {
+    if (!this.#disk.exists(this.path)) return null;
+    const block = new Uint8Array(bytes);
+    const file = this.#disk.open(this.path, 'existing');
+    try {
+      file.read(block, position);
+    } finally {
+      file.close();
+    }
+    return isIntact(block) ? block : null;
+  }
+}
+
+function add(summary: Summary, { bytes, to }: BlockHead): void {
+  summary.bytes += bytes;
+  summary.newestMs = Math.max(summary.newestMs, to.clockMs);
+  summary.through = Math.max(summary.through, to.index);
+}

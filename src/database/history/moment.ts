@@ -1,0 +1,47 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+
+/** The state after the last commit that is within both bounds. At most one of them is finite. */
+export interface Moment {
+  readonly index: Index;
+  readonly clockMs: number;
+}
+
+/** The newest state. */
+export const LATEST: Moment = { index: Infinity, clockMs: Infinity };
+
+const TIME =
+  /^(\d{4}-\d\d-\d\d)[Tt ]((?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1,9})?)([Zz]|[-+ ]\d\d:\d\d)$/;
+
+/** Parses an RFC 3339 time or a log index. @throws {QuorliteError} `invalid-request` */
+export function parseMoment(text: string): Moment {
+  if (/^\d{1,15}$/.test(text)) return { ...LATEST, index: Number(text) };
+  const [, day = '', time, zone = ''] = TIME.exec(text) ?? [];
+  // In a URL, a plus sign that is not escaped stands for a space.
+  const clockMs = Date.parse(`${day}T${time}${zone.replace(' ', '+').toUpperCase()}`);
+  // `Date.parse` takes 30 February for a day in March.
+  if (!Number.isNaN(clockMs) && timeText(Date.parse(day)).startsWith(day))
+    return { ...LATEST, clockMs };
+  throw new QuorliteError(
+    'invalid-request',
+    `Cannot read the moment ${JSON.stringify(text.slice(0, 64))}: give a log index, or a time ` +
+      'with its zone, such as 2026-01-31T23:59:59Z',
+  );
+}
+
+/** Whether a state is not later than `moment`. */
+export function isWithin({ index, clockMs }: Moment, moment: Moment): boolean {
+  return index <= moment.index && clockMs <= moment.clockMs;
+}
+
+/** Returns a time in RFC 3339. */
+export function timeText(clockMs: number): string {
+  return new Date(clockMs).toISOString();
+}
+
+/** Describes a moment or a state in a message. */
+export function momentText({ index, clockMs }: Moment): string {
+  if (index === Infinity) return clockMs === Infinity ? 'its last state' : timeText(clockMs);
+  const hasTime = clockMs > 0 && clockMs < Infinity;
+  return hasTime ? `${timeText(clockMs)} (index ${index})` : `index ${index}`;
+}

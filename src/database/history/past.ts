@@ -1,0 +1,161 @@
+/**
+ * Rebuilds an earlier state from a node's own disk: copies `main.db`, undoes checkpoints back to
+ * the last one before the moment, checks all pages, and replays the entries from there.
+ *
+ * Checkpoints may change `main.db` during the copy. That does no harm: each writes its undo blocks
+ * first, and these hold old bytes, so applying them to a page that still has those changes nothing.
+ */
+
+import { finished } from '../../base/disk/task.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { nextTurn } from '../../base/system/waiting.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { readState } from '../../sqlite/pages/state-record.ts';
+import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
+import { decodeEntry } from '../state/entry.ts';
+import { type Checkpoint, entriesOf, payloadOf, type Point } from './block.ts';
+import { isWithin, type Moment, momentText } from './moment.ts';
+import type { PageFile } from './page-file.ts';
+import { checkpointOf, type SavedPages } from './recorder.ts';
+import { Replay } from './replay.ts';
+import type { HistoryStore } from './store.ts';
+
+const PAGES_PER_TURN = 128;
+
+/** The history of one group on this node. */
+export interface Source {
+  readonly store: HistoryStore;
+  readonly group: GroupId;
+  readonly saved: SavedPages;
+  /** The last entry of the database, or null if this node may have missed it. */
+  readonly end: Pick<Point, 'index' | 'digest'> | null;
+}
+
+/** Returns the checkpoints from which a replay can start, oldest first. */
+export function startsOf({ store, group, saved, end }: Source): Checkpoint[] {
+  const present = checkpointOf(saved);
+  const earlier = [...store.checkpoints(group)].filter(({ index }) => index < present.index);
+  const next = [...store.blocks(group, present.index)].find(({ kind }) => kind === 'entries');
+  const isFollowed = (next?.from.index ?? Infinity) <= present.index;
+  if (!isFollowed && end?.index !== present.index) return earlier;
+  const clockMs = present.clockMs || (next?.to.clockMs ?? 0);
+  return [...earlier, { ...present, clockMs }];
+}
+
+/** Returns the last checkpoint within `moment`. @throws {QuorliteError} `not-kept` */
+export function startOf(source: Source, moment: Moment): Checkpoint {
+  const starts = startsOf(source);
+  const start = starts.findLast((one) => isWithin(one, moment));
+  if (start !== undefined) return start;
+  if (starts[0] === undefined) throw new QuorliteError('not-kept', 'no history is kept');
+  const text = `the history begins at ${momentText(starts[0])}`;
+  // Only a moment before the first state can belong to an earlier database with the same name.
+  throw new QuorliteError('not-kept', text, starts[0].index <= 1 ? { reason: 'expired' } : {});
+}
+
+/** Makes `pages` the state `start`. @throws {QuorliteError} `corrupt` if they differ from it */
+export async function rewind(source: Source, start: Checkpoint, pages: PageFile): Promise<void> {
+  const { saved, store } = source;
+  const piece = new Uint8Array(PAGES_PER_TURN * PAGE_BYTES);
+  for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
+    const count = Math.min(PAGES_PER_TURN, Math.min(start.pageCount, saved.pageCount) - first + 1);
+    for (let at = 0; at < count; at++) saved.read(first + at, piece, at * PAGE_BYTES);
+    if (count > 0) pages.fill(first, piece.subarray(0, count * PAGE_BYTES));
+    await nextTurn(store.options.clock);
+  }
+  await undo(source, start, pages);
+  let sum = 0;
+  for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
+    sum = pages.sum(first, Math.min(PAGES_PER_TURN, start.pageCount - first + 1), sum);
+    await nextTurn(store.options.clock);
+  }
+  if (sum !== start.sum)
+    throw new QuorliteError('corrupt', `the history after ${momentText(start)} is damaged`);
+}
+
+/** Applies the undo blocks back to `start`, and returns whether all of them were intact. */
+export async function undo(
+  { store, group }: Source,
+  start: Checkpoint,
+  pages: PageFile,
+): Promise<boolean> {
+  const blocks = [...store.blocks(group, start.index)].filter(
+    ({ kind, from }) => kind === 'undo' && from.index >= start.index,
+  );
+  let isComplete = true;
+  for (const stored of blocks.toReversed()) {
+    // A crash can tear the blocks of a checkpoint that never took effect.
+    const block = stored.read();
+    if (block === null) isComplete = false;
+    else pages.change(payloadOf(block), start.pageCount);
+    await nextTurn(store.options.clock);
+  }
+  pages.pageCount = start.pageCount;
+  return isComplete;
+}
+
+/** Feeds `replay` until it is done. @throws {QuorliteError} `not-kept` at a gap; `corrupt` */
+export async function forward({ store, group, end }: Source, replay: Replay): Promise<void> {
+  const isAtEnd = (): boolean => replay.isDone || replay.read.index >= (end?.index ?? Infinity);
+  for (const stored of store.blocks(group, replay.read.index)) {
+    if (isAtEnd()) return;
+    const { index } = replay.read;
+    // After a restart, the entries since the last checkpoint are written again.
+    const fits = stored.kind === 'entries' && stored.from.index <= index && index < stored.to.index;
+    const block = fits ? stored.read() : null;
+    if (block === null) continue;
+    replay.take(block);
+    await nextTurn(store.options.clock);
+  }
+  if (isAtEnd()) return;
+  throw new QuorliteError('not-kept', `the history has a gap after ${momentText(replay.point)}`);
+}
+
+/** Rebuilds the state at `moment` in `pages`. @throws {QuorliteError} `not-kept`, `corrupt` */
+export async function rebuild(source: Source, moment: Moment, pages: PageFile): Promise<Point> {
+  const start = startOf(source, moment);
+  await rewind(source, start, pages);
+  const replay = new Replay(pages, start, moment);
+  await forward(source, replay);
+  return replay.point;
+}
+
+/** Returns the last entry of a removed group, if this node has its seal with that `revision`. */
+export function sealOf(store: HistoryStore, group: GroupId, revision: number): Source['end'] {
+  const blocks = [...store.blocks(group)].filter(({ kind }) => kind === 'entries');
+  for (const stored of blocks.toReversed()) {
+    const block = stored.read();
+    for (const { data } of block === null ? [] : entriesOf(block).toReversed()) {
+      const entry = decodeEntry(data);
+      if (entry === null || entry === 'newer') return null;
+      if ((entry.newHeader?.revision ?? -1) >= revision) return stored.to;
+      if (entry.body.length > 0) return null;
+    }
+  }
+  return null;
+}
+
+/** Opens what is left of a group that was dropped or replaced. @throws {QuorliteError} */
+export async function openRetired(
+  store: HistoryStore,
+  group: GroupId,
+): Promise<SavedPages & Disposable> {
+  const { disk, clock, path } = store.options;
+  const [pagesPath, statePath] = [`${path}/${group}.db`, `${path}/${group}.state`];
+  if (!disk.exists(pagesPath) || !disk.exists(statePath))
+    return { mark: null, pageCount: 0, sum: 0, read: () => {}, [Symbol.dispose]: () => {} };
+  const state = disk.open(statePath, 'existing');
+  const reading = finished(readState(state, clock, { hasPages: false }));
+  const { mark, sums } = await reading.finally(() => state.close());
+  const file = disk.open(pagesPath, 'existing');
+  const pages = new StoredPages(file, sums);
+  const { pageCount, sum } = sums;
+  return {
+    mark,
+    pageCount,
+    sum,
+    read: pages.read.bind(pages),
+    [Symbol.dispose]: () => file.close(),
+  };
+}

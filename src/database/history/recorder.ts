@@ -1,0 +1,118 @@
+import { pause, type Task } from '../../base/disk/task.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { BodyWriter } from '../../sqlite/pages/body.ts';
+import type { Change } from '../../sqlite/pages/live-state.ts';
+import type { MainFile } from '../../sqlite/pages/main-file.ts';
+import type { StateMark } from '../../sqlite/pages/state-record.ts';
+import { stateOf } from '../state/metadata.ts';
+import type { State } from '../state/sequence.ts';
+import {
+  BLOCK_BYTES,
+  type Checkpoint,
+  encodeBlock,
+  encodeEntries,
+  type KeptEntry,
+  type Point,
+} from './block.ts';
+import type { HistoryStore } from './store.ts';
+
+/** How many pages are compared in one turn of the event loop. */
+const PAGES_PER_TURN = 128;
+
+/** A database as of its last checkpoint. */
+export interface SavedPages extends BaseFile {
+  readonly mark: StateMark | null;
+  /** See `Checkpoint.sum`. */
+  readonly sum: number;
+}
+
+/** Returns the state that a database has on disk. */
+export function checkpointOf({ mark, pageCount, sum }: SavedPages): Checkpoint {
+  const { index, digest, clockMs, settings } = stateOf(mark).start;
+  return { index, digest, clockMs, settings, pageCount, sum };
+}
+
+/** Writes the history of one database that is in memory. */
+export class Recorder {
+  readonly main: MainFile;
+  /** The state after the last applied entry. */
+  last: State;
+  readonly #store: HistoryStore;
+  readonly #group: GroupId;
+  /** The state before the entries in `#pending`. */
+  #flushed: Point;
+  /** These share their bytes with the log. */
+  #pending: KeptEntry[] = [];
+  #bytes = 0;
+
+  constructor(store: HistoryStore, group: GroupId, main: MainFile) {
+    [this.#store, this.#group, this.main] = [store, group, main];
+    this.last = stateOf(main.mark).start;
+    this.#flushed = this.last;
+    main.beforeChange = (change) => this.#save(change);
+  }
+
+  /** Takes an applied entry, and the state after it. */
+  take(entry: KeptEntry, state: State): void {
+    // A seal may be the last entry before the database is removed.
+    const isUrgent = state.header !== this.last.header;
+    // The first entry gets a block of its own, which tells when the history begins.
+    const isFirst = this.last.index === 0;
+    this.#pending.push(entry);
+    this.#bytes += entry.data.length;
+    this.last = state;
+    if (this.#bytes >= BLOCK_BYTES || isUrgent || isFirst) this.flush();
+  }
+
+  /** Continues after a snapshot has replaced the database. */
+  begin(state: State): void {
+    this.flush();
+    [this.last, this.#flushed] = [state, state];
+  }
+
+  /** Writes the waiting entries to the store, without a sync. */
+  flush(): void {
+    const [entries, from] = [this.#pending, this.#flushed];
+    if (entries.length === 0) return;
+    [this.#pending, this.#bytes, this.#flushed] = [[], 0, this.last];
+    if (this.#store.records(this.#group))
+      this.#store.append(this.#group, encodeEntries(from, this.last, entries));
+  }
+
+  /** Makes durable what leads back from `change` to the present `main.db`. */
+  *#save(change: Change): Task<void> {
+    this.flush();
+    // A database that begins with a copy has no earlier state.
+    const isFirst = this.last.index === 0;
+    if (isFirst || change.mark.index === this.main.mark?.index) return;
+    if (!this.#store.records(this.#group)) return;
+    try {
+      yield* this.#saveUndo(change);
+      yield* this.#store.sync(this.#group);
+    } catch (error) {
+      this.#store.giveUp(this.#group, error);
+    }
+  }
+
+  *#saveUndo({ mark, pages, changed }: Change): Task<void> {
+    const { main } = this;
+    const facts = { kind: 'undo', from: checkpointOf(main), to: stateOf(mark).start } as const;
+    const common = Math.min(main.pageCount, pages.pageCount);
+    const numbers = changed?.filter((page) => page <= common) ?? [];
+    for (let page = changed === null ? 1 : common + 1; page <= main.pageCount; page++)
+      numbers.push(page);
+    // Slot 0 stays empty, slot 1 gets the new page, and slot 2 the old one.
+    const memory = new SharedArrayBuffer(3 * PAGE_BYTES);
+    const [body, slots] = [new BodyWriter(memory), new Uint8Array(memory)];
+    const write = (): void => this.#store.append(this.#group, encodeBlock(facts, body.take()));
+    for (const [at, page] of numbers.entries()) {
+      if (page <= common) pages.read(page, slots, PAGE_BYTES);
+      main.read(page, slots, 2 * PAGE_BYTES);
+      body.add(page, page <= common ? 1 : 0, 2);
+      if (body.length >= BLOCK_BYTES) write();
+      if (at % PAGES_PER_TURN === PAGES_PER_TURN - 1) yield pause(main.place.clock);
+    }
+    write();
+  }
+}

@@ -1,0 +1,70 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { decodeEntry, digestOf } from '../state/entry.ts';
+import { withCloser } from '../state/settings.ts';
+import { entriesOf, type Point } from './block.ts';
+import { isWithin, type Moment } from './moment.ts';
+import type { PageFile } from './page-file.ts';
+
+/**
+ * Applies entries to the pages of an earlier state, up to a moment. Each entry must name the digest
+ * of the one before, and only whole transactions take effect. So the pages are always a state that
+ * the database has had.
+ */
+export class Replay {
+  /** The state of the pages. */
+  point: Point;
+  /** The last entry that was read. It is after `point` if it does not end its transaction. */
+  read: Pick<Point, 'index' | 'digest'>;
+  /** Whether it is certain that no further commit is within the moment. */
+  isDone: boolean;
+  /** Called after each commit that has changed pages, with the size of its changes. */
+  onCommit: (bytes: number) => void = () => {};
+  readonly pages: PageFile;
+  readonly #moment: Moment;
+  /** The changes of the transaction that has not ended yet. */
+  #bodies: Uint8Array[] = [];
+
+  constructor(pages: PageFile, start: Point, moment: Moment) {
+    [this.pages, this.#moment, this.read] = [pages, moment, start];
+    this.point = { ...start, settings: withCloser(start.settings, 0) };
+    this.isDone = start.index >= moment.index;
+  }
+
+  /**
+   * Takes an intact block, and skips the entries that it has read before.
+   *
+   * @throws {QuorliteError} `corrupt` if an entry does not fit; `wrong-version`
+   */
+  take(block: Uint8Array): void {
+    for (const { index, data } of entriesOf(block)) {
+      if (index <= this.read.index || this.isDone) continue;
+      const entry = decodeEntry(data);
+      if (entry === 'newer')
+        throw new QuorliteError('wrong-version', `a newer quorlite wrote entry ${index}`);
+      if (entry?.base !== this.read.digest)
+        throw new QuorliteError('corrupt', `entry ${index} does not follow ${this.read.index}`);
+      const { clockMs, body } = entry;
+      this.isDone = !isWithin({ index, clockMs }, this.#moment);
+      if (this.isDone) return;
+      const digest = digestOf(data);
+      this.read = { index, digest };
+      if (entry.begins) this.#bodies = [];
+      if (body.length > 0) this.#bodies.push(body);
+      if (entry.ends)
+        this.#commit({ index, digest, clockMs, settings: withCloser(entry.settings, 0) });
+      this.isDone = index === this.#moment.index;
+    }
+  }
+
+  #commit(point: Point): void {
+    let bytes = 0;
+    for (const body of this.#bodies.splice(0)) {
+      this.pages.change(body, Infinity);
+      bytes += body.length;
+    }
+    this.point = point;
+    if (bytes === 0) return;
+    this.pages.commit();
+    this.onCommit(bytes);
+  }
+}
