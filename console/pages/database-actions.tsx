@@ -72,7 +72,7 @@ export function Drop({ name, onDone, onClose }: ActionProps): JSX.Element {
   };
   return (
     <Dialog title={`Drop ${name}?`} action="Drop" isDangerous onSubmit={submit} onClose={onClose}>
-      <p>This deletes all of its data on every node. It cannot be undone.</p>
+      <p>This removes it from every node. It can be brought back only while its history lasts.</p>
       <TypeToConfirm name={name} />
     </Dialog>
   );

@@ -2,10 +2,13 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
 import type { Permission } from '../../src/cluster/users/permission.ts';
+import { fetchJson } from '../api/http.ts';
 import type { PageProps } from '../state.ts';
-import { formatBytes, formatCount } from '../ui/format.ts';
+import { formatBytes, formatCount, formatDate } from '../ui/format.ts';
 import { Card, Empty, Table } from '../ui/parts.tsx';
+import { useLoad } from '../ui/use-load.ts';
 import { type ActionProps, Backup, Create, Drop, Fork, Load } from './database-actions.tsx';
+import { BringBack, History, type Windows } from './database-history.tsx';
 
 type Action = (props: ActionProps) => JSX.Element;
 
@@ -13,6 +16,7 @@ const ACTIONS: readonly (readonly [string, Permission, Action])[] = [
   ['Back up', 'backup', Backup],
   ['Load', 'load', Load],
   ['Fork', 'databases', Fork],
+  ['History', 'databases', History],
   ['Drop', 'databases', Drop],
 ];
 
@@ -24,6 +28,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
   const [opened, setOpened] = useState<{ View: Action; name: string } | null>(null);
   const [filter, setFilter] = useState('');
   const [done, setDone] = useState('');
+  const windows = useLoad((signal) => fetchJson<Windows>('/databases', { signal }), done).value;
   const guard = (needed: Permission, more: readonly Permission[] = []): object =>
     [...session.permissions, ...more].includes(needed)
       ? {}
@@ -46,6 +51,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
       ? '–'
       : sizeOf(cluster.scrape.values.get(`quorlite_database_bytes{database="${name}"}`)),
     changes === undefined ? '–' : changes ? 'Recorded' : 'Off',
+    windowOf(windows, name),
     <div class="row end">
       {ACTIONS.map(([label, needed, View]) => (
         <button
@@ -82,15 +88,61 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
         {rows.length === 0 ? (
           <Empty title="No database to show" />
         ) : (
-          <Table head={['Name', 'Replication', 'Size', 'Changes', '']} rows={rows} />
+          <Table
+            head={['Name', 'Replication', 'Size', 'Changes', 'History from', '']}
+            rows={rows}
+          />
         )}
         {found.length > SHOWN_MAX && (
           <footer>Only the first {SHOWN_MAX} are shown. Use the filter.</footer>
         )}
       </Card>
+      <Dropped
+        windows={windows}
+        onPick={(name) => open(BringBack, name)}
+        guard={guard('databases')}
+      />
       {opened !== null && <opened.View name={opened.name} onDone={setDone} onClose={onClose} />}
     </>
   );
+}
+
+function Dropped({
+  windows,
+  guard,
+  onPick,
+}: {
+  readonly windows: Windows | null;
+  readonly guard: object;
+  readonly onPick: (name: string) => void;
+}): JSX.Element | null {
+  const dropped = windows?.dropped ?? [];
+  // Of several databases with one name, a restore brings back the newest, if the name is free.
+  const names = new Set(windows?.databases.map(({ name }) => name));
+  const rows = dropped
+    .filter(({ name }) => !names.has(name) && names.add(name).has(name))
+    .slice(0, SHOWN_MAX)
+    .map(({ name, droppedAt, keptUntil }) => [
+      name,
+      formatDate(droppedAt),
+      formatDate(keptUntil),
+      <div class="row end">
+        <button {...guard} onClick={() => onPick(name)}>
+          Bring back
+        </button>
+      </div>,
+    ]);
+  if (rows.length === 0) return null;
+  return (
+    <Card title="Dropped">
+      <Table head={['Name', 'Dropped', 'Kept until', '']} rows={rows} />
+    </Card>
+  );
+}
+
+function windowOf(windows: Windows | null, name: string): string {
+  const from = windows?.databases.find((one) => one.name === name)?.history?.from;
+  return from === undefined ? '–' : formatDate(from);
 }
 
 function sizeOf(bytes: number | undefined): JSX.Element {

@@ -15,6 +15,12 @@ export function formatBytes(bytes: number | undefined): string {
   return `${formatNumber(bytes / 1000 ** power)} ${['B', 'kB', 'MB', 'GB', 'TB'][power] ?? ''}`;
 }
 
+/** Formats an RFC 3339 time as a local date and time, such as `31 Jan, 14:03:59`. */
+export function formatDate(time: string): string {
+  const day = new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' });
+  return `${day}, ${formatTime(Date.parse(time))}`;
+}
+
 /** Formats a timestamp as a local time of day, such as `14:03:59`. */
 export function formatTime(ms: number): string {
   return new Date(ms).toLocaleTimeString('en-GB');

@@ -84,6 +84,19 @@ groups:
         annotations:
           summary: 'No automatic backup of database {{ $labels.database }} has succeeded for an hour'
           runbook: docs/runbook/QuorliteBackupsFail.md
+      - alert: QuorliteArchiveBehind
+        expr: max(quorlite_archive_lag_seconds) > 60 or max(quorlite_archive_writer) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The archive lacks recent writes, or no node writes it'
+          runbook: docs/runbook/QuorliteArchiveBehind.md
+      - alert: QuorliteArchiveGap
+        expr: sum(increase(quorlite_archive_gaps_total[1h])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The archive has a period that cannot be restored'
+          runbook: docs/runbook/QuorliteArchiveGap.md
       - alert: QuorliteChainMemberMissing
         expr: min by (database) (quorlite_chain_members_missing) > 0
         for: 5m

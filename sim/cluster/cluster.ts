@@ -3,6 +3,7 @@ import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Role } from '../../src/base/pure/role.ts';
 import type { Message } from '../../src/cluster/sinks/envelopes.ts';
 import type { Draw } from '../random.ts';
+import { Bucket } from './bucket.ts';
 import { addressOf, Machine, type Running } from './machine.ts';
 import type { World } from './world.ts';
 
@@ -26,11 +27,13 @@ export interface Request<T> {
 export class Cluster {
   readonly world: World;
   readonly machines: Machine[] = [];
+  readonly bucket: Bucket;
   /** All messages that sinks have delivered, by URL. */
   readonly received: Map<string, Message[]> = new Map();
 
   constructor(world: World) {
     this.world = world;
+    this.bucket = new Bucket(world);
     for (const role of world.plan.roles) this.add(role);
   }
 
@@ -48,6 +51,7 @@ export class Cluster {
       role,
       join: Array.from({ length: founders }, (_, at) => addressOf(at + 1)),
       bootstrapExpect: number <= founders ? founders : 0,
+      bucket: this.bucket,
       receiver: (url, messages) => {
         this.received.set(url, [...(this.received.get(url) ?? []), ...messages]);
       },

@@ -15,6 +15,7 @@ import { MachineClock } from '../clock.ts';
 import { MachineDisk } from '../disk.ts';
 import type { Lifetime } from '../lifetime.ts';
 import { STREAM } from '../random.ts';
+import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
 import type { World } from './world.ts';
 
@@ -43,6 +44,9 @@ export interface MachineOptions {
   readonly join: readonly Address[];
   readonly bootstrapExpect: number;
   readonly receiver: Receiver;
+  readonly bucket: Bucket;
+  /** Whether the node fills its new cluster from the archive. */
+  readonly restores?: true;
 }
 
 /** Returns the peer address of the machine with this number. */
@@ -188,10 +192,12 @@ export class Machine {
   }
 
   #settings(): NodeSettings {
-    const { role, join, bootstrapExpect } = this.#options;
+    const { role, join, bootstrapExpect, bucket, restores } = this.#options;
     const { sync, sleepAfterMs } = this.#world.plan;
     return {
       ...NODE_DEFAULTS,
+      ...bucket.settings,
+      restoreFrom: restores === true ? 'sim:' : null,
       directory: DATA,
       id: this.id,
       peerAddress: addressOf(this.number),

@@ -1,12 +1,12 @@
 /** The simulated ports of one process. */
 
 import { QuorliteError } from '../../src/base/pure/errors.ts';
-import type { AssemblyPorts } from '../../src/cluster/catalog/node-options.ts';
 import type { Message } from '../../src/cluster/sinks/envelopes.ts';
 import type { Target } from '../../src/cluster/sinks/target.ts';
 import { runFileJob } from '../../src/database/load/file-job.ts';
 import { LongRunner } from '../../src/database/state/long-runner.ts';
 import type { SqlPort } from '../../src/database/state/open.ts';
+import type { NodePorts } from '../../src/node/assemble.ts';
 import { loadModule } from '../../src/sqlite/wasm/module.ts';
 import { type MachineClock, SimulatedClock } from '../clock.ts';
 import type { MachineDisk } from '../disk.ts';
@@ -14,6 +14,7 @@ import type { Lifetime } from '../lifetime.ts';
 import { STREAM } from '../random.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
 import { SimulatedWorkers } from '../workers.ts';
+import type { Bucket } from './bucket.ts';
 import type { World } from './world.ts';
 
 /** Takes the messages that a sink sends to `url`. */
@@ -25,13 +26,14 @@ export interface Place {
   readonly disk: MachineDisk;
   readonly clock: MachineClock;
   readonly receiver: Receiver;
+  readonly bucket: Bucket;
 }
 
 /** A script of this size runs on a copy of a smaller database. */
 export const COPIED_SCRIPT_BYTES = 65_536;
 
 /** Returns the ports for a new process. */
-export function portsOf(world: World, place: Place): AssemblyPorts {
+export function portsOf(world: World, place: Place): NodePorts {
   const { events, randomness, network } = world;
   const { lifetime } = place;
   return {
@@ -40,6 +42,7 @@ export function portsOf(world: World, place: Place): AssemblyPorts {
     disk: place.disk.mount(lifetime),
     transport: ({ hello }) => network.attach(lifetime, hello),
     sql: sqlOf(world, lifetime),
+    makeArchive: (settings) => place.bucket.serviceFor(lifetime, settings),
     openSink: ({ url }) => Promise.resolve(targetOf(world, place, url)),
   };
 }

@@ -40,6 +40,15 @@ export async function append(db: Quorlite, id: number, isInteractive: boolean): 
     });
 }
 
+/** Appends a row, and returns the log index of that write with the ids of all rows there. */
+export async function appendAndRead(
+  db: Quorlite,
+  id: number,
+): Promise<{ index: number; ids: number[] }> {
+  const [, , all] = await db.batch([CREATE, [INSERT, [id]], SELECT]);
+  return { index: all?.index ?? 0, ids: all?.rows.map((row) => Number(row['id'])) ?? [] };
+}
+
 /** Appends a row as `/db/load` does. A large script may run on a copy of the database. */
 export async function appendByScript(
   { databases }: AssembledNode,

@@ -1,6 +1,7 @@
 /** Runs one plan: whole nodes under faults, driven through the SDK. */
 
 import { banNondeterminism } from '../globals.ts';
+import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Cluster } from './cluster.ts';
 import { Faults } from './faults.ts';
@@ -9,11 +10,13 @@ import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
 import { MIGRATED, Migrations } from './migrations.ts';
 import { Names } from './names.ts';
+import { Past } from './past.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
 import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
+import { States } from './states.ts';
 import { Swaps } from './swaps.ts';
 import { UserChanges } from './users.ts';
 import { type Violation, World } from './world.ts';
@@ -43,9 +46,10 @@ export async function run(
   process.on('unhandledRejection', onRejection);
   const ban = banNondeterminism();
   const cluster = new Cluster(world);
-  const patches = [watchPhases(world), delayCatalogs(cluster)];
+  const states = new States();
+  const patches = [watchPhases(world), delayCatalogs(cluster), states.watch()];
   try {
-    await world.run(story(cluster));
+    await world.run(story(cluster, states));
   } catch (error) {
     onRejection(error);
   } finally {
@@ -57,7 +61,7 @@ export async function run(
   return { violations, counts, hash, ranMs };
 }
 
-async function story(cluster: Cluster): Promise<void> {
+async function story(cluster: Cluster, states: States): Promise<void> {
   const { world } = cluster;
   await setUp(cluster);
   const faults = new Faults(cluster);
@@ -73,6 +77,7 @@ async function story(cluster: Cluster): Promise<void> {
     new Ledger(cluster),
     new Migrations(cluster),
     new UserChanges(cluster),
+    new Past(cluster, states),
   ];
   const working = Promise.all(workloads.map((workload) => workload.run()));
   await world.sleep(world.plan.workMs);
@@ -83,6 +88,7 @@ async function story(cluster: Cluster): Promise<void> {
   if (world.phases.length > 0)
     world.violate('available', `still under way: ${world.phases.join()}`);
   for (const workload of workloads) await workload.check();
+  await checkArchive(cluster, states);
 }
 
 /** Waits for the cluster to form, and creates what the workloads need. */

@@ -14,6 +14,7 @@ import type { Plan } from './plan.ts';
 /** The promises that a run checks. docs/TESTING.md describes them. */
 export type Invariant =
   | 'answers'
+  | 'archive'
   | 'available'
   | 'calm'
   | 'copies'
@@ -24,6 +25,7 @@ export type Invariant =
   | 'ledger'
   | 'migrations'
   | 'names'
+  | 'past'
   | 'recorded'
   | 'running'
   | 'sessions'

@@ -6,7 +6,9 @@ import type { Address } from '../base/pure/ids.ts';
 import type { Random } from '../base/pure/prng.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
-import { Archive } from '../cluster/backups/archive.ts';
+import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
+import { AutoBackups } from '../cluster/backups/auto-backups.ts';
+import type { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { AssemblyPorts, NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { Discovery } from '../cluster/discovery/discovery.ts';
 import { parseDiscovery } from '../cluster/discovery/parse.ts';
@@ -22,6 +24,7 @@ import type { BackupCounts } from '../database/requests/report.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
+import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
 import { authenticatesPeers } from './check.ts';
 import { guide } from './guide.ts';
@@ -34,6 +37,11 @@ import { type Servers, startServers } from './servers.ts';
 const GRACE_MS = 10_000;
 /** Time allowed for transferring leadership at shutdown. */
 const HAND_OVER_MS = 2000;
+
+/** The ports of a node, and of its archive. */
+export interface NodePorts extends AssemblyPorts {
+  readonly makeArchive: (settings: ArchiveSettings) => ArchiveService;
+}
 
 /** A running node with its servers. */
 export interface AssembledNode extends RunningNode {
@@ -53,44 +61,29 @@ export interface AssembledNode extends RunningNode {
  */
 export async function assembleNode(
   settings: NodeSettings,
-  ports: Partial<AssemblyPorts> = {},
+  ports: Partial<NodePorts> = {},
 ): Promise<AssembledNode> {
   checkPackageFiles('open the database');
   const { clock = SYSTEM_CLOCK, random = new SystemRandom(), openSink = openTarget } = ports;
   const { logger, auth, sidecar } = settings;
   const users = new Users(auth === null ? [] : readAuthFile(auth));
-  const archive = new Archive(settings, process.env);
+  const backups = new AutoBackups(settings, process.env);
   const { cdcConfig, directory } = settings;
   const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);
   const sinks = new Sinks({ clock, open: openSink, directory, own, logger });
   const databases = makeDatabases({ logger, users, ports });
   const discovery = discoveryOf(settings);
-  const sections = (): Readonly<Record<string, unknown>> => ({
-    ...(archive.status === null ? {} : { auto_backups: archive.status }),
-    ...(discovery === null ? {} : { disco: discovery.status() }),
-    ...(sinks.status === null ? {} : { sinks: sinks.status }),
-    ...sidecar?.sections(),
-  });
-  const backupCounts = (): BackupCounts | null => archive.counts;
-  const parts = {
-    databases,
-    users,
-    logger,
-    sections,
-    backupCounts,
-    writeMetrics: (out: Exposition): void => {
-      writeSinks(out, sinks.reports);
-      sidecar?.writeMetrics(out);
-    },
-    readiness: sidecar?.readiness.bind(sidecar),
-  };
+  const archive = await archiveOf(settings, ports);
+  if (archive?.isRestoring === true) databases.holdUntil(() => !archive.isRestoring);
+  const shown = { backups, archive, sinks, discovery };
+  const parts = { databases, users, logger, ...reportsOf(shown, databases, settings) };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;
   // The callback is only called once a leader is known, so `node` is assigned by then.
   const server = await startServers(settings, parts, (id) => node.grpcAddressOf(id));
   const { httpUrl, clientAddress, grpcAddress } = server;
   try {
-    const { initialFile } = archive;
+    const { initialFile } = backups;
     const joinAs = credentialsOf(settings.joinAs, users);
     const mayJoin = authenticatesPeers(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
     const given = {
@@ -100,6 +93,8 @@ export async function assembleNode(
       joinAs,
       mayJoin,
       usesDiscovery: discovery !== null,
+      isArchived: (settings.archive ?? null) !== null,
+      onEntered: archive?.start.bind(archive),
       keepsChanges: own !== null || sidecar !== undefined,
       placesLeaders: sidecar !== undefined,
       showChanges: sidecar?.showChanges.bind(sidecar),
@@ -109,7 +104,7 @@ export async function assembleNode(
     await server.stop(0);
     throw error;
   }
-  const services = { server, archive, sinks, discovery, clientAddress };
+  const services = { server, backups, archive, sinks, discovery, clientAddress };
   return {
     ...node,
     httpUrl,
@@ -123,21 +118,57 @@ export async function assembleNode(
 /** The services that run alongside a node. */
 interface Services {
   readonly server: Servers;
-  readonly archive: Archive;
+  readonly backups: AutoBackups;
+  readonly archive: ArchiveService | null;
   readonly sinks: Sinks;
   readonly discovery: Discovery | null;
   readonly clientAddress: Address;
 }
 
+/** Loads the code for archives only if the node needs it. */
+async function archiveOf(
+  settings: NodeSettings,
+  { makeArchive }: Partial<NodePorts>,
+): Promise<ArchiveService | null> {
+  if ((settings.archive ?? settings.restoreFrom ?? settings.restoreAt ?? null) === null)
+    return null;
+  if (makeArchive !== undefined) return makeArchive(settings);
+  return new (await import('../cluster/archive/service.ts')).ArchiveService(settings);
+}
+
+/** Returns what the services add to `/status` and `/metrics`. */
+function reportsOf(
+  { backups, archive, sinks, discovery }: Omit<Services, 'server' | 'clientAddress'>,
+  databases: NodeDatabases,
+  { sidecar }: NodeSettings,
+) {
+  return {
+    sections: (): Readonly<Record<string, unknown>> => ({
+      ...(backups.status === null ? {} : { auto_backups: backups.status }),
+      ...(archive?.status ? { archive: archive.status } : {}),
+      ...(discovery === null ? {} : { disco: discovery.status() }),
+      ...(sinks.status === null ? {} : { sinks: sinks.status }),
+      ...sidecar?.sections(),
+    }),
+    backupCounts: (): BackupCounts | null => backups.counts,
+    readiness: sidecar?.readiness.bind(sidecar),
+    writeMetrics: (out: Exposition): void => {
+      writeSinks(out, sinks.reports);
+      writeHistoryMetrics(out, databases.history, archive?.status ?? null);
+      sidecar?.writeMetrics(out);
+    },
+  };
+}
+
 function runServices(
   node: RunningNode,
-  { server, archive, sinks, discovery, clientAddress }: Services,
+  { server, backups, archive, sinks, discovery, clientAddress }: Services,
   settings: NodeSettings,
 ): Pick<RunningNode, 'stop' | 'stopped'> {
   const { sidecar } = settings;
   let failure: Error | null = null;
   const stopped = node.stopped.then(async (reason) => {
-    await server.stop(0);
+    await Promise.all([server.stop(0), archive?.stop()]);
     // Record the removal on disk, so that the next start joins as a new node.
     if (reason instanceof RemovedError && settings.leavesOnStop)
       return await node.leaveCluster().then(
@@ -146,7 +177,7 @@ function runServices(
       );
     return reason ?? failure;
   });
-  const archived = archive.run(node);
+  const backedUp = backups.run(node);
   const ending = new AbortController();
   const delivered = sinks.run(node, ending.signal);
   const replicated = sidecar?.run(node, ending.signal).catch(async (error: unknown) => {
@@ -164,8 +195,8 @@ function runServices(
   const stop = (): Promise<void> => {
     ending.abort();
     stopping ??= Promise.all([delivered, replicated])
-      .then(() => shutDown(node, server, settings))
-      .then(() => archived)
+      .then(() => shutDown(node, { server, archive }, settings))
+      .then(() => backedUp)
       .then(() => found);
     return stopping;
   };
@@ -233,7 +264,7 @@ function credentialsOf(joinAs: string | null, users: Users): string | null {
  */
 async function shutDown(
   node: RunningNode,
-  server: Servers,
+  { server, archive }: Pick<Services, 'server' | 'archive'>,
   { leavesOnStop, logger }: NodeSettings,
 ): Promise<void> {
   const drained = server.stop(GRACE_MS);
@@ -245,6 +276,7 @@ async function shutDown(
     logger.info?.('Stopping without transferring leadership', { reason: messageOf(error) });
   }
   await drained;
+  await archive?.stop();
   if (leavesOnStop) await leaveCluster(node, logger);
   await node.stop();
 }

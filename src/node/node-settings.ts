@@ -1,4 +1,5 @@
 import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
+import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
@@ -19,18 +20,22 @@ export interface NodeExtension {
 }
 
 /** The settings of a node and its servers. If `http` is null, no HTTP server is started. */
-export interface NodeSettings extends Omit<
-  NodeOptions,
-  | 'clientAddress'
-  | 'grpcAddress'
-  | 'initialFile'
-  | 'peerTls'
-  | 'usesDiscovery'
-  | 'mayJoin'
-  | 'keepsChanges'
-  | 'showChanges'
-  | 'ports'
-> {
+export interface NodeSettings
+  extends
+    Omit<
+      NodeOptions,
+      | 'clientAddress'
+      | 'grpcAddress'
+      | 'initialFile'
+      | 'peerTls'
+      | 'usesDiscovery'
+      | 'mayJoin'
+      | 'keepsChanges'
+      | 'showChanges'
+      | 'ports'
+      | 'isArchived'
+    >,
+    Omit<ArchiveSettings, 'autoRestore'> {
   readonly http: HttpSettings | null;
   /** If omitted, gRPC is off and its packages are not loaded. */
   readonly grpc?: GrpcSettings | undefined;

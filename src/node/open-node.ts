@@ -1,5 +1,6 @@
-import { QuorliteError } from '../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
+import type { ClusterParts } from '../cluster/catalog/cluster-parts.ts';
 import { DatabaseNode } from '../cluster/catalog/database-node.ts';
 import { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
@@ -12,12 +13,16 @@ import { beginUpgrade } from './upgrade/index.ts';
  * Normally resolves when the databases are usable. If the node must wait for other nodes, the
  * promise resolves early, and requests fail with `not-ready` until the node has joined.
  *
+ * `onEntered` is called once the node is a member. A rejection stops the node.
+ *
  * The caller can create `databases` in advance, for example to start an HTTP server first.
  *
  * @throws {QuorliteError} the same errors as `beginUpgrade` and `DatabaseNode.open`
  */
 export async function openNode(
-  options: NodeOptions,
+  options: NodeOptions & {
+    readonly onEntered?: ((parts: ClusterParts) => Promise<void>) | undefined;
+  },
   databases: NodeDatabases = makeDatabases({ ...options, users: new Users([]) }),
 ): Promise<RunningNode> {
   // The upgrade reads the real file system.
@@ -32,7 +37,13 @@ export async function openNode(
   const node: DatabaseNode = await DatabaseNode.open(options, {
     onEntered: (catalog) => {
       const enter = (): Promise<void> => {
-        databases.enter(node, catalog);
+        const parts = databases.enter(node, catalog);
+        options.onEntered?.(parts).catch(async (error: unknown) => {
+          if (stopping.signal.aborted) return;
+          await node.stop();
+          leave(messageOf(error));
+          ended.resolve(QuorliteError.from(error, 'disk'));
+        });
         return entered.promise;
       };
       if (upgrade === null) void enter();

@@ -123,6 +123,16 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly autoRestore?: string;
   /** Disk space for the earlier states of all databases. 0 keeps none. Default: 8 GiB. */
   readonly historyBytesMax?: number;
+  /** Continuously copies all databases and users to `file:///DIRECTORY` or `s3://BUCKET/PREFIX`. */
+  readonly archive?: string;
+  /** Encrypts the archive. It needs at least 32 characters. To change it, give `NEW,OLD`. */
+  readonly archiveKey?: string;
+  /** How far back the archive reaches. Default: 7 days. */
+  readonly archiveRetentionMs?: number;
+  /** Fills a new cluster from the archive at this URL. */
+  readonly restoreFrom?: string;
+  /** The time in RFC 3339 to which `restoreFrom` restores. Default: the last state. */
+  readonly restoreAt?: string;
 
   /**
    * Stores `PRAGMA foreign_keys` in the database `main`, for all clients. By default it stays as it
@@ -202,6 +212,11 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   autoBackup: true,
   autoRestore: true,
   historyBytesMax: true,
+  archive: true,
+  archiveKey: true,
+  archiveRetentionMs: true,
+  restoreFrom: true,
+  restoreAt: true,
   foreignKeys: true,
   forward: true,
   signal: true,

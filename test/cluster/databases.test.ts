@@ -24,7 +24,7 @@ async function asleep(databases: readonly Database[]): Promise<void> {
 test('databases: each is usable on all nodes and isolated from the others', async () => {
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
-  const settings = DEFAULT_SETTINGS;
+  const settings = { ...DEFAULT_SETTINGS, historyMs: 86_400_000 };
   assert.deepEqual(await databases.list(TIMEOUT_MS), [{ name: 'main', id: 1, settings }]);
   assert.deepEqual(await databases.create('shop', TIMEOUT_MS), { name: 'shop', id: 2, settings });
   await execute(databases.main, ['CREATE TABLE t(x)', "INSERT INTO t VALUES('main')"]);

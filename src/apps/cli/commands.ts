@@ -4,6 +4,7 @@ import { addCraqCommands } from '../compat/craq/commands.ts';
 import { addResqliteCommand } from '../compat/resqlite/command.ts';
 import { addRqliteCommand } from '../compat/rqlite/command.ts';
 import { addRqlitedCommand } from '../compat/rqlited/command.ts';
+import { addArchiveCommands } from './archive/commands.ts';
 import { addBenchCommand } from './bench/command.ts';
 import { addCommand } from './command.ts';
 import { addDatabaseCommands } from './database/commands.ts';
@@ -37,6 +38,7 @@ export function addCommands(program: Command, onExit: (code: number) => void): v
   addBenchCommand(program, URL_ARGUMENT, onExit);
   addDoctorCommands(program, URL_ARGUMENT, onExit);
   addDatabaseCommands(program, onExit);
+  addArchiveCommands(program, onExit);
   addUserCommands(program, onExit);
 }
 

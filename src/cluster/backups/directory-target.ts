@@ -34,6 +34,13 @@ export class DirectoryTarget implements Target {
     return Promise.resolve(existsSync(this.#pathOf(name)));
   }
 
+  async versions(name: string): Promise<string[]> {
+    const folder = path.dirname(this.#pathOf(name));
+    const files = existsSync(folder) ? await readdir(folder) : [];
+    const prefix = name.slice(0, name.lastIndexOf('/') + 1);
+    return files.map((file) => prefix + file).filter((object) => belongsTo(name, object));
+  }
+
   async put(name: string, file: string, signal: AbortSignal): Promise<void> {
     await saveFile(this.#pathOf(name), createReadStream(file), { signal });
   }

@@ -39,6 +39,7 @@ test('readBackupPlan() reads the rqlite format and expands environment variables
   assert.deepEqual(place, {
     type: 's3',
     accessKeyId: 'k',
+    sessionToken: '',
     secretAccessKey: 's"$x',
     endpoint: new URL('https://s3.us-east-1.amazonaws.com'),
     region: 'us-east-1',

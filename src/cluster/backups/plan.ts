@@ -4,8 +4,10 @@ import { readSettingsFile } from '../../base/system/settings-file.ts';
 /** A bucket of an S3-compatible service, with its credentials. */
 export interface BucketPlace {
   readonly type: 's3';
+  /** If empty, AWS's providers find the credentials. */
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
+  readonly sessionToken?: string;
   /** The service URL without the bucket: `https://s3.eu-west-1.amazonaws.com`. */
   readonly endpoint: URL;
   readonly region: string;
@@ -96,13 +98,16 @@ function bucketIn(sub: Fields): Location {
   const region = sub.text('region', 'us-east-1');
   const place = {
     type: 's3',
-    accessKeyId: sub.text('access_key_id'),
-    secretAccessKey: sub.text('secret_access_key'),
+    accessKeyId: sub.text('access_key_id', ''),
+    secretAccessKey: sub.text('secret_access_key', ''),
+    sessionToken: sub.text('session_token', ''),
     endpoint: endpointIn(sub, region),
     region,
     bucket: sub.text('bucket'),
     forcePathStyle: sub.flag('force_path_style'),
   } as const;
+  if ((place.accessKeyId === '') !== (place.secretAccessKey === ''))
+    throw sub.refusal('access_key_id', 'set it together with secret_access_key, or leave both out');
   return { place, name: sub.text('path').replace(/^\/+/, '') };
 }
 

@@ -1,4 +1,4 @@
-import { addAbortSignal } from 'node:stream';
+import { addAbortSignal, type Readable } from 'node:stream';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { recordName } from './object-name.ts';
@@ -22,7 +22,16 @@ export async function* fetchBackup(
     // `record` names the newest backup. If it is malformed, fail rather than download `plan.name`,
     // which may be a much older backup.
     if (record === 'malformed') throw new Error(`${recordName(plan.name)} is malformed`);
-    const stored = await target.get(record?.object ?? plan.name, signal);
+    const newest = async (): Promise<Readable | null> => {
+      const all = await target.versions(plan.name, signal);
+      const object = all
+        .filter((one) => one !== recordName(plan.name))
+        .sort()
+        .at(-1);
+      return object === undefined ? null : target.get(object, signal);
+    };
+    // rqlite writes no record, and the backup that a record names may have been deleted.
+    const stored = (await target.get(record?.object ?? plan.name, signal)) ?? (await newest());
     if (stored === null) throw new Error('there is no such backup');
     yield* addAbortSignal(signal, stored);
   } catch (error) {

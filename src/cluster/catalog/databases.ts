@@ -25,6 +25,7 @@ import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
 import { storeForeignKeys } from './ask.ts';
 import { checkMinimum, checkNames, viewOf } from './chains.ts';
+import type { ClusterParts } from './cluster-parts.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { Load } from './loads.ts';
 import { checkName, MAIN } from './names.ts';
@@ -106,8 +107,13 @@ export class NodeDatabases implements DatabaseRegistry {
     this.#isUsable = isUsable;
   }
 
+  /** The earlier states on this node; null until it is a member. */
+  get history(): DatabaseNode['history'] | null {
+    return this.#member?.node.history ?? null;
+  }
+
   /** Starts following the catalog. Called once the node is a cluster member. */
-  enter(node: DatabaseNode, catalog: ReplicatedDatabase): void {
+  enter(node: DatabaseNode, catalog: ReplicatedDatabase): ClusterParts {
     const isOld = /^0\.[12]\./.test(node.opened.storage.directory.createdBy);
     const table = new CatalogTable(catalog, this.#ports.random, isOld ? {} : NEW_SETTINGS);
     const agent = new Agent(
@@ -122,6 +128,7 @@ export class NodeDatabases implements DatabaseRegistry {
     this.#member = { ...parts, reconciler, upkeep, operations, past };
     node.keepMembersUntil((id) => reconciler.knowsGroupsOf(id));
     agent.start(catalog);
+    return { ...parts, operations, catalog, databases: this };
   }
 
   /** Stops background work and rejects all further requests with `reason`. */

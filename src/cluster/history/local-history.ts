@@ -3,10 +3,18 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import type { Point } from '../../database/history/block.ts';
+import type { Moment } from '../../database/history/moment.ts';
 import { PageFile } from '../../database/history/page-file.ts';
-import { openRetired, sealOf, type Source, startsOf } from '../../database/history/past.ts';
+import {
+  openRetired,
+  rebuild,
+  sealOf,
+  type Source,
+  startsOf,
+} from '../../database/history/past.ts';
 import { moved } from '../../database/state/moved.ts';
-import { DamagedPage } from '../../sqlite/pages/base-file.ts';
+import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 
@@ -68,6 +76,21 @@ export function sinceMsOf({ node }: Parts, lineage: readonly DatabaseRecord[]): 
     if (own.index > begins) break;
   }
   return sinceMs;
+}
+
+/** Rebuilds a state in a temporary file, of which the caller must dispose. */
+export async function rebuildIn(
+  parts: Parts,
+  source: Source,
+  moment: Moment,
+): Promise<{ pages: PageFile; point: Point }> {
+  const pages = makePages(parts, source.saved.pageCount * PAGE_BYTES);
+  try {
+    return { pages, point: await rebuild(source, moment, pages) };
+  } catch (error) {
+    pages[Symbol.dispose]();
+    throw error;
+  }
 }
 
 /** Creates a temporary file for `bytes` of pages. @throws {QuorliteError} `disk-full` */

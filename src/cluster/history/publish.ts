@@ -2,6 +2,7 @@ import { finished } from '../../base/disk/task.ts';
 import type { Point } from '../../database/history/block.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { newMark } from '../../database/state/import.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { writeCopy } from '../../sqlite/pages/copy.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { after, type LoadParts } from '../catalog/loads.ts';
@@ -12,7 +13,7 @@ export interface Publication {
   readonly name: string;
   readonly pages: PageFile;
   readonly point: Point;
-  /** The settings of a database that is created. One that is replaced keeps its own. */
+  /** A patch for the settings of the database that is replaced, or for none. */
   readonly settings: Partial<DatabaseSettings>;
   /** Throws unless the name may be taken from `old`, which is null if no database has it. */
   readonly check: (old: DatabaseRecord | null) => void;
@@ -24,6 +25,7 @@ export async function publish(
   { name, pages, point, settings, check }: Publication,
 ): Promise<{ made: DatabaseRecord | null; index: number }> {
   let index = 1;
+  node.opened.checkFreeSpace(pages.pageCount * PAGE_BYTES);
   const made = await operations.run([name], false, async () => {
     const named = agent.named.get(name);
     const old = named?.record ?? null;
@@ -33,7 +35,7 @@ export async function publish(
     const mark = newMark(clock, { index, settings: point.settings });
     const write = async (path: string): Promise<number> =>
       (await finished(writeCopy({ disk: node.uploads.disk, clock, path }, pages, mark))).index;
-    const copy = { like: old?.id ?? null, patch: old === null ? settings : {}, write };
+    const copy = { like: old?.id ?? null, patch: settings, write };
     return { kind: 'load', old, name, isForced, copy };
   });
   return { made, index };

@@ -12,18 +12,17 @@ import {
   timeText,
 } from '../../database/history/moment.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
-import { rebuild, type Source } from '../../database/history/past.ts';
+import type { Source } from '../../database/history/past.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import { moved } from '../../database/state/moved.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { LoadParts } from '../catalog/loads.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { CommitsRequest } from '../catalog/registry.ts';
 import { holdersAt, lineagesOf } from './lineage.ts';
-import { holdersIn, makePages, sinceMsOf, withSource } from './local-history.ts';
+import { holdersIn, makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
 import { Peers } from './peers.ts';
 import { publish, settingsAnew } from './publish.ts';
 
@@ -162,7 +161,8 @@ export class TimeTravel {
       if (!isInPlace) operations.keepFree(to);
       else if (old?.lineage !== newest.lineage) throw moved();
     };
-    const settings = question.kind === 'fork' ? copied : settingsAnew(newest);
+    const kept = isInPlace ? {} : settingsAnew(newest);
+    const settings = question.kind === 'fork' ? copied : kept;
     const { index, made } = await publish(this.#parts, { name: to, pages, point, settings, check });
     if (question.kind === 'fork') return made;
     const undo = isInPlace ? index - 1 : null;
@@ -179,15 +179,9 @@ export class TimeTravel {
     for (const holder of holders) {
       try {
         this.#checkWindow(holder.lineage === newest.lineage ? newest : holder, moment);
-        return await withSource(this.#parts, holder, async (source) => {
+        return await withSource(this.#parts, holder, (source) => {
           this.#checkFuture(holder, source, moment);
-          const pages = makePages(this.#parts, 2 * source.saved.pageCount * PAGE_BYTES);
-          try {
-            return { pages, point: await rebuild(source, moment, pages) };
-          } catch (error) {
-            pages[Symbol.dispose]();
-            throw error;
-          }
+          return rebuildIn(this.#parts, source, moment);
         });
       } catch (error) {
         const isEarlier = error instanceof QuorliteError && error.reason === 'expired';

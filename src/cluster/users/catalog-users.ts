@@ -11,7 +11,8 @@ import { hashPassword, isHashed } from './password.ts';
 import { isManager, NO_GRANTS, parseUser, type User } from './user.ts';
 import type { Users } from './users.ts';
 
-const SCHEMA: Change = [
+/** Creates the catalog's table of users. */
+export const USERS_TABLE: Change = [
   'CREATE TABLE IF NOT EXISTS users (name TEXT PRIMARY KEY, document TEXT NOT NULL) STRICT',
 ];
 
@@ -119,7 +120,7 @@ export class CatalogUsers implements UserDirectory {
       const manager = this.#managerBeside(username, user);
       const after = user === null ? null : JSON.stringify({ ...user, username: undefined });
       const { rowsAffected } = await table.change(
-        [SCHEMA, updateOf({ username, before, after, manager })],
+        [USERS_TABLE, updateOf({ username, before, after, manager })],
         timeoutMs,
       );
       if (rowsAffected === 0) continue;

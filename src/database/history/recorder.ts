@@ -35,11 +35,11 @@ export function checkpointOf({ mark, pageCount, sum }: SavedPages): Checkpoint {
 
 /** Writes the history of one database that is in memory. */
 export class Recorder {
+  readonly group: GroupId;
   readonly main: MainFile;
   /** The state after the last applied entry. */
   last: State;
   readonly #store: HistoryStore;
-  readonly #group: GroupId;
   /** The state before the entries in `#pending`. */
   #flushed: Point;
   /** These share their bytes with the log. */
@@ -47,7 +47,7 @@ export class Recorder {
   #bytes = 0;
 
   constructor(store: HistoryStore, group: GroupId, main: MainFile) {
-    [this.#store, this.#group, this.main] = [store, group, main];
+    [this.#store, this.group, this.main] = [store, group, main];
     this.last = stateOf(main.mark).start;
     this.#flushed = this.last;
     main.beforeChange = (change) => this.#save(change);
@@ -76,8 +76,8 @@ export class Recorder {
     const [entries, from] = [this.#pending, this.#flushed];
     if (entries.length === 0) return;
     [this.#pending, this.#bytes, this.#flushed] = [[], 0, this.last];
-    if (this.#store.records(this.#group))
-      this.#store.append(this.#group, encodeEntries(from, this.last, entries));
+    if (this.#store.records(this.group))
+      this.#store.append(this.group, encodeEntries(from, this.last, entries));
   }
 
   /** Makes durable what leads back from `change` to the present `main.db`. */
@@ -86,12 +86,12 @@ export class Recorder {
     // A database that begins with a copy has no earlier state.
     const isFirst = this.last.index === 0;
     if (isFirst || change.mark.index === this.main.mark?.index) return;
-    if (!this.#store.records(this.#group)) return;
+    if (!this.#store.records(this.group)) return;
     try {
       yield* this.#saveUndo(change);
-      yield* this.#store.sync(this.#group);
+      yield* this.#store.sync(this.group);
     } catch (error) {
-      this.#store.giveUp(this.#group, error);
+      this.#store.giveUp(this.group, error);
     }
   }
 
@@ -105,7 +105,7 @@ export class Recorder {
     // Slot 0 stays empty, slot 1 gets the new page, and slot 2 the old one.
     const memory = new SharedArrayBuffer(3 * PAGE_BYTES);
     const [body, slots] = [new BodyWriter(memory), new Uint8Array(memory)];
-    const write = (): void => this.#store.append(this.#group, encodeBlock(facts, body.take()));
+    const write = (): void => this.#store.append(this.group, encodeBlock(facts, body.take()));
     for (const [at, page] of numbers.entries()) {
       if (page <= common) pages.read(page, slots, PAGE_BYTES);
       main.read(page, slots, 2 * PAGE_BYTES);

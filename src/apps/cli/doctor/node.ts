@@ -11,7 +11,8 @@ import {
 } from '../../../base/net/tls-credentials.ts';
 import { silentLogger } from '../../../base/pure/logger.ts';
 import { VERSION } from '../../../base/pure/version.ts';
-import { Archive } from '../../../cluster/backups/archive.ts';
+import { ArchiveService } from '../../../cluster/archive/service.ts';
+import { AutoBackups } from '../../../cluster/backups/auto-backups.ts';
 import { readCdcConfig } from '../../../cluster/sinks/cdc-config.ts';
 import { readAuthFile } from '../../../cluster/users/auth-file.ts';
 import { discoveryOf } from '../../../node/assemble.ts';
@@ -49,7 +50,8 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
   if (auth !== null) readAuthFile(auth);
   if (cdcConfig !== null) readCdcConfig(cdcConfig, process.env);
   if (functions !== null) accessSync(functions, constants.R_OK);
-  void new Archive(settings, process.env);
+  void new AutoBackups(settings, process.env);
+  void new ArchiveService(settings);
   discoveryOf(settings);
   const certificates = [settings.tls, settings.http?.tls ?? null].filter((tls) => tls !== null);
   return [

@@ -4,6 +4,7 @@ import { MEMORY_BYTES_MIN } from '../../../base/system/memory.ts';
 import { DISCOVERY_MODES, type DiscoveryMode } from '../../../cluster/discovery/discovery.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import { TRANSPORT_NAMES, type TransportName } from '../../../replication/peer/transports.ts';
+import { atOption } from '../database/history-commands.ts';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, NODES_MAX } from '../options.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import {
@@ -18,6 +19,7 @@ import {
   nodeId,
   oneOf,
   reachableAddress,
+  secret,
   size,
   sizeText,
   text,
@@ -77,6 +79,11 @@ export interface ServeOptions {
   readonly peerNoVerify: boolean;
   readonly functions: string | null;
   readonly historySize: number;
+  readonly archive: string | null;
+  readonly archiveKey: string | null;
+  readonly archiveRetention: number;
+  readonly restoreFrom: string | null;
+  readonly restoreAt: string | null;
   readonly autoBackup: string | null;
   readonly cdcConfig: string | null;
   readonly autoRestore: string | null;
@@ -279,6 +286,29 @@ export const serveOptions: OptionTable<ServeOptions> = {
     about: 'disk space for the earlier states of all databases; 0 keeps none on this node',
     default: sizeText(NODE_DEFAULTS.historyBytesMax),
   }),
+  archive: optional(text('url'), {
+    group: BACKUPS,
+    about:
+      'continuously copy all databases and users to file:///DIRECTORY or s3://BUCKET/PREFIX; set it on all nodes',
+  }),
+  archiveKey: optional(secret('key'), {
+    group: BACKUPS,
+    about:
+      'encrypt the archive with this key of at least 32 characters; to change it, give NEW,OLD',
+  }),
+  archiveRetention: option(duration({ min: '1s', max: '240000h' }), {
+    group: BACKUPS,
+    about: 'how far back the archive reaches',
+    default: '168h',
+  }),
+  restoreFrom: optional(text('url'), {
+    group: BACKUPS,
+    about: 'fill a new cluster from this archive; set it on all initial nodes',
+  }),
+  restoreAt: {
+    ...atOption('the time to which --restore-from restores (default: the last state)'),
+    group: BACKUPS,
+  },
   autoBackup: optional(filePath('file'), {
     group: BACKUPS,
     about: "JSON file with the backup target and interval, in rqlite's format; set it on all nodes",

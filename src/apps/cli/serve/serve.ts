@@ -137,6 +137,11 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     autoBackup: options.autoBackup,
     autoRestore: options.autoRestore,
     historyBytesMax: options.historySize,
+    archive: options.archive,
+    archiveKey: options.archiveKey,
+    restoreFrom: options.restoreFrom,
+    restoreAt: options.restoreAt,
+    archiveRetentionMs: options.archiveRetention,
     cdcConfig: options.cdcConfig,
     discovery:
       options.discovery === null

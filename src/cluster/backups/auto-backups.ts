@@ -6,8 +6,8 @@ import { readBackupPlan, readRestorePlan } from './plan.ts';
 import { fetchBackup } from './restore.ts';
 import { BackupSchedule } from './schedule.ts';
 
-/** The options of an `Archive`. */
-export interface ArchiveOptions {
+/** The options of `AutoBackups`. */
+export interface AutoBackupOptions {
   /** Path of the backup configuration file (rqlite's format); null disables automatic backups. */
   readonly autoBackup: string | null;
   /** Path of the restore configuration file (rqlite's format); null disables the restore. */
@@ -18,7 +18,7 @@ export interface ArchiveOptions {
 }
 
 /** Runs a node's automatic backups, and the automatic restore that initializes a new cluster. */
-export class Archive {
+export class AutoBackups {
   /**
    * Provides the backup from which a new cluster is initialized; null if no restore is configured.
    * The caller must pass it as an option when opening the node.
@@ -29,7 +29,7 @@ export class Archive {
   #schedule: BackupSchedule | null = null;
 
   /** @throws {QuorliteError} `configuration` if a configuration file is unreadable or invalid */
-  constructor(options: ArchiveOptions, environment: Environment) {
+  constructor(options: AutoBackupOptions, environment: Environment) {
     const { autoBackup, autoRestore, directory, logger } = options;
     const plan = autoBackup === null ? null : readBackupPlan(autoBackup, environment);
     const restore = autoRestore === null ? null : readRestorePlan(autoRestore, environment);

@@ -1,0 +1,183 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdtemp, open, rename, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { NodeDisk } from '../../../base/disk/node-disk.ts';
+import { syncDirectory } from '../../../base/disk/sync-directory.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { openStore } from '../../../cluster/archive/open-store.ts';
+import type { Reader } from '../../../cluster/archive/reader.ts';
+import {
+  checkEnd,
+  type Choice,
+  chooseByName,
+  explained,
+  groupsIn,
+  type Keyed,
+  openArchive,
+  periodsOf,
+  rebuildFrom,
+} from '../../../cluster/archive/restore.ts';
+import { parseKeys } from '../../../cluster/archive/vault.ts';
+import type { Point } from '../../../database/history/block.ts';
+import { LATEST, momentText, parseMoment, timeText } from '../../../database/history/moment.ts';
+import { PageFile } from '../../../database/history/page-file.ts';
+import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
+import { toPlain } from '../../../sqlite/pages/first-page.ts';
+import { interruptible } from '../interruptible.ts';
+import type { ArchiveOptions, RestoreOptions } from './commands.ts';
+
+/** `quorlite restore` */
+export function restore(
+  { from, db, at, archiveKey }: RestoreOptions,
+  file: string,
+): Promise<number> {
+  const moment = at === null ? LATEST : parseMoment(at);
+  if (from === null)
+    throw new QuorliteError('configuration', 'Cannot restore: give the archive with --from');
+  // SQLite would apply a journal of an earlier file to the new one.
+  const taken = ['', '-wal', '-journal'].map((end) => file + end).find((one) => existsSync(one));
+  if (taken !== undefined)
+    throw new QuorliteError(
+      'disk',
+      `Cannot restore: ${taken} already exists. Move it, or use another name`,
+    );
+  return withReader({ archiveKey }, from, (reader) =>
+    explained(`Cannot restore ${db} to ${momentText(moment)}`, async () => {
+      checkEnd(reader, moment, Date.now());
+      const choice = chooseByName(reader, db, moment);
+      if (choice.warning !== null) process.stderr.write(`${choice.warning}.\n`);
+      const point = await writeFile(reader, choice, file);
+      syncDirectory(path.dirname(path.resolve(file)));
+      process.stdout.write(`Restored ${db} as of ${momentText(point)} to ${file}.\n`);
+      return 0;
+    }),
+  );
+}
+
+/** `quorlite archive list` */
+export function list(options: ArchiveOptions, url: string): Promise<number> {
+  return withReader(options, url, (reader) => {
+    for (const lineage of lineagesIn(reader)) print(titleOf(lineage), ...periodLines(lineage));
+    return Promise.resolve(summarize(reader, 0));
+  });
+}
+
+/** `quorlite archive verify` */
+export function verify(options: ArchiveOptions, url: string): Promise<number> {
+  return withReader(options, url, async (reader) => {
+    const folder = await mkdtemp(path.join(tmpdir(), 'quorlite-verify-'));
+    let failures = 0;
+    try {
+      for (const lineage of lineagesIn(reader)) {
+        const problems = await problemsOf(reader, lineage, path.join(folder, 'restored.db'));
+        failures += problems.length;
+        print(`${titleOf(lineage)}: ${problems.length === 0 ? 'ok' : 'FAILED'}`);
+        print(
+          ...(problems.length === 0 ? periodLines(lineage) : problems.map((one) => `  ${one}`)),
+        );
+      }
+    } finally {
+      await rm(folder, { recursive: true, force: true });
+    }
+    return summarize(reader, failures);
+  });
+}
+
+function withReader(
+  { archiveKey }: ArchiveOptions,
+  url: string,
+  use: (reader: Reader) => Promise<number>,
+): Promise<number> {
+  return interruptible(async (signal) =>
+    use(await openArchive({ store: openStore(url, signal), keys: parseKeys(archiveKey) })),
+  );
+}
+
+async function writeFile(
+  reader: Reader,
+  choice: Omit<Choice, 'warning'>,
+  file: string,
+): Promise<Point> {
+  using pages = new PageFile(new NodeDisk(), `${file}.${randomUUID()}.tmp`);
+  await using handle = await open(pages.path, 'r+');
+  await handle.chmod(0o600);
+  const point = await rebuildFrom(reader, choice, pages);
+  pages.flush();
+  const first = Buffer.from(pages.view(1));
+  toPlain(first, false);
+  pages.fill(1, first);
+  await handle.truncate(pages.pageCount * PAGE_BYTES);
+  await handle.sync();
+  await rename(pages.path, file);
+  return point;
+}
+
+/** Replays every span to its end, and lets SQLite check the result. */
+async function problemsOf(
+  reader: Reader,
+  lineage: readonly Keyed[],
+  file: string,
+): Promise<string[]> {
+  const problems: string[] = [];
+  for (const archived of lineage)
+    for (const span of archived.spans) {
+      try {
+        await writeFile(reader, { archived, span, moment: LATEST }, file);
+        problems.push(...checkFile(file));
+      } catch (error) {
+        if (!(error instanceof QuorliteError) || error.code !== 'corrupt') throw error;
+        problems.push(error.message);
+      }
+    }
+  const newest = lineage.at(-1);
+  if (newest?.endedMs === null && newest.spans.length === 0)
+    problems.push('no copy of its present content has reached the archive yet');
+  return problems;
+}
+
+function checkFile(file: string): string[] {
+  const database = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(file);
+  try {
+    // Constraints may call the functions of the cluster, which are not here.
+    database.exec('PRAGMA ignore_check_constraints = ON');
+    const verdict = String(database.prepare('PRAGMA quick_check(1)').get()?.['quick_check']);
+    // A row that breaks a constraint is the application's matter, and was restored as it was.
+    return /^(?:ok$|NULL value|non-\w+ value)/.test(verdict) ? [] : [`SQLite reports: ${verdict}`];
+  } catch (error) {
+    const isUnknown = /no such (?:function|module|collation)|unknown function/.test(
+      messageOf(error),
+    );
+    return isUnknown ? [] : [`SQLite reports: ${messageOf(error)}`];
+  } finally {
+    database.close();
+  }
+}
+
+function lineagesIn({ manifest }: Reader): Keyed[][] {
+  return [...Map.groupBy(groupsIn(manifest), ({ lineage }) => lineage).values()];
+}
+
+function titleOf(lineage: readonly Keyed[]): string {
+  const { name, endedMs } = lineage.at(-1) as Keyed;
+  return endedMs === null ? name : `${name} (until ${timeText(endedMs)})`;
+}
+
+function periodLines(lineage: readonly Keyed[]): string[] {
+  return periodsOf(lineage).map(({ from, to }) => `  ${momentText(from)} to ${momentText(to)}`);
+}
+
+function summarize({ manifest, damage, warnings }: Reader, failures: number): number {
+  const { users, timeMs, cluster } = manifest;
+  if (cluster !== null)
+    print(`${users.length} users. Cluster ${cluster} last wrote at ${timeText(timeMs)}.`);
+  const problems = new Set([...warnings, damage ?? (cluster === null ? 'it is empty' : [])].flat());
+  print(...[...problems].map((problem) => `FAILED: ${problem}`));
+  return failures + problems.size > 0 ? 1 : 0;
+}
+
+function print(...lines: readonly string[]): void {
+  for (const line of lines) process.stdout.write(`${line}\n`);
+}

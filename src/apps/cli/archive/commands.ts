@@ -1,0 +1,72 @@
+import type { Command } from 'commander';
+
+import { addCommand, addGroup } from '../command.ts';
+import { atOption, MOMENT_NOTES } from '../database/history-commands.ts';
+import { option, optional } from '../options/table.ts';
+import { secret, text } from '../options/value.ts';
+
+/** Options of the commands that read an archive. */
+export interface ArchiveOptions {
+  readonly archiveKey: string | null;
+}
+
+/** Options of `quorlite restore`. */
+export interface RestoreOptions extends ArchiveOptions {
+  readonly from: string | null;
+  readonly db: string;
+  readonly at: string | null;
+}
+
+const archiveKey = optional(secret('key'), { about: 'the key, if the archive is encrypted' });
+
+const URL_NOTES = 'An archive is file:///DIRECTORY or s3://BUCKET/PREFIX. No cluster is needed.\n';
+
+/** Adds `restore`, and `archive` with its subcommands. */
+export function addArchiveCommands(program: Command, onExit: (code: number) => void): void {
+  addCommand<RestoreOptions>(
+    program,
+    {
+      name: 'restore',
+      summary: 'Write a database from an archive to a SQLite file.',
+      notes: `${URL_NOTES}${MOMENT_NOTES}The file appears only when it is complete.\n`,
+      argument: { name: '<file>', about: 'the new file' },
+      options: {
+        from: optional(text('url'), { about: 'the archive' }),
+        db: option(text('name'), { about: 'database name', default: 'main' }),
+        at: atOption('the moment to restore (default: the last state)'),
+        archiveKey,
+      },
+      envPrefix: 'QUORLITE_',
+      run: async (options, file) => (await import('./archive.ts')).restore(options, file ?? ''),
+    },
+    onExit,
+  );
+  const archive = addGroup(program, 'archive', 'List and check the content of an archive.');
+  const common = {
+    argument: { name: '<url>', about: 'the archive' },
+    options: { archiveKey },
+    envPrefix: 'QUORLITE_',
+  };
+  addCommand<ArchiveOptions>(
+    archive,
+    {
+      ...common,
+      name: 'list',
+      summary: 'Print the databases of an archive, and the periods that it has of each.',
+      notes: URL_NOTES,
+      run: async (options, url) => (await import('./archive.ts')).list(options, url ?? ''),
+    },
+    onExit,
+  );
+  addCommand<ArchiveOptions>(
+    archive,
+    {
+      ...common,
+      name: 'verify',
+      summary: 'Restore everything in an archive to a temporary file, and check it.',
+      notes: `${URL_NOTES}Exits with status 1 if something is missing or damaged.\n`,
+      run: async (options, url) => (await import('./archive.ts')).verify(options, url ?? ''),
+    },
+    onExit,
+  );
+}

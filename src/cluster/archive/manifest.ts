@@ -1,0 +1,151 @@
+/**
+ * What an archive holds. Each log object describes one change of the manifest, and a summary has
+ * the whole manifest as of one log object. docs/formats.md describes the objects.
+ */
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { ClusterId } from '../../base/pure/ids.ts';
+import type { Point } from '../../database/history/block.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import type { Holder } from '../history/lineage.ts';
+
+/** The last entry of a run of entries. */
+export type End = Omit<Point, 'settings'>;
+
+/** A complete copy of a database, in the objects `base/ID-N`. */
+export interface Base {
+  readonly id: string;
+  readonly point: Point;
+  readonly pageCount: number;
+}
+
+/** A base, and the entries that follow it without a gap. */
+export interface Span extends Base {
+  /** When the base was added. */
+  readonly addedMs: number;
+  readonly end: End;
+  /** The log objects that have the entries, and when the first was written; null if none has. */
+  readonly log: { readonly first: number; readonly last: number; readonly sinceMs: number } | null;
+  /** The stored size of the entries. */
+  readonly bytes: number;
+}
+
+/** A group that is or was a database. */
+export interface Archived extends Holder {
+  readonly name: string;
+  readonly lineage: string;
+  /** When the archive learnt of the group. */
+  readonly sinceMs: number;
+  /** Its earlier names, oldest first. */
+  readonly renames: readonly { readonly name: string; readonly untilMs: number }[];
+  readonly settings: Partial<DatabaseSettings>;
+  readonly spans: readonly Span[];
+  /** Null while entries may follow. `lost` if the last entries of an ended group were not found. */
+  readonly ending: 'whole' | 'lost' | null;
+}
+
+/** The content of an archive as of the log object `number`. */
+export interface Manifest {
+  number: number;
+  /** When that object was written. */
+  timeMs: number;
+  /** The cluster that writes, and when it took the archive over from another one, or 0. */
+  cluster: ClusterId | null;
+  takenMs: number;
+  /** The JSON document of each user. */
+  users: readonly (readonly [name: string, document: string])[];
+  /** By cluster and group. */
+  readonly databases: Record<string, Archived>;
+}
+
+/** The entries of one database in one log object, as sealed blocks. */
+export interface Part {
+  readonly key: string;
+  /** The log index that the archive had reached before. */
+  readonly after: number;
+  readonly end: End;
+  /** The place in the object, counted from the end of its header. */
+  readonly offset: number;
+  readonly bytes: number;
+}
+
+/** The header of a log object. Its `databases` take effect before its `parts`. */
+export interface Step {
+  readonly number: number;
+  readonly timeMs: number;
+  readonly cluster: ClusterId;
+  /** The cluster from which this object takes the archive over. */
+  readonly follows?: ClusterId;
+  readonly users?: Manifest['users'];
+  /** Null removes a database. */
+  readonly databases: Readonly<Record<string, Archived | null>>;
+  readonly parts: readonly Part[];
+}
+
+/**
+ * A part, the log object that has it, and its offset from the start of that. With `copy`, the
+ * summary has the part too, at that offset from the end of its header.
+ */
+export interface PlacedPart extends Part {
+  readonly number: number;
+  readonly copy?: number;
+}
+
+/** The header of a summary. */
+export interface Summary {
+  readonly manifest: Manifest;
+  /** `parts` has those of all log objects after this one. */
+  readonly since: number;
+  readonly parts: readonly PlacedPart[];
+}
+
+/** Returns the manifest of an archive without objects. */
+export function emptyManifest(): Manifest {
+  return { number: 0, timeMs: 0, cluster: null, takenMs: 0, users: [], databases: {} };
+}
+
+/** Returns what a part is sealed with. */
+export function labelOf({ key, after, end }: Pick<Part, 'key' | 'after' | 'end'>): string {
+  return `${key} ${after} ${end.index}`;
+}
+
+/** Applies the next log object. @throws {QuorliteError} `corrupt` if it does not fit */
+export function advance(manifest: Manifest, step: Step): void {
+  const { number, timeMs, cluster, follows, users, parts } = step;
+  const { databases } = manifest;
+  const spansOf = (key: string): readonly Span[] =>
+    (step.databases[key] ?? databases[key])?.spans ?? [];
+  // Only a store that ignores conditional writes lets two writers get this far.
+  const isOwn = manifest.cluster === null || manifest.cluster === (follows ?? cluster);
+  if (!isOwn || parts.some(({ key, after }) => spansOf(key).at(-1)?.end.index !== after))
+    throw new QuorliteError('corrupt', `two writers have written log object ${number}`);
+  Object.assign(manifest, { number, timeMs, cluster, users: users ?? manifest.users });
+  if (follows !== undefined) manifest.takenMs = timeMs;
+  for (const [key, archived] of Object.entries(step.databases))
+    if (archived === null) Reflect.deleteProperty(databases, key);
+    else databases[key] = archived;
+  for (const { key, end, bytes } of parts) {
+    const archived = databases[key] as Archived;
+    const span = archived.spans.at(-1) as Span;
+    const log = { first: number, sinceMs: timeMs, ...span.log, last: number };
+    const spans = [
+      ...archived.spans.slice(0, -1),
+      { ...span, end, log, bytes: span.bytes + bytes },
+    ];
+    databases[key] = { ...archived, spans };
+  }
+}
+
+/** Returns the changes that remove what no moment after `oldestMs` needs. */
+export function expired(
+  { databases }: Manifest,
+  oldestMs: number,
+): Record<string, Archived | null> {
+  const changes: Record<string, Archived | null> = {};
+  for (const [key, archived] of Object.entries(databases)) {
+    const first = archived.spans.findLastIndex(({ addedMs }) => addedMs <= oldestMs);
+    if ((archived.endedMs ?? Infinity) <= oldestMs && archived.ending !== null) changes[key] = null;
+    else if (first > 0) changes[key] = { ...archived, spans: archived.spans.slice(first) };
+  }
+  return changes;
+}

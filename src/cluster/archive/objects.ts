@@ -1,0 +1,129 @@
+/** Reads and writes the objects of an archive. */
+
+import { promisify } from 'node:util';
+import zlib from 'node:zlib';
+
+import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { Base } from './manifest.ts';
+import type { Vault } from './vault.ts';
+
+/** The first request for a header reads this much. */
+const HEADER_BYTES = 32_768;
+const HEADER_BYTES_MAX = 268_435_456;
+
+/** Each object of a base has 4 MiB of pages. */
+const CHUNK_PAGES = 1024;
+
+/** How many requests run at the same time. */
+const AHEAD = 4;
+
+const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
+
+/** What writing needs. */
+export interface Writer {
+  readonly vault: Vault;
+  readonly random: Random;
+  readonly compress: Compress;
+}
+
+/** Compresses a large piece with zstd. */
+export type Compress = (bytes: Uint8Array) => Promise<Uint8Array>;
+
+/** Compresses on another thread. */
+export const compress: Compress = (bytes) => promisify(zlib.zstdCompress)(bytes, ZSTD);
+
+/** Returns a log object or a summary: the length of the sealed header, that, and the parts. */
+export function encodeObject(
+  { vault, random }: Writer,
+  name: string,
+  header: object,
+  parts: readonly Uint8Array[],
+): Uint8Array {
+  const sealed = vault.seal(
+    zlib.zstdCompressSync(encodeText(JSON.stringify(header))),
+    name,
+    random,
+  );
+  return Buffer.concat([new ByteWriter(4).u32(sealed.length).view(), sealed, ...parts]);
+}
+
+/** Returns the header of an object, and where it ends. @throws {QuorliteError} `corrupt`, `disk` */
+export async function readHeader<T>(vault: Vault, name: string): Promise<[header: T, end: number]> {
+  let bytes = await vault.get(name, { offset: 0, bytes: HEADER_BYTES });
+  const end = 4 + Math.min(new ByteReader(bytes).u32(), HEADER_BYTES_MAX);
+  if (end > HEADER_BYTES) bytes = await vault.get(name, { offset: 0, bytes: end });
+  const packed = vault.unseal(bytes.subarray(4, end), name, name);
+  return [JSON.parse(decodeText(zlib.zstdDecompressSync(packed))) as T, end];
+}
+
+/** Uploads the pages of a base. */
+export async function writeBase(writer: Writer, id: string, pages: BaseFile): Promise<void> {
+  const uploads = ahead(
+    chunksOf({ id, pageCount: pages.pageCount }),
+    async ({ name, first, count }) => {
+      const bytes = new Uint8Array(count * PAGE_BYTES);
+      for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
+      const sealed = writer.vault.seal(await writer.compress(bytes), name, writer.random);
+      // The name is random, so only an earlier attempt of this request can have taken it.
+      await writer.vault.create(name, sealed);
+    },
+  );
+  for await (const _ of uploads);
+}
+
+/** Downloads a base, and passes each piece to `fill` with the number of its first page. */
+export async function readBase(
+  vault: Vault,
+  base: Base,
+  fill: (first: number, bytes: Uint8Array) => void,
+): Promise<void> {
+  const downloads = ahead(chunksOf(base), async (chunk) => ({
+    ...chunk,
+    sealed: await vault.get(chunk.name),
+  }));
+  for await (const { name, first, count, sealed } of downloads) {
+    const size = { maxOutputLength: count * PAGE_BYTES, chunkSize: count * PAGE_BYTES + 64 };
+    const bytes = zlib.zstdDecompressSync(vault.unseal(sealed, name, name), size);
+    if (bytes.length !== count * PAGE_BYTES)
+      throw new QuorliteError('corrupt', `the object ${name} has the wrong size`);
+    fill(first, bytes);
+  }
+}
+
+/** Yields the result of `work` for each item in order, and works on the next ones meanwhile. */
+export async function* ahead<T, R>(
+  items: Iterable<T> | AsyncIterable<T>,
+  work: (item: T) => Promise<R>,
+  count: number = AHEAD,
+): AsyncGenerator<R> {
+  const running: Promise<R>[] = [];
+  const all = async function* (): AsyncGenerator<() => Promise<R>> {
+    try {
+      for await (const item of items) yield () => work(item);
+    } catch (error) {
+      // The earlier items come first, and may be all that the caller needs.
+      yield () => Promise.reject(QuorliteError.from(error, 'disk'));
+    }
+  };
+  try {
+    for await (const start of all()) {
+      running.push(start());
+      // The failure is reported when its turn has come.
+      running.at(-1)?.catch(() => {});
+      if (running.length >= count) yield await (running.shift() as Promise<R>);
+    }
+    while (running.length > 0) yield await (running.shift() as Promise<R>);
+  } finally {
+    await Promise.allSettled(running);
+  }
+}
+
+function* chunksOf({ id, pageCount }: Pick<Base, 'id' | 'pageCount'>) {
+  for (let first = 1; first <= pageCount; first += CHUNK_PAGES) {
+    const count = Math.min(CHUNK_PAGES, pageCount - first + 1);
+    yield { name: `base/${id}-${(first - 1) / CHUNK_PAGES}`, first, count };
+  }
+}

@@ -1,0 +1,152 @@
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { decodeHead } from '../../database/history/block.ts';
+import {
+  advance,
+  emptyManifest,
+  labelOf,
+  type Manifest,
+  type PlacedPart,
+  type Span,
+  type Step,
+  type Summary,
+} from './manifest.ts';
+import { ahead, readHeader } from './objects.ts';
+import { numbered, type Vault } from './vault.ts';
+
+/** How many headers are read at the same time. */
+const HEADERS_AHEAD = 32;
+
+/** The newest state of an archive, and the way to its entries. */
+export class Reader {
+  readonly vault: Vault;
+  manifest: Manifest = emptyManifest();
+  /** The log object of the summary from which `manifest` was read, or 0. */
+  summarized = 0;
+  /** The parts of the later log objects. */
+  readonly recent: PlacedPart[] = [];
+  /** Why `manifest` is not the newest state, or null if it is. */
+  damage: string | null = null;
+  /** What was found damaged, but is not needed. */
+  readonly warnings: string[] = [];
+  #summaries: number[] = [];
+
+  constructor(vault: Vault) {
+    this.vault = vault;
+  }
+
+  /** Reads the newest summary and the log objects after it. @throws {QuorliteError} `disk` */
+  static async open(vault: Vault): Promise<Reader> {
+    const reader = new Reader(vault);
+    const newest = await reader.#readSummary();
+    const after = numbered('log', reader.summarized);
+    const last = (await vault.numbers('log', { after })).at(-1) ?? 0;
+    const read = (number: number) => readHeader<Step>(vault, numbered('log', number));
+    try {
+      for await (const [step, end] of ahead(
+        range(reader.summarized + 1, last),
+        read,
+        HEADERS_AHEAD,
+      )) {
+        advance(reader.manifest, step);
+        reader.recent.push(...placed(step, end));
+      }
+    } catch (error) {
+      reader.damage = damageOf(error);
+    }
+    // The log objects of a damaged summary may have expired.
+    if (reader.manifest.number < newest) reader.damage ??= reader.warnings[0] ?? null;
+    return reader;
+  }
+
+  /** Yields the blocks that follow the base of a span. @throws {QuorliteError} `corrupt`, `disk` */
+  async *blocks(key: string, span: Span): AsyncGenerator<Uint8Array> {
+    for await (const blocks of ahead(this.#parts(key, span), (read) => read()))
+      yield* splitBlocks(blocks);
+  }
+
+  /** Returns the number of the newest summary, even if that is damaged. */
+  async #readSummary(): Promise<number> {
+    this.#summaries = await this.vault.numbers('index');
+    const newest = this.#summaries.at(-1) ?? 0;
+    for (const number of this.#summaries.toReversed()) {
+      try {
+        const [{ manifest }] = await readHeader<Summary>(this.vault, numbered('index', number));
+        [this.manifest, this.summarized] = [manifest, number];
+        break;
+      } catch (error) {
+        this.warnings.push(damageOf(error));
+        this.#summaries.pop();
+      }
+    }
+    return newest;
+  }
+
+  /** Yields a function for each part, which downloads it. */
+  async *#parts(key: string, { log, point }: Span): AsyncGenerator<() => Promise<Uint8Array>> {
+    for (let next = log?.first ?? Infinity; next <= (log?.last ?? 0);) {
+      const { parts, last, copies } = await this.#partsFrom(next);
+      for (const part of parts) {
+        const isOwn = part.key === key && part.number >= next && part.number <= (log?.last ?? 0);
+        if (isOwn && part.end.index > point.index) yield () => this.#read(part, copies);
+      }
+      next = last + 1;
+    }
+  }
+
+  /** Returns the parts of the log objects from `first` to `last`, and maybe of earlier ones. */
+  async #partsFrom(first: number): Promise<Chapter> {
+    const { vault } = this;
+    if (first > this.summarized) return { parts: this.recent, last: Infinity, copies: null };
+    const last = this.#summaries.find((number) => number >= first) ?? this.summarized;
+    const name = numbered('index', last);
+    const [{ since, parts }, end] = await readHeader<Summary>(vault, name);
+    let whole: Promise<Uint8Array> | null = null;
+    const read = (): Promise<Uint8Array> =>
+      (whole ??= vault.get(name).then((all) => all.subarray(end)));
+    if (since < first) return { parts, last, copies: { name, read } };
+    // A summary is missing, but the log has the same parts.
+    const found = await readHeader<Step>(vault, numbered('log', first));
+    return { parts: placed(...found), last: first, copies: null };
+  }
+
+  async #read(part: PlacedPart, copies: Chapter['copies']): Promise<Uint8Array> {
+    const { copy, offset, bytes } = part;
+    if (copy !== undefined && copies !== null) {
+      const sealed = (await copies.read()).subarray(copy, copy + bytes);
+      return this.vault.unseal(sealed, labelOf(part), copies.name);
+    }
+    const name = numbered('log', part.number);
+    return this.vault.unseal(await this.vault.get(name, { offset, bytes }), labelOf(part), name);
+  }
+}
+
+interface Chapter {
+  readonly parts: readonly PlacedPart[];
+  readonly last: number;
+  /** The summary that has copies of the parts. */
+  readonly copies: { readonly name: string; readonly read: () => Promise<Uint8Array> } | null;
+}
+
+/** Returns the parts of a log object whose header ends at `end`. */
+export function placed({ number, parts }: Step, end: number): PlacedPart[] {
+  return parts.map((part) => ({ ...part, number, offset: end + part.offset }));
+}
+
+/** Yields each block of several that follow one another. */
+export function* splitBlocks(blocks: Uint8Array): Generator<Uint8Array> {
+  for (let at = 0; at < blocks.length;) {
+    const head = decodeHead(blocks.subarray(at));
+    if (head === null) throw new QuorliteError('corrupt', 'a block of entries is malformed');
+    yield blocks.subarray(at, at + head.bytes);
+    at += head.bytes;
+  }
+}
+
+function damageOf(error: unknown): string {
+  if (error instanceof QuorliteError && error.code === 'corrupt') return messageOf(error);
+  throw error;
+}
+
+function* range(first: number, last: number): Generator<number> {
+  for (let number = first; number <= last; number++) yield number;
+}

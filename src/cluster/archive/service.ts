@@ -1,0 +1,99 @@
+/** The archive as a part of a node. This module is loaded only if the node has such an option. */
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { LATEST, parseMoment } from '../../database/history/moment.ts';
+import type { ClusterParts } from '../catalog/cluster-parts.ts';
+import { Archiver, type ArchiveStatus } from './archiver.ts';
+import { type Compress, compress } from './objects.ts';
+import { openStore } from './open-store.ts';
+import { restoreCluster } from './restore-cluster.ts';
+import type { OpenStore } from './store.ts';
+import { parseKeys } from './vault.ts';
+
+/** How long a node that stops may take to upload its last entries. */
+const LAST_UPLOAD_MS = 3000;
+
+const RETENTION_MS = 7 * 86_400_000;
+
+/** The options of a node that concern archives. */
+export interface ArchiveSettings {
+  /** The URL of the archive to write. */
+  readonly archive?: string | null;
+  /** The keys of both archives, separated by commas. */
+  readonly archiveKey?: string | null;
+  /** Default: 7 days. */
+  readonly archiveRetentionMs?: number;
+  /** The URL of the archive from which a new cluster is restored. */
+  readonly restoreFrom?: string | null;
+  /** The time to which it is restored, in RFC 3339. Default: its last state. */
+  readonly restoreAt?: string | null;
+  readonly historyBytesMax?: number;
+  readonly autoRestore?: string | null;
+}
+
+/** What an archive needs of the outside. The simulator supplies its own. */
+export interface ArchivePorts {
+  readonly openStore: OpenStore;
+  readonly compress: Compress;
+}
+
+/** Restores a new cluster, and then keeps its archive. */
+export class ArchiveService {
+  /** Whether the databases must not be used yet. */
+  isRestoring: boolean;
+  readonly #archiver: Archiver | null;
+  readonly #restore: (parts: ClusterParts) => Promise<void>;
+  readonly #stopping = new AbortController();
+  readonly #requests = new AbortController();
+  #running: { readonly parts: ClusterParts; readonly ended: Promise<void> } | null = null;
+
+  /** @throws {QuorliteError} `configuration` */
+  constructor(settings: ArchiveSettings, ports: ArchivePorts = { openStore, compress }) {
+    const { archive = null, restoreFrom = null, restoreAt = null } = settings;
+    const { archiveRetentionMs: retentionMs = RETENTION_MS } = settings;
+    const [keys, { signal }] = [parseKeys(settings.archiveKey ?? null), this.#requests];
+    const moment = restoreAt === null ? LATEST : parseMoment(restoreAt);
+    if (restoreAt !== null && restoreFrom === null)
+      refuse('restore to a time without an archive to restore from');
+    if (moment.index < Infinity) refuse('restore a cluster to a log index. Give a time');
+    if (archive !== null && settings.historyBytesMax === 0)
+      refuse('write an archive without history, from which it is fed. Allow some disk space');
+    if (restoreFrom !== null && (settings.autoRestore ?? null) !== null)
+      refuse('restore from both an archive and a backup. Give one of them');
+    if (!(retentionMs >= 1000)) refuse('keep an archive for less than a second');
+    const source = restoreFrom === null ? null : ports.openStore(restoreFrom, signal);
+    const store = archive === null ? null : ports.openStore(archive, signal);
+    this.#archiver = store && new Archiver({ store, keys, retentionMs, compress: ports.compress });
+    this.isRestoring = source !== null;
+    this.#restore = async (parts) => {
+      if (source !== null) await restoreCluster(parts, { store: source, keys }, moment);
+    };
+  }
+
+  /** Null if the node only restores. */
+  get status(): ArchiveStatus | null {
+    return this.#archiver?.status ?? null;
+  }
+
+  /** Call it when the node is a member. @throws {QuorliteError} if the restore has failed */
+  async start(parts: ClusterParts): Promise<void> {
+    await this.#restore(parts);
+    this.isRestoring = false;
+    const ended = this.#archiver?.run(parts, parts.catalog, this.#stopping.signal);
+    if (ended !== undefined) this.#running = { parts, ended };
+  }
+
+  /** Uploads the last entries if that is quick, and ends all requests. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    const late = Promise.withResolvers<void>();
+    const timer = this.#running?.parts.clock.after(LAST_UPLOAD_MS, late.resolve);
+    await Promise.race([this.#running?.ended, late.promise]);
+    timer?.cancel();
+    this.#requests.abort();
+  }
+}
+
+function refuse(text: string): never {
+  throw new QuorliteError('configuration', `Cannot ${text}`);
+}

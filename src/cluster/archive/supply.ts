@@ -1,0 +1,173 @@
+/**
+ * Gets entries and bases for the archive: from this node's history, or else from another node's.
+ */
+
+import { ByteReader, decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { hexadecimal } from '../../base/pure/prng.ts';
+import { decodeHead, entriesOf } from '../../database/history/block.ts';
+import { LATEST } from '../../database/history/moment.ts';
+import { type Source, startsOf } from '../../database/history/past.ts';
+import type { HistoryStore } from '../../database/history/store.ts';
+import { digestOf } from '../../database/state/entry.ts';
+import { moved } from '../../database/state/moved.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import type { DatabaseRecord } from '../catalog/records.ts';
+import { rebuildIn, withSource } from '../history/local-history.ts';
+import { Peers } from '../history/peers.ts';
+import type { Base, End } from './manifest.ts';
+import { writeBase, type Writer } from './objects.ts';
+import { splitBlocks } from './reader.ts';
+
+/** One database gets about this much of one log object. */
+const PART_BYTES = 8_388_608;
+
+/** A group with at most this many entries is archived from its very first state. */
+const YOUNG_ENTRIES = 100_000;
+
+/** How long another node may take to upload a base. */
+const BASE_MS = 86_400_000;
+
+/**
+ * What follows some blocks. `more`: further ones. `none`: nothing so far. `ended`: nothing ever.
+ * `gap`: entries that the node lacks, or a log that differs from the archive's.
+ */
+const RESTS = ['more', 'none', 'ended', 'gap'] as const;
+
+/** The entries that follow the end of the archive. */
+export interface Entries {
+  readonly blocks: readonly Uint8Array[];
+  readonly end: End;
+  readonly rest: (typeof RESTS)[number];
+}
+
+type Question =
+  | { readonly kind: 'entries'; readonly group: GroupId; readonly after: End }
+  | { readonly kind: 'base'; readonly group: GroupId; readonly at: End | 'first' | 'latest' };
+
+/**
+ * Returns the blocks of this node that lead from `after` towards `last`, which null leaves open.
+ */
+export function entriesAfter(
+  store: HistoryStore,
+  group: GroupId,
+  after: End,
+  last: Source['end'],
+): Entries {
+  const blocks: Uint8Array[] = [];
+  let [end, bytes] = [after, 0];
+  for (const stored of store.blocks(group, after.index)) {
+    const { kind, from, to } = stored;
+    if (bytes >= PART_BYTES) return { blocks, end, rest: 'more' };
+    if (kind !== 'entries' || from.index > end.index || to.index <= end.index) continue;
+    const block = to.index <= (last?.index ?? Infinity) ? stored.read() : null;
+    if (block === null) continue;
+    // Each node cuts its blocks at other entries.
+    const shared =
+      from.index < end.index
+        ? entriesOf(block).find(({ index }) => index === end.index)
+        : undefined;
+    if ((shared === undefined ? from.digest : digestOf(shared.data)) !== end.digest) continue;
+    blocks.push(block);
+    [end, bytes] = [to, bytes + block.length];
+  }
+  return { blocks, end, rest: end.digest === last?.digest ? 'none' : 'gap' };
+}
+
+/** Serves the node that writes the archive, on that node and on all others. */
+export class Supply {
+  readonly #parts: Parts;
+  readonly #peers: Peers<Question>;
+  readonly #writer: () => Promise<Writer>;
+
+  constructor(parts: Parts, writer: () => Promise<Writer>) {
+    [this.#parts, this.#writer] = [parts, writer];
+    this.#peers = new Peers(parts.node, TOPIC.archive, async (question) => {
+      await parts.agent.catchUp(STEP_MS);
+      return this.#answer(question);
+    });
+  }
+
+  /** Returns `gap` only if a node has said so, and no node that answers has the entries. */
+  entries(group: GroupId, after: End): Promise<Entries> {
+    return this.#anywhere({ kind: 'entries', group, after }, STEP_MS, (answer) => {
+      const blocks = [...splitBlocks(answer.subarray(1))];
+      const end = blocks.map((block) => decodeHead(block)?.to).at(-1) ?? after;
+      const rest = RESTS[new ByteReader(answer).u8()] ?? 'gap';
+      if (rest === 'gap' && blocks.length === 0) throw new QuorliteError('not-kept', 'a gap');
+      return { blocks, end, rest: rest === 'gap' ? 'more' : rest };
+    }).catch((error: unknown) => {
+      if (isLacking(error)) return { blocks: [], end: after, rest: 'gap' } as const;
+      throw error;
+    });
+  }
+
+  /** Uploads a base. Returns null if no node has that state. */
+  base(group: GroupId, at: End | 'first' | 'latest'): Promise<Base | null> {
+    const read = (answer: Uint8Array): Base => JSON.parse(decodeText(answer)) as Base;
+    return this.#anywhere({ kind: 'base', group, at }, BASE_MS, read).catch((error: unknown) => {
+      if (isLacking(error)) return null;
+      throw error;
+    });
+  }
+
+  async #anywhere<T>(
+    question: Question,
+    timeoutMs: number,
+    read: (answer: Uint8Array) => T,
+  ): Promise<T> {
+    let failure: unknown = null;
+    for (const id of [null, ...this.#peers.others]) {
+      try {
+        return read(
+          await (id === null ? this.#answer(question) : this.#peers.ask(id, question, timeoutMs)),
+        );
+      } catch (error) {
+        // A node that is down must not hold the archive up. One that is only busy is asked again.
+        const isAway = error instanceof QuorliteError && /^(unavailable|no-data)$/.test(error.code);
+        if (!isAway && !isLacking(error)) throw error;
+        if (!isLacking(failure)) failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  async #answer(question: Question): Promise<Uint8Array> {
+    const { databases, retired } = this.#parts.agent.catalog;
+    const record = databases.get(question.group) ?? retired.get(question.group);
+    if (record === undefined) throw moved();
+    if (question.kind === 'base') {
+      return encodeText(JSON.stringify(await this.#upload(record, question.at)));
+    }
+    const { blocks, rest } = await withSource(this.#parts, record, ({ store, group, end }) =>
+      Promise.resolve(entriesAfter(store, group, question.after, end)),
+    );
+    const told = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
+    return Buffer.concat([Uint8Array.of(RESTS.indexOf(told)), ...blocks]);
+  }
+
+  async #upload(record: DatabaseRecord, at: End | 'first' | 'latest'): Promise<Base> {
+    const [{ clock, random }, { begins }] = [this.#parts, record];
+    const rebuilt = await withSource(this.#parts, record, async (source) => {
+      const [first] = startsOf(source);
+      const isYoung = first?.index === begins && (source.end?.index ?? 0) < begins + YOUNG_ENTRIES;
+      const early = at === 'first' && isYoung ? begins : Infinity;
+      const moment = { ...LATEST, index: typeof at === 'string' ? early : at.index };
+      return rebuildIn(this.#parts, source, moment);
+    });
+    using pages = rebuilt.pages;
+    const nowMs = Math.floor(clock.calendar());
+    const point = { ...rebuilt.point, clockMs: rebuilt.point.clockMs || nowMs };
+    if (typeof at !== 'string' && at.digest !== point.digest)
+      throw new QuorliteError('not-kept', 'that entry does not end a transaction');
+    const id = `${nowMs}-${hexadecimal(random, 12)}`;
+    if (pages.pageCount > 0) await writeBase(await this.#writer(), id, pages);
+    return { id, point, pageCount: pages.pageCount };
+  }
+}
+
+function isLacking(error: unknown): boolean {
+  return error instanceof QuorliteError && (error.code === 'not-kept' || error.code === 'corrupt');
+}

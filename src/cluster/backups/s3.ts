@@ -1,0 +1,232 @@
+/** Requests to one bucket of an S3-compatible service, for backups and for the archive. */
+
+import { createHash, webcrypto } from 'node:crypto';
+import http, { type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { isIP } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+
+import { knownContext } from '../../base/net/authorities.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import { pauseAfter } from '../../base/pure/polling.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import type { BucketPlace } from './plan.ts';
+
+/** A connection that transfers nothing for this long is given up. */
+const IDLE_MS = 30_000;
+
+const PAUSES = { pauseMs: 100, pauseMsMax: 5000 };
+
+/** S3's error codes below status 500 after which the same request can succeed. */
+const PASSING = new Set(['RequestTimeout', 'ConditionalRequestConflict', 'ExpiredToken']);
+
+/** A request for one object, or for the bucket if the name is empty. */
+export interface S3Request {
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
+  readonly name: string;
+  readonly query?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+}
+
+/** An error that the service has reported. */
+export class S3Error extends Error {
+  readonly status: number;
+  readonly code: string;
+
+  constructor(status: number, xml: string) {
+    const code = elementIn(xml, 'Code');
+    const reason = elementIn(xml, 'Message') || code || http.STATUS_CODES[status];
+    super(`the storage service returned HTTP status ${status} (${reason})`);
+    [this.status, this.code] = [status, code];
+  }
+}
+
+interface Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+/** The lookup of credentials has failed. AWS's providers do their own retries. */
+class CredentialsError extends Error {}
+
+/** Signs and sends requests, and repeats those that fail for a passing reason. */
+export class S3Client {
+  readonly #place: BucketPlace;
+  readonly #attempts: number;
+  /** The URL of the bucket, without a trailing slash. */
+  readonly #url: string;
+  readonly #agent: http.Agent;
+  readonly #signingKeys = new Map<string, ArrayBuffer>();
+  #provider: Promise<() => Promise<Credentials>> | null = null;
+
+  constructor(place: BucketPlace, attempts: number) {
+    const { bucket, endpoint } = place;
+    const { protocol, host, hostname, pathname } = endpoint;
+    const root = pathname.replace(/\/$/, '');
+    const isSecure = protocol === 'https:';
+    // An address has no subdomains, and a wildcard certificate covers only one label.
+    const isAddress = isIP(hostname.replaceAll(/[[\]]/g, '')) !== 0 || hostname === 'localhost';
+    const usesPath = place.forcePathStyle || isAddress || (isSecure && bucket.includes('.'));
+    [this.#place, this.#attempts] = [place, attempts];
+    this.#url = usesPath
+      ? `${protocol}//${host}${root}/${bucket}`
+      : `${protocol}//${bucket}.${host}${root}`;
+    this.#agent = isSecure
+      ? new https.Agent({ keepAlive: true, secureContext: knownContext() })
+      : new http.Agent({ keepAlive: true });
+  }
+
+  /** Sends a request, and returns the whole response. @throws {S3Error} or a network error */
+  send(request: S3Request, signal: AbortSignal): Promise<{ body: Buffer; tag: string }> {
+    return this.#retry(signal, async () => {
+      const response = await this.#open(request, signal);
+      const body = await buffer(response);
+      // When S3 completes a multipart upload, it can send status 200 and then an error in the body.
+      if (request.method === 'POST' && body.includes('<Error>'))
+        throw new S3Error(500, String(body));
+      return { body, tag: response.headers.etag ?? '' };
+    });
+  }
+
+  /** Streams an object, and resumes after a broken connection. Returns null if it is missing. */
+  async download(name: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array> | null> {
+    const open = (headers: Record<string, string>): Promise<IncomingMessage> =>
+      this.#retry(signal, () => this.#open({ method: 'GET', name, headers }, signal));
+    const first = await open({}).catch(unlessMissing);
+    const attempts = this.#attempts;
+    return first && resumed(first, open, () => attempts * Number(!signal.aborted));
+  }
+
+  /** Yields the names that begin with `prefix` and come after `after`, in order. */
+  async *list(prefix: string, after: string, signal: AbortSignal): AsyncGenerator<string> {
+    const known = `?list-type=2&prefix=${encodeURIComponent(prefix)}`;
+    let more = after === '' ? '' : `&start-after=${encodeURIComponent(after)}`;
+    for (;;) {
+      const xml = String(
+        (await this.send({ method: 'GET', name: '', query: known + more }, signal)).body,
+      );
+      for (const [element] of xml.matchAll(/<Key>[^<]*<\/Key>/g)) yield elementIn(element, 'Key');
+      if (elementIn(xml, 'IsTruncated') !== 'true') return;
+      more = `&continuation-token=${encodeURIComponent(elementIn(xml, 'NextContinuationToken'))}`;
+    }
+  }
+
+  async #retry<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+    for (let failures = 0; ; failures++) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (signal.aborted) throw signal.reason;
+        if (failures + 1 >= this.#attempts || !isPassing(error)) throw error;
+        if (error instanceof S3Error && error.code === 'ExpiredToken') this.#provider = null;
+        await sleep(SYSTEM_CLOCK, pauseAfter(failures, PAUSES), signal);
+        if (signal.aborted as boolean) throw error;
+      }
+    }
+  }
+
+  /** Resolves when a successful response begins. */
+  async #open(request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
+    const { method, name, query = '', body = new Uint8Array() } = request;
+    const url = `${this.#url}/${name.split('/').map(encodeURIComponent).join('/')}${query}`;
+    // A large body is hashed on another thread.
+    const hash = await webcrypto.subtle.digest('SHA-256', body);
+    const headers = {
+      ...request.headers,
+      'x-amz-content-sha256': Buffer.from(hash).toString('hex'),
+      // A bucket with Object Lock refuses uploads without it.
+      ...(method === 'PUT'
+        ? { 'content-md5': createHash('md5').update(body).digest('base64') }
+        : {}),
+    };
+    const { AwsV4Signer } = await import('aws4fetch');
+    const [{ region }, cache] = [this.#place, this.#signingKeys];
+    const { accessKeyId, secretAccessKey, sessionToken } = await this.#credentials();
+    const keys = { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) };
+    const signer = new AwsV4Signer({ method, url, headers, service: 's3', region, cache, ...keys });
+    const signed = Object.fromEntries((await signer.sign()).headers);
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const options = { method, headers: signed, agent: this.#agent, timeout: IDLE_MS, signal };
+      const sent = (url.startsWith('https:') ? https : http).request(url, options, resolve);
+      sent.on('timeout', () => sent.destroy(new Error('the storage service does not answer')));
+      sent.on('error', reject).end(body);
+    });
+    const status = response.statusCode ?? 0;
+    if (status >= 300) throw new S3Error(status, String(await buffer(response)));
+    return response;
+  }
+
+  /** Without keys, AWS's providers look in the environment, the profile, and then for a role. */
+  async #credentials(): Promise<Credentials> {
+    const { accessKeyId, region } = this.#place;
+    if (accessKeyId !== '') return this.#place;
+    this.#provider ??= import('@aws-sdk/credential-provider-node').then(({ defaultProvider }) =>
+      defaultProvider({ clientConfig: { region } }),
+    );
+    try {
+      return await (
+        await this.#provider
+      )();
+    } catch (cause) {
+      const remedy = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the machine a role';
+      throw new CredentialsError(`no AWS credentials (${messageOf(cause)}). ${remedy}`, { cause });
+    }
+  }
+}
+
+/** Returns null if `error` says that an object does not exist, and throws it otherwise. */
+export function unlessMissing(error: unknown): null {
+  if (error instanceof S3Error && error.status === 404 && error.code !== 'NoSuchBucket')
+    return null;
+  throw error;
+}
+
+/** Returns the text of the first XML element with this name; empty if there is none. */
+export function elementIn(xml: string, name: string): string {
+  const named: Readonly<Record<string, string>> = {
+    amp: '&',
+    lt: '<',
+    gt: '>',
+    quot: '"',
+    apos: "'",
+  };
+  return (new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1] ?? '').replaceAll(
+    /&(?:([a-z]+)|#(\d{1,5}));/g,
+    (all, word?: string, number?: string) =>
+      word === undefined ? String.fromCodePoint(Number(number)) : (named[word] ?? all),
+  );
+}
+
+function isPassing(error: unknown): boolean {
+  if (error instanceof S3Error)
+    return error.status >= 500 || error.status === 429 || PASSING.has(error.code);
+  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  return !(error instanceof CredentialsError) && !/CERT|SIGNATURE|ERR_INVALID/.test(code);
+}
+
+/** Yields a response, and asks for the rest of the same version whenever it breaks off. */
+async function* resumed(
+  first: IncomingMessage,
+  open: (headers: Record<string, string>) => Promise<IncomingMessage>,
+  attempts: () => number,
+): AsyncGenerator<Uint8Array> {
+  const { etag } = first.headers;
+  for (let [response, received, failures] = [first, 0, 0]; ;) {
+    try {
+      for await (const piece of response as AsyncIterable<Uint8Array>) {
+        [received, failures] = [received + piece.length, 0];
+        yield piece;
+      }
+      return;
+    } catch (error) {
+      if (etag === undefined || ++failures >= attempts()) throw error;
+    }
+    response = await open({ range: `bytes=${received}-`, 'if-match': etag });
+    if (response.statusCode === 206) continue;
+    response.destroy();
+    throw new Error('the download broke off, and the storage service cannot resume it');
+  }
+}

@@ -1,0 +1,205 @@
+/** Tests the archive in a directory: what it restores, and what it says about damage. */
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { after, test } from 'node:test';
+
+import { list, restore, verify } from '../../src/apps/cli/archive/archive.ts';
+import { openStore } from '../../src/cluster/archive/open-store.ts';
+import { chooseByName, openArchive } from '../../src/cluster/archive/restore.ts';
+import { LATEST } from '../../src/database/history/moment.ts';
+import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
+import { until } from '../cluster/nodes.ts';
+
+const [KEY, NEW_KEY] = ['a'.repeat(32), 'b'.repeat(32)];
+const root = await mkdtemp(join(tmpdir(), 'quorlite-archive-'));
+after(() => rm(root, { recursive: true, force: true }));
+
+const folder = (): Promise<string> => mkdtemp(join(root, 'folder-'));
+const url = (path: string): string => `file://${path}`;
+
+/** Starts a node with a new data directory, and collects the errors that it logs. */
+async function start(options: Partial<OpenOptions>, errors: string[] = []): Promise<Quorlite> {
+  const error = (_: string, fields?: object): void => void errors.push(JSON.stringify(fields));
+  return open({ directory: await folder(), logger: { error }, ...options });
+}
+
+/** Writes, and waits until the archive has the write. */
+async function write(
+  db: Quorlite,
+  name: string,
+  sql: string,
+  [path, ...keys]: string[],
+): Promise<number> {
+  const { index } = await db.database(name).execute(sql);
+  const store = openStore(url(path ?? ''), new AbortController().signal);
+  const has = async (): Promise<boolean> => {
+    const { archived, span } = chooseByName(await openArchive({ store, keys }), name, LATEST);
+    const isOwn = archived.key.endsWith(
+      `-${(await db.databases.list()).find((one) => one.name === name)?.id}`,
+    );
+    return isOwn && span.end.index === index;
+  };
+  await until('the upload', async () => (await has().catch(() => false)) || null);
+  return index;
+}
+
+/** Runs a command, and returns its exit code and its output. */
+async function run(command: () => Promise<number>): Promise<string> {
+  const [original, lines] = [process.stdout.write.bind(process.stdout), [] as string[]];
+  // The test runner sends its own messages as bytes.
+  process.stdout.write = (text: string | Uint8Array) =>
+    typeof text === 'string' ? lines.push(text) > 0 : original(text);
+  try {
+    return `${await command()} ${lines.join('')}`;
+  } finally {
+    process.stdout.write = original;
+  }
+}
+
+async function restored(path: string, { db = 'main', at = '', key = '' } = {}): Promise<unknown[]> {
+  const file = join(await folder(), 'restored.db');
+  await run(() => restore({ from: url(path), db, at: at || null, archiveKey: key || null }, file));
+  using database = new DatabaseSync(file);
+  assert.equal(database.prepare('PRAGMA integrity_check').get()?.['integrity_check'], 'ok');
+  return database
+    .prepare('SELECT a FROM t')
+    .all()
+    .map(({ a }) => a);
+}
+
+test('an encrypted archive restores files and a cluster, and its key can change', async () => {
+  const [path, directory] = [await folder(), await folder()];
+  let first: number;
+  {
+    await using db = await start({ directory, archive: url(path), archiveKey: KEY });
+    await db.users.add('root', { password: 'secret', perms: ['all'] });
+    await db.databases.create('shop', { maxBytes: 1_000_000, foreignKeys: true });
+    await db.databases.create('gone');
+    await write(db, 'gone', 'CREATE TABLE t AS SELECT 9 a', [path, KEY]);
+    await db.databases.drop('gone');
+    first = await write(db, 'shop', "CREATE TABLE t AS SELECT 'confidential' a", [path, KEY]);
+  }
+  {
+    await using db = await start({
+      directory,
+      archive: url(path),
+      archiveKey: `${NEW_KEY},${KEY}`,
+    });
+    await write(db, 'shop', 'INSERT INTO t VALUES (2)', [path, NEW_KEY]);
+    await write(db, 'main', 'CREATE TABLE t AS SELECT 3 a', [path, NEW_KEY]);
+  }
+  const key = NEW_KEY;
+  assert.deepEqual(await restored(path, { db: 'shop', key }), ['confidential', 2]);
+  assert.deepEqual(await restored(path, { db: 'shop', key, at: String(first) }), ['confidential']);
+  assert.deepEqual(await restored(path, { db: 'gone', key }), [9]);
+  await assert.rejects(restored(path, { key: KEY }), /the key is wrong/);
+  await assert.rejects(restored(path), /it is encrypted/);
+  await assert.rejects(restored(path, { key: 'short' }), /at least 32 characters/);
+  await assert.rejects(restored(path, { key, db: 'none' }), /It has: main, shop, gone/);
+  await assert.rejects(
+    restored(path, { key, at: '2001-01-01T00:00:00Z' }),
+    /archive has it from 2/,
+  );
+  await assert.rejects(restored(path, { key, at: '2999-01-01T00:00:00Z' }), /in the future/);
+  await assert.rejects(restored(path, { key, at: '1000' }), /archive has it from .* \(index \d\)$/);
+  await assert.rejects(start({ restoreFrom: url(path), archiveKey: KEY }), /the key is wrong/);
+  assert.match(await run(() => verify({ archiveKey: key }, url(path))), /^0 main: ok[^]*1 users/);
+
+  await using db = await start({ restoreFrom: url(path), archive: url(path), archiveKey: key });
+  const settings = (await db.databases.list()).map((one) => `${one.name} ${one.settings.maxBytes}`);
+  assert.deepEqual(settings, ['main 0', 'shop 1000000']);
+  assert.deepEqual(await db.database('shop').query('PRAGMA foreign_keys'), [{ foreign_keys: 1 }]);
+  assert.equal((await db.users.list())[0]?.hasPassword, true);
+  await write(db, 'main', 'INSERT INTO t VALUES (4)', [path, key]);
+  assert.deepEqual(await restored(path, { key }), [3, 4]);
+});
+
+test('a missing, truncated or altered object never gives a wrong state', async () => {
+  const path = await folder();
+  {
+    await using db = await start({ archive: url(path) });
+    await db.execute('CREATE TABLE t AS SELECT 0 a');
+    await db.databases.fork('main', 'copy');
+    for (const a of [1, 2]) await write(db, 'copy', `INSERT INTO t VALUES (${a})`, [path]);
+  }
+  const names = (await readdir(path, { recursive: true }))
+    .filter((name) => name.includes('/'))
+    .sort();
+  const damages: Record<string, (file: string) => Promise<void>> = {
+    missing: (file) => rm(file),
+    truncated: async (file) => truncate(file, (await readFile(file)).length - 5),
+    altered: async (file) => {
+      const bytes = await readFile(file);
+      await writeFile(file, bytes.with(30, (bytes[30] ?? 0) ^ 1));
+    },
+  };
+  for (const name of names)
+    for (const [kind, damage] of Object.entries(damages)) {
+      // Nothing shows that the newest object has ever existed.
+      if (kind === 'missing' && name === names.at(-1)) continue;
+      const copy = await folder();
+      await cp(path, copy, { recursive: true });
+      await damage(join(copy, name));
+      const verdict = await run(() => verify({ archiveKey: null }, url(copy))).catch(String);
+      assert.match(verdict, /^1 [^]*FAILED|Cannot read the archive/, `${kind} ${name}`);
+      const result = await restored(copy, { db: 'copy' }).then(String, String);
+      assert.match(result, /^0,1,2$|can be restored|archive still has|keys/, `${kind} ${name}`);
+    }
+  assert(names.length >= 5);
+});
+
+test('a second cluster cannot write to an archive, even if it was restored from it', async () => {
+  const [path, errors] = [await folder(), [] as string[]];
+  const directory = await folder();
+  await using db = await start({ archive: url(path) });
+  await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+  await (await start({ directory, restoreFrom: url(path) })).close();
+  await write(db, 'main', 'INSERT INTO t VALUES (2)', [path]);
+  for (const [options, reason] of [
+    [{}, /belongs to the cluster/],
+    [{ directory }, /from which this one was restored, still writes/],
+  ] as const) {
+    await using other = await start({ archive: url(path), ...options }, errors);
+    await other.execute('CREATE TABLE u (b)');
+    assert.match(await until('an error', () => errors.pop() ?? null), reason);
+  }
+  assert.deepEqual(await restored(path), [1, 2]);
+});
+
+test('entries that no node has kept leave a gap, which a restore names', async () => {
+  const [path, directory] = [await folder(), await folder()];
+  let lost: number;
+  {
+    await using db = await start({ directory, archive: url(path) });
+    await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+  }
+  {
+    await using db = await start({ directory, historyBytesMax: 0 });
+    lost = (await db.execute('INSERT INTO t VALUES (2)')).index;
+    await db.execute('INSERT INTO t VALUES (3)');
+  }
+  await using db = await start({ directory, archive: url(path) });
+  await write(db, 'main', 'INSERT INTO t VALUES (4)', [path]);
+  assert.deepEqual(await restored(path), [1, 2, 3, 4]);
+  await assert.rejects(restored(path, { at: String(lost) }), /has it from .*, and from /);
+  assert.match(
+    await run(() => list({ archiveKey: null }, url(path))),
+    /^0 main\n {2}.*\n {2}.*\n0 users/,
+  );
+});
+
+test('the options of an archive are checked at the start', async () => {
+  for (const [options, message] of [
+    [{ archive: '/relative' }, /must be file:/],
+    [{ archive: 's3://key:secret@bucket' }, /must not contain credentials/],
+    [{ archive: 's3://bucket?regoin=x' }, /parameters can be endpoint, region/],
+    [{ archive: url(root), historyBytesMax: 0 }, /without history/],
+    [{ restoreFrom: url(root), restoreAt: '17' }, /Give a time/],
+    [{ restoreFrom: url(join(root, 'none')) }, /the directory does not exist/],
+    [{ restoreFrom: url(await folder()) }, /there is no archive/],
+  ] as const)
+    await assert.rejects(start(options), message);
+});
