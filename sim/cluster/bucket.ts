@@ -25,7 +25,7 @@ export class Bucket {
     [this.#world, this.#draw] = [world, draw];
     const archiveKey = draw.percent(50) ? 'k'.repeat(32) : null;
     const retention = draw.percent(30) ? { archiveRetentionMs: 30_000 } : {};
-    this.settings = draw.percent(60) ? { archive: 'sim:', archiveKey, ...retention } : {};
+    this.settings = world.plan.hasArchive ? { archive: 'sim:', archiveKey, ...retention } : {};
   }
 
   /** Returns the archive service of a process. */

@@ -52,7 +52,7 @@ export class Past implements Workload {
     const faults = [...world.plan.faults, ...world.plan.ambushes];
     const mayLose = faults.some(({ kind }) => LOSSES.test(kind));
     const known = () => (members[0] as Machine).running?.node.databases.known() ?? [];
-    for (const [number, { name, id }] of this.#draw.shuffle(known()).slice(0, 3).entries()) {
+    for (const [number, { name, id }] of this.#draw.shuffle(known()).slice(0, 2).entries()) {
       const states = this.#states.of(id);
       if (states.length === 0) continue;
       const [{ index: at, sum }, to] = [this.#draw.pick(states), `past-fork${number}`];

@@ -4,8 +4,9 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { BodyReader, isBody } from '../../sqlite/pages/body.ts';
 
-/** The cache has 32 MiB. Only the part in use takes memory. */
+/** The cache has up to 32 MiB, which it allocates in chunks. */
 const SLOTS = 8192;
+const CHUNK_SLOTS = 32;
 
 /** https://www.sqlite.org/fileformat.html#in_header_database_size */
 const PAGE_COUNT_AT = 28;
@@ -16,7 +17,7 @@ export class PageFile implements BaseFile, Disposable {
   readonly path: string;
   readonly #disk: Disk;
   readonly #file: DiskFile;
-  readonly #cache = Buffer.alloc(SLOTS * PAGE_BYTES);
+  readonly #chunks: Buffer[] = [];
   /** The page in each slot. A page can only be in the slot `page % SLOTS`. */
   readonly #pages = new Uint32Array(SLOTS);
   readonly #isDirty = new Uint8Array(SLOTS);
@@ -44,8 +45,7 @@ export class PageFile implements BaseFile, Disposable {
 
   /** Returns the bytes of a page. They are valid until the next call of any method. */
   view(page: number): Buffer {
-    const start = this.#load(page, false);
-    return this.#cache.subarray(start, start + PAGE_BYTES);
+    return this.#bytesOf(this.#load(page, false));
   }
 
   /** Returns the CRC-32 of the CRC-32s of some pages, continuing from `sum`. */
@@ -58,13 +58,15 @@ export class PageFile implements BaseFile, Disposable {
   change(body: Uint8Array, last: number): void {
     if (!isBody(body, Infinity)) throw new QuorliteError('corrupt', 'its pages are malformed');
     const reader = new BodyReader(body);
-    while (!reader.isAtEnd && reader.next() && reader.page <= last)
-      reader.apply(this.#cache, this.#edit(reader.page, reader.isNew));
+    while (!reader.isAtEnd && reader.next() && reader.page <= last) {
+      const slot = this.#edit(reader.page, reader.isNew);
+      reader.apply(this.#chunkOf(slot), (slot % CHUNK_SLOTS) * PAGE_BYTES);
+    }
   }
 
   /** Takes the size from page 1, at the end of a transaction. */
   commit(): void {
-    const pageCount = this.#cache.readUInt32BE(this.#load(1, false) + PAGE_COUNT_AT);
+    const pageCount = this.#chunkOf(this.#load(1, false)).readUInt32BE(PAGE_BYTES + PAGE_COUNT_AT);
     // If the database grows again, a page that no entry writes must consist of zeros.
     for (let page = pageCount + 1; page <= this.pageCount; page++) this.#edit(page, true);
     this.pageCount = pageCount;
@@ -81,18 +83,17 @@ export class PageFile implements BaseFile, Disposable {
   }
 
   #edit(page: number, isNew: boolean): number {
-    const start = this.#load(page, isNew);
-    this.#isDirty[page % SLOTS] = 1;
-    return start;
+    const slot = this.#load(page, isNew);
+    this.#isDirty[slot] = 1;
+    return slot;
   }
 
-  /** Returns the offset of a page in the cache. */
+  /** Returns the slot of a page. */
   #load(page: number, isNew: boolean): number {
     const slot = page % SLOTS;
-    const start = slot * PAGE_BYTES;
-    if (this.#pages[slot] === page && !isNew) return start;
+    if (this.#pages[slot] === page && !isNew) return slot;
     if (this.#pages[slot] !== page) this.#save(slot);
-    const bytes = this.#cache.subarray(start, start + PAGE_BYTES);
+    const bytes = this.#bytesOf(slot);
     const lazy = this.#lazy;
     this.#pages[slot] = page;
     if (isNew) bytes.fill(0);
@@ -100,13 +101,24 @@ export class PageFile implements BaseFile, Disposable {
       bytes.fill(0, this.#file.read(bytes, (page - 1) * PAGE_BYTES));
     else if (page <= lazy.source.pageCount) lazy.source.read(page, bytes, 0);
     else bytes.fill(0);
-    return start;
+    return slot;
+  }
+
+  #chunkOf(slot: number): Buffer {
+    return (this.#chunks[Math.floor(slot / CHUNK_SLOTS)] ??= Buffer.alloc(
+      CHUNK_SLOTS * PAGE_BYTES,
+    ));
+  }
+
+  #bytesOf(slot: number): Buffer {
+    const start = (slot % CHUNK_SLOTS) * PAGE_BYTES;
+    return this.#chunkOf(slot).subarray(start, start + PAGE_BYTES);
   }
 
   #save(slot: number): void {
     if (this.#isDirty[slot] === 0) return;
-    const [page, start] = [this.#pages[slot] ?? 0, slot * PAGE_BYTES];
-    this.fill(page, this.#cache.subarray(start, start + PAGE_BYTES));
+    const page = this.#pages[slot] ?? 0;
+    this.fill(page, this.#bytesOf(slot));
     this.#lazy?.written.add(page);
     this.#isDirty[slot] = 0;
   }
