@@ -1,8 +1,8 @@
 /** Requests to one bucket of an S3-compatible service, for backups and for the archive. */
 
 import { createHash, webcrypto } from 'node:crypto';
-import http, { type IncomingMessage } from 'node:http';
-import https from 'node:https';
+import { Agent, type IncomingMessage, request as httpRequest, STATUS_CODES } from 'node:http';
+import { Agent as SecureAgent, request as httpsRequest } from 'node:https';
 import { isIP } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 
@@ -37,7 +37,7 @@ export class S3Error extends Error {
 
   constructor(status: number, xml: string) {
     const code = elementIn(xml, 'Code');
-    const reason = elementIn(xml, 'Message') || code || http.STATUS_CODES[status];
+    const reason = elementIn(xml, 'Message') || code || STATUS_CODES[status];
     super(`the storage service returned HTTP status ${status} (${reason})`);
     [this.status, this.code] = [status, code];
   }
@@ -58,7 +58,7 @@ export class S3Client {
   readonly #attempts: number;
   /** The URL of the bucket, without a trailing slash. */
   readonly #url: string;
-  readonly #agent: http.Agent;
+  readonly #agent: Agent;
   readonly #signingKeys = new Map<string, ArrayBuffer>();
   #provider: Promise<() => Promise<Credentials>> | null = null;
 
@@ -75,8 +75,8 @@ export class S3Client {
       ? `${protocol}//${host}${root}/${bucket}`
       : `${protocol}//${bucket}.${host}${root}`;
     this.#agent = isSecure
-      ? new https.Agent({ keepAlive: true, secureContext: knownContext() })
-      : new http.Agent({ keepAlive: true });
+      ? new SecureAgent({ keepAlive: true, secureContext: knownContext() })
+      : new Agent({ keepAlive: true });
   }
 
   /** Sends a request, and returns the whole response. @throws {S3Error} or a network error */
@@ -150,7 +150,7 @@ export class S3Client {
     const signed = Object.fromEntries((await signer.sign()).headers);
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = { method, headers: signed, agent: this.#agent, timeout: IDLE_MS, signal };
-      const sent = (url.startsWith('https:') ? https : http).request(url, options, resolve);
+      const sent = (url.startsWith('https:') ? httpsRequest : httpRequest)(url, options, resolve);
       sent.on('timeout', () => sent.destroy(new Error('the storage service does not answer')));
       sent.on('error', reject).end(body);
     });
