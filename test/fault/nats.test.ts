@@ -64,11 +64,16 @@ test('the sink uses its certificates, and tls:// refuses a server without TLS', 
   using folder = new CertificateFolder();
   const authority = new Authority('ca');
   const caFile = folder.write('ca.crt', authority.cert);
-  const { cert, key } = folder.pair('a', authority.issue({ commonName: 'a', names: ['a.test'] }));
+  const { cert, key } = folder.pair(
+    'a',
+    authority.issue({ commonName: 'a', names: ['a.test', '127.0.0.1'] }),
+  );
   const files = `cert_file: "${cert}", key_file: "${key}", ca_file: "${caFile}"`;
   await using nats = await NatsServer.start(`tls { ${files}, verify: true, timeout: 30 }`);
   const sink = { url: nats.url, certFile: cert, keyFile: key, serverName: 'a.test' };
   await publish({ ...sink, caFile });
+  await publish({ ...sink, caFile, serverName: '' });
+  await assert.rejects(publish({ ...sink, caFile, serverName: 'b.test' }), /altnames/);
   await publish({ ...sink, insecure: true });
   await assert.rejects(publish(sink), /certificate/);
   await using plain = await NatsServer.start();

@@ -245,6 +245,19 @@ test('Query waits for a client that does not read, and ends when it cancels', as
   await until('the query to end', async () => ((await inFlight()) === 0 ? true : null));
 });
 
+test('Changes gets past a transaction that is larger than a gRPC message', async () => {
+  await db.execute`CREATE TABLE wide (a)`;
+  const since = String(db.index);
+  await db.execute(`WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)
+    INSERT INTO wide SELECT zeroblob(5000) FROM n`);
+  const changes = await dialog(follower, METHOD.changes);
+  changes.end({ since });
+  let count = 0;
+  while (count < 1000)
+    count += (((await changes.next()) ?? assert.fail())['changes'] as unknown[]).length;
+  assert.equal(count, 1000);
+});
+
 test('shutdown ends Watch and Changes calls, and lets a transaction finish', async () => {
   assert.deepEqual(await follower.call(METHOD.check, {}), [{ status: 'SERVING' }]);
   await assert.rejects(follower.call(METHOD.check, { service: 'no' }), { code: status.NOT_FOUND });

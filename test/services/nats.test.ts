@@ -66,6 +66,10 @@ test('two clusters send every row to one stream, while NATS and a leader are kil
   for (const cluster of [first, second])
     await until('the loss in the log', () => {
       const output = cluster.nodes.map((_, at) => cluster.output(at)).join();
-      return /A sink has lost changes.*a change to t in transaction \d+/.test(output) || null;
+      return (
+        /a change to t in transaction \d+ without its values.*A sink has lost changes/.test(
+          output,
+        ) || null
+      );
     });
 });

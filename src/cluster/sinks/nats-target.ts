@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto';
+import { isIP } from 'node:net';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import { readSettingsFile } from '../../base/system/settings-file.ts';
@@ -70,7 +72,8 @@ async function connect(nats: Nats, url: string, sink: SinkSettings): Promise<Con
   };
   // With the option `tls`, the client refuses a server without TLS. Without it, the client uses
   // TLS if the server offers it, but trusts only Node's authorities.
-  const secure = (): Promise<Connection> => nats.connect({ ...options, tls: tlsOf(sink) });
+  const secure = (): Promise<Connection> =>
+    nats.connect({ ...options, tls: { ...tlsOf(sink), ...identityOf(options.servers, sink) } });
   if (scheme === 'tls') return secure();
   if (sink.caFile === '' && sink.certFile === '' && sink.serverName === '' && !sink.insecure)
     return nats.connect(options).catch((error: unknown) => {
@@ -78,6 +81,20 @@ async function connect(nats: Nats, url: string, sink: SinkSettings): Promise<Con
       return secure();
     });
   return secure();
+}
+
+/** For an IP address, the client expects a certificate for `localhost`. Expect the addresses. */
+function identityOf(servers: readonly string[], { serverName }: SinkSettings): ConnectionOptions {
+  const hosts = servers.map((server) => server.replaceAll(/^\[|\]?(?::\d+)?$/g, ''));
+  const addresses = hosts.filter((host) => isIP(host) !== 0);
+  if (serverName !== '' || addresses.length === 0) return {};
+  return {
+    checkServerIdentity: (name, certificate) => {
+      const names = name === 'localhost' && !hosts.includes(name) ? addresses : [name];
+      const errors = names.map((one) => checkServerIdentity(one, certificate));
+      return errors.includes(undefined) ? undefined : errors[0];
+    },
+  };
 }
 
 /** A login without a password is a token, as in NATS's own URLs, or a user who needs none. */

@@ -86,7 +86,7 @@ export class Catalog implements StateMachine {
 
   /** Asks for this node's position, again and again until the catalog has the request. */
   async ask(wish: Wish, proposer: Proposer, clock: Clock): Promise<void> {
-    for (this.#wish = wish; this.#wish !== null && !this.#isClosed;) {
+    for (this.#wish = wish; this.#wish !== null;) {
       if (this.layout !== null) {
         const { revision, wishes = [] } = this.layout;
         const others = wishes.filter(({ id }) => id !== wish.id);
@@ -97,6 +97,11 @@ export class Catalog implements StateMachine {
       }
       await sleep(clock, ASK_AGAIN_MS);
     }
+  }
+
+  /** Ends `ask`, because the node is stopping. */
+  withdraw(): void {
+    this.#wish = null;
   }
 
   close(): void {

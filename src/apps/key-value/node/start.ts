@@ -141,6 +141,7 @@ async function start(options: Settings): Promise<CraqProcess> {
   const { store, state } = await openState(node, options);
   const objects = new CommandMachine(state);
   const stop = async (failure: Error | null): Promise<Error | null> => {
+    catalog.withdraw();
     try {
       await node.stop();
       return failure;
