@@ -15,6 +15,7 @@ import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { NO_BODY, type PackedBody, packBody } from './entry.ts';
 import { LazyRunner } from './lazy-runner.ts';
+import { Overruns } from './overruns.ts';
 import type { SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
 import type { TimeLimitedBase } from './time-limited-base.ts';
@@ -109,6 +110,7 @@ export class LocalSqlite {
   readonly #readLimits: Limits;
   /** Statements known to call user-defined functions. They go directly to a worker thread. */
   readonly #forThreads = new Set<string>();
+  readonly #overruns = new Overruns();
   /** The database size limit that is set on the write connection. */
   #maxBytes = 0;
   #records = false;
@@ -227,9 +229,13 @@ export class LocalSqlite {
    * null if the read was not started and must run on a worker thread.
    */
   read(work: ConnectionWork, settings: number, at: State | null): Done | Unfinished | null {
+    const text = onlyText(work);
+    if (text !== undefined && !this.#overruns.isWorthTrying(text)) return null;
     this.#reader.begin(at ?? undefined);
     try {
-      return this.#run(this.#reading, work, this.#readLimits, { settings });
+      const outcome = this.#run(this.#reading, work, this.#readLimits, { settings });
+      if (text !== undefined) this.#overruns.note(text, outcome?.kind !== 'done');
+      return outcome;
     } finally {
       this.#reader.end();
     }
@@ -278,8 +284,7 @@ export class LocalSqlite {
     limits: Limits,
     { settings, from = null, clockMs }: RunOptions,
   ): Done | Unfinished | null {
-    const { statements } = work;
-    const text = statements.length === 1 ? statements[0]?.sql : undefined;
+    const text = onlyText(work);
     if (text !== undefined && this.#forThreads.size > 0 && this.#forThreads.has(text)) return null;
     const { functionCalls } = this.#sqlite;
     this.#base.setLimit(REQUEST_MS);
@@ -322,6 +327,10 @@ export class LocalSqlite {
       return false;
     }
   }
+}
+
+function onlyText({ statements }: ConnectionWork): string | undefined {
+  return statements.length === 1 ? statements[0]?.sql : undefined;
 }
 
 function limitsOf(base: TimeLimitedBase, steps: number, resultBytesMax: number): Limits {
