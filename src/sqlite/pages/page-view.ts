@@ -61,6 +61,8 @@ export class PageView {
   /** Copies part of a page from memory or the temporary file. Returns false if neither has it. */
   #copy(offset: number, length: number, into: Uint8Array, at: number): boolean {
     const page = pageOf(offset);
+    // An empty list has no slot to protect.
+    if (this.#index.head(page) === 0) return false;
     this.#guard.enter(page);
     try {
       const slot = this.#index.find(page, this.version);

@@ -7,7 +7,6 @@ import type { PageSums } from './page-sums.ts';
 export class StoredPages implements BaseFile {
   readonly #file: Pick<DiskFile, 'read'>;
   readonly #sums: PageSums;
-  readonly #bytes = new Uint8Array(PAGE_BYTES);
 
   constructor(file: Pick<DiskFile, 'read'>, sums: PageSums) {
     this.#file = file;
@@ -20,22 +19,19 @@ export class StoredPages implements BaseFile {
 
   read(page: number, into: Uint8Array, at: number): void {
     const sums = this.#sums;
-    const bytes = this.#bytes;
+    const bytes = into.subarray(at, at + PAGE_BYTES);
     for (;;) {
       const { writeSequence } = sums;
-      if (this.#readRaw(page) && sums.accepts(page, bytes)) {
-        into.set(bytes, at);
-        return;
-      }
+      if (this.#readRaw(page, bytes) && sums.accepts(page, bytes)) return;
       if (writeSequence % 2 === 0 && sums.writeSequence === writeSequence)
         throw new DamagedPage(page);
     }
   }
 
   /** Returns false on a read error or a short read; the page then counts as damaged. */
-  #readRaw(page: number): boolean {
+  #readRaw(page: number, into: Uint8Array): boolean {
     try {
-      return this.#file.read(this.#bytes, (page - 1) * PAGE_BYTES) === PAGE_BYTES;
+      return this.#file.read(into, (page - 1) * PAGE_BYTES) === PAGE_BYTES;
     } catch (error) {
       // `overloaded` means that no file descriptor is available, not that the file is damaged.
       if (error instanceof QuorliteError && error.code === 'overloaded') throw error;
