@@ -23,6 +23,24 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
       "phase === 'decided' && (made !== null || old === null) &&",
     ],
   ],
+  'history: the undo blocks are not synced': [
+    ['database/history/recorder.ts', 'yield* this.#store.sync(this.group);', ''],
+  ],
+  'history: a replay goes one commit too far': [
+    ['database/history/replay.ts', 'this.isDone = index === this.#moment.index;', ''],
+    [
+      'database/history/replay.ts',
+      '{ index, clockMs }, this.#moment',
+      '{ index: index - 1, clockMs }, this.#moment',
+    ],
+  ],
+  'archive: a writer ignores that another was first': [
+    [
+      'cluster/archive/log-writer.ts',
+      '!(await vault.create(name, object))',
+      '(await vault.create(name, object)) === null',
+    ],
+  ],
   'reconciler: every node judges the maker': [
     [
       RECONCILER,

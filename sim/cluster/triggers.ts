@@ -10,6 +10,7 @@ const hasStaleCatalogs: Trigger = (plan) =>
 const hasConversions: Trigger = (plan) => isBusy(plan) && plan.hasChains && plan.roles.length > 1;
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
+  'archive: a writer ignores that another was first': ({ hasArchive }) => hasArchive,
   'reconciler: every node judges the maker': ({ isCalm }) => isCalm,
   'reconciler: an abort leaves the seal': (plan) =>
     plan.hasChains && plan.aim === 'convert staging',

@@ -1,8 +1,8 @@
 /** Tests the archive in a directory: what it restores, and what it says about damage. */
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 
@@ -189,6 +189,26 @@ test('entries that no node has kept leave a gap, which a restore names', async (
     await run(() => list({ archiveKey: null }, url(path))),
     /^0 main\n {2}.*\n {2}.*\n0 users/,
   );
+});
+
+test('old objects expire, and the newest state stays', async () => {
+  const path = await folder();
+  await using db = await start({ archive: url(path), archiveRetentionMs: 1000 });
+  await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+  const count = async (name: string): Promise<number> => (await readdir(join(path, name))).length;
+  await until('the deletion', async () => (await count('log')) === 1 || null);
+  await db.close();
+  assert.deepEqual(await restored(path), [1]);
+});
+
+test('an archive of version 1 restores', async () => {
+  const path = await folder();
+  const text = await readFile(new URL('testdata/archive.json', import.meta.url), 'utf8');
+  for (const [name, content] of Object.entries(JSON.parse(text) as Record<string, string>)) {
+    await mkdir(dirname(join(path, name)), { recursive: true });
+    await writeFile(join(path, name), content, 'base64');
+  }
+  assert.deepEqual(await restored(path, { key: KEY }), [1, 2]);
 });
 
 test('the options of an archive are checked at the start', async () => {

@@ -35,7 +35,7 @@ export type ErrorCode =
    * discarded. The request was not executed this time.
    */
   | 'forgotten'
-  /** The client asked for row changes that were not recorded or have since been deleted. */
+  /** The row changes or the earlier state were not recorded, or have since been deleted. */
   | 'not-kept'
   /** The write did not commit: another entry replaced it in the log. */
   | 'superseded'

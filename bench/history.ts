@@ -1,0 +1,188 @@
+// node bench/history.ts inserts|restore|requests: measures the cost of history and of an archive.
+// `requests` needs SeaweedFS's `weed`, and compares with `litestream` if that is on the PATH.
+
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { openStore } from '../src/cluster/archive/open-store.ts';
+import { chooseByName, openArchive } from '../src/cluster/archive/restore.ts';
+import { LATEST } from '../src/database/history/moment.ts';
+import { open, type Quorlite } from '../src/index.ts';
+import { connect } from '../src/sdk/remote/index.ts';
+import { FaultCluster, loopbackSpecs, STABLE_LEADER } from '../test/fault/cluster.ts';
+import { CREDENTIALS, Seaweed } from '../test/services/seaweed.ts';
+import { readCpuMicroseconds } from './cpu.ts';
+import { median } from './statistics.ts';
+
+const SCHEMA = 'CREATE TABLE t (id INTEGER PRIMARY KEY, k INTEGER, v); CREATE INDEX t_k ON t (k)';
+const INSERT = 'INSERT INTO t (k, v) VALUES (random(), hex(randomblob(32)))';
+const ROUNDS = 3;
+const INSERTS = 40_000;
+const PHASE_MS = 120_000;
+
+const folder = mkdtempSync(join(tmpdir(), 'quorlite-history-'));
+try {
+  const part = { inserts, restore, requests }[process.argv[2] ?? ''];
+  if (part === undefined) console.error('Usage: node bench/history.ts inserts|restore|requests');
+  await part?.();
+} finally {
+  rmSync(folder, { recursive: true });
+}
+
+/** Runs `count` writes from `writers` callers. */
+async function write(count: number, writers: number, one: () => Promise<unknown>): Promise<void> {
+  let left = count;
+  const caller = async (): Promise<void> => {
+    while (left-- > 0) await one();
+  };
+  await Promise.all(Array.from({ length: writers }, caller));
+}
+
+/** Three clusters of three nodes take the same load at the same time, so that noise hits all. */
+async function inserts(): Promise<void> {
+  const variants = {
+    neither: ['--history-size', '0'],
+    history: [],
+    'history and archive': ['--archive', `file://${folder}`, '--archive-key', 'k'.repeat(32)],
+  };
+  await using stack = new AsyncDisposableStack();
+  const runs: { name: string; cluster: FaultCluster; db: Quorlite; costs: number[] }[] = [];
+  for (const [name, args] of Object.entries(variants)) {
+    const cluster = stack.use(
+      await FaultCluster.start((at) => loopbackSpecs(at, [...STABLE_LEADER, ...args])),
+    );
+    const db = stack.use(connect({ nodes: [cluster.url((await cluster.leader()).at)] }));
+    await db.execute(SCHEMA);
+    await write(INSERTS / 8, 64, () => db.execute(INSERT));
+    runs.push({ name, cluster, db, costs: [] });
+  }
+  for (let round = 0; round < ROUNDS; round++)
+    await Promise.all(
+      runs.map(async ({ cluster, db, costs }) => {
+        const cpu = (): number =>
+          cluster.nodes.reduce((sum, { pid }) => sum + (readCpuMicroseconds(pid ?? 0) ?? NaN), 0);
+        const before = cpu();
+        await write(INSERTS, 64, () => db.execute(INSERT));
+        for (const url of cluster.urls) await fetch(`${url}/snapshot`, { method: 'POST' });
+        costs.push((cpu() - before) / INSERTS);
+      }),
+    );
+  for (const { name, costs } of runs) {
+    const ratios = costs.map((cost, at) => (runs[0]?.costs[at] ?? NaN) / cost);
+    const each = costs.map((cost) => cost.toFixed(0)).join(', ');
+    console.log(`${name}: ${each} us of CPU per insert; ${median(ratios)?.toFixed(2)} of the rate`);
+  }
+}
+
+/** A database of 1 GB gets a million updates of random rows, and is restored from a directory. */
+async function restore(): Promise<void> {
+  const [directory, archive] = [join(folder, 'node'), `file://${folder}/archive`];
+  const key = 'k'.repeat(32);
+  mkdirSync(join(folder, 'archive'));
+  {
+    await using db = await open({ directory, historyBytesMax: 0 });
+    await db.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, k INTEGER, v)');
+    const rows = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000)
+      INSERT INTO t (k, v) SELECT 0, hex(randomblob(490)) FROM n`;
+    await write(100, 1, () => db.execute(rows));
+  }
+  {
+    await using db = await open({ directory, archive, archiveKey: key });
+    const { index: first } = await db.execute('UPDATE t SET k = 0 WHERE id = 1');
+    await archived(archive, key, 0);
+    const update = 'UPDATE t SET k = k + 1, v = hex(randomblob(32)) || substr(v, 65) WHERE id = ?';
+    await write(1_000_000, 32, () =>
+      db.execute(update, [1 + Math.floor(Math.random() * 1_000_000)]),
+    );
+    await archived(archive, key, db.index);
+    console.log(`1,000,000 writes in ${db.index - first} entries`);
+  }
+  const file = join(folder, 'restored.db');
+  const program = [process.execPath, join(import.meta.dirname, '../src/apps/cli/main.ts')];
+  const format = ['-f', 'restore: %e s, %U s user, %S s system, %M KiB resident at most'];
+  spawnSync(
+    '/usr/bin/time',
+    [...format, ...program, 'restore', file, '--from', archive, '--archive-key', key],
+    { stdio: 'inherit' },
+  );
+  using restored = new DatabaseSync(file);
+  console.log(`${statSync(file).size} bytes`, {
+    ...restored.prepare('SELECT sum(k) AS writes FROM t').get(),
+  });
+}
+
+async function archived(url: string, key: string, index: number): Promise<void> {
+  const access = { store: openStore(url, new AbortController().signal), keys: [key] };
+  const end = async (): Promise<number> =>
+    chooseByName(await openArchive(access), 'main', LATEST).span.end.index;
+  while ((await end().catch(() => -1)) < index) await delay(1000);
+}
+
+/** Counts what each system sends to a bucket, while idle and at 100 inserts a second. */
+async function requests(): Promise<void> {
+  Object.assign(process.env, CREDENTIALS);
+  await using seaweed = await Seaweed.start();
+  const counts = new Map<string, number>();
+  const add = (what: string, count: number): void =>
+    void counts.set(what, (counts.get(what) ?? 0) + count);
+  await using proxy = createServer((asked, answer) => {
+    const { url = '', method, headers } = asked;
+    const system = url.includes('litestream') ? 'Litestream' : 'quorlite';
+    add(`${system} ${/list-type|prefix=/.test(url) ? 'LIST' : method}`, 1);
+    asked.on('data', ({ length }: Buffer) => add(`${system} MB sent`, length / 1e6));
+    const passed = request(seaweed.endpoint + url, { method, headers }, (response) =>
+      response.pipe(answer.writeHead(response.statusCode ?? 502, response.headers)),
+    );
+    asked.pipe(passed.on('error', () => answer.destroy()));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const endpoint = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  await using db: Quorlite = await open({
+    directory: join(folder, 'node'),
+    archive: `s3://plain/own?endpoint=${endpoint}`,
+  });
+  using plain = new DatabaseSync(join(folder, 'plain.db'), { timeout: 30_000 });
+  plain.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; ${SCHEMA}`);
+  await db.execute(SCHEMA);
+  const replica = {
+    type: 's3',
+    bucket: 'plain',
+    path: 'litestream',
+    endpoint,
+    region: 'us-east-1',
+    'force-path-style': true,
+  };
+  writeFileSync(
+    join(folder, 'litestream.yml'),
+    JSON.stringify({ dbs: [{ path: join(folder, 'plain.db'), replica }] }),
+  );
+  const other = spawn('litestream', ['replicate', '-config', join(folder, 'litestream.yml')], {
+    stdio: 'ignore',
+  });
+  other.on('error', () => console.log('Litestream is not installed'));
+  for (const rate of [0, 100]) {
+    await delay(10_000);
+    counts.clear();
+    const start = performance.now();
+    for (let second = 0; second < PHASE_MS / 1000; second++)
+      for (let at = 1; at <= Math.max(1, rate); at++) {
+        await delay(
+          Math.max(0, start + 1000 * (second + at / Math.max(1, rate)) - performance.now()),
+        );
+        if (rate > 0) void [plain.exec(INSERT), db.execute(INSERT)];
+      }
+    const hourly = [...counts]
+      .sort(([a], [b]) => a.localeCompare(b))
+      .map(([what, count]) => `${what} ${Math.round((count * 3_600_000) / PHASE_MS)}`);
+    console.log(`${rate} inserts a second, per hour: ${hourly.join(', ') || 'nothing'}`);
+  }
+  other.kill('SIGKILL');
+  proxy.closeAllConnections();
+}

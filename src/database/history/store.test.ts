@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+
+import { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { silentLogger } from '../../base/pure/logger.ts';
+import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { encodeEntries } from './block.ts';
+import { HistoryStore } from './store.ts';
+
+const MINUTE_MS = 60_000;
+
+function setUp(bytesMax: number) {
+  const [disk, clock] = [new MemoryDisk(), new ManualClock()];
+  const space = { free: 2 ** 40 };
+  disk.freeBytes = () => space.free;
+  disk.makeDirectory('/data');
+  const options = { disk, clock, logger: silentLogger, path: '/data/history', bytesMax };
+  const store = new HistoryStore(options);
+  store.keepingOf = () => ({ windowMs: 24 * MINUTE_MS, endedMs: null });
+  const append = (group: number, index: number): void => {
+    const point = { clockMs: Math.floor(clock.calendar()), digest: '0'.repeat(32), settings: 0 };
+    const entries = [{ index, data: randomBytes(1000) }];
+    store.append(
+      group,
+      encodeEntries({ ...point, index: index - 1 }, { ...point, index }, entries),
+    );
+  };
+  const indexes = (group: number): number[] => [...store.blocks(group)].map(({ to }) => to.index);
+  return { disk, clock, space, store, options, append, indexes };
+}
+
+test('HistoryStore keeps its limit at the cost of the largest history, oldest first', () => {
+  const { store, append, indexes } = setUp(24_000);
+  append(1, 1);
+  for (let index = 1; index <= 100; index++) append(2, index);
+  assert(store.bytes <= 24_000 && store.givenUp > 0);
+  assert.deepEqual([indexes(1), indexes(2).at(-1)], [[1], 100]);
+  assert(indexes(2).length >= 18);
+});
+
+test('HistoryStore gives up everything before the disk is full', () => {
+  const { disk, clock, space, append } = setUp(2 ** 30);
+  append(1, 1);
+  space.free = 100_000_000;
+  clock.advance(5000);
+  assert.deepEqual(disk.list('/data/history'), []);
+});
+
+test('HistoryStore keeps the whole window, and little more, also after a restart', () => {
+  const { disk, clock, store, options, append, indexes } = setUp(2 ** 30);
+  for (let minute = 1; minute <= 60; minute++) {
+    append(1, minute);
+    clock.advance(MINUTE_MS);
+  }
+  const [first = 0] = indexes(1);
+  assert(first >= 60 - 24 - 4 && first <= 60 - 24, `minute ${first}`);
+  store.close();
+  new HistoryStore(options).keepingOf = store.keepingOf;
+  clock.advance(28 * MINUTE_MS);
+  assert.deepEqual(disk.list('/data/history'), []);
+});
