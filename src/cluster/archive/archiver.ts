@@ -71,8 +71,7 @@ export class Archiver {
     const nowMs = this.#parts?.clock.now() ?? 0;
     const since = Math.min(this.#stuckSince ?? nowMs, this.#tenure?.behindSince ?? nowMs);
     const [isWriter, lagMs] = [this.#parts?.node.isLeader === true, Math.round(nowMs - since)];
-    const isWell = this.#stuckSince === null && lagMs < 2 * WRITE_MS;
-    const error = isWell ? null : (this.#error?.reason ?? null);
+    const error = lagMs < 2 * WRITE_MS ? null : (this.#error?.reason ?? null);
     return { url: this.#options.store.place, isWriter, lagMs, ...this.#counts, error };
   }
 
@@ -81,8 +80,10 @@ export class Archiver {
     const { node, clock, agent } = parts;
     this.#parts = parts;
     const shared = this.#share(parts);
+    let isRefused = false;
     for (let [failures, writeAt] = [0, 0]; !signal.aborted && !agent.isStopped;) {
       let pauseMs = LOOK_MS;
+      isRefused = false;
       try {
         const startedAt = clock.now();
         if (node.isLeader && node.isWitness) await catalog.transferLeadership(null, STEP_MS);
@@ -97,7 +98,8 @@ export class Archiver {
         // An earlier attempt, or the previous leader, may have written the object after all.
         if (error instanceof Overtaken) this.#tenure = null;
         if (!(error instanceof Overtaken) || failures > 0) this.#fail(messageOf(error));
-        pauseMs = needsOperator(error) ? REFUSED_MS : pauseAfter(failures++, PAUSES);
+        isRefused = needsOperator(error);
+        pauseMs = isRefused ? REFUSED_MS : pauseAfter(failures++, PAUSES);
       }
       const { isLeader } = node;
       for (
@@ -108,7 +110,19 @@ export class Archiver {
         if (clock.now() >= end) break;
       }
     }
-    await this.#tenure?.turn(true).catch((error: unknown) => this.#fail(messageOf(error)));
+    if (!isRefused)
+      await this.#finish(shared).catch((error: unknown) => this.#fail(messageOf(error)));
+  }
+
+  /** Writes without pauses until the archive has everything, or the node has stopped. */
+  async #finish(shared: Shared): Promise<void> {
+    const { node, agent, clock } = shared.parts;
+    // The first turn may only find the databases, and the second what the archive lacks of them.
+    for (let calm = 0; calm < 2 && node.isLeader && !node.isWitness && !agent.isStopped;) {
+      const isIdle = (await this.#turn(shared, true)) === 'idle';
+      calm = isIdle && this.#tenure?.behindSince === null ? calm + 1 : 0;
+      if (isIdle && calm === 0) await sleep(clock, LOOK_MS / 10);
+    }
   }
 
   async #turn(shared: Shared, mayWrite: boolean): ReturnType<Tenure['turn']> {

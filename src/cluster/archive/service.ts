@@ -77,7 +77,10 @@ export class ArchiveService {
 
   /** Call it when the node is a member. @throws {QuorliteError} if the restore has failed */
   async start(parts: ClusterParts): Promise<void> {
-    await this.#restore(parts);
+    await this.#restore(parts).catch((error: unknown) => {
+      if (!this.#stopping.signal.aborted) throw error;
+    });
+    if (this.#stopping.signal.aborted) return;
     this.isRestoring = false;
     const ended = this.#archiver?.run(parts, parts.catalog, this.#stopping.signal);
     if (ended !== undefined) this.#running = { parts, ended };
