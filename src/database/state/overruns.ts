@@ -7,7 +7,7 @@ const TRY_EVERY = 16;
 const TEXTS_MAX = 1000;
 const TEXT_LENGTH_MAX = 1000;
 
-/** Remembers the SQL texts that keep exceeding the main thread's budget, where trying is a waste. */
+/** Remembers the SQL texts that keep exceeding the budget of the main thread. */
 export class Overruns {
   /** For each text, its runs since it last stayed within the budget. */
   readonly #runs = new Map<string, number>();
