@@ -125,8 +125,9 @@ export class Replicator {
     const indexes = await Promise.all(ids.map((_, shard) => this.store.prepare(shard)));
     await this.settings.register(this.options);
     const stored = this.#file.get('applied');
-    if (stored.length > 0) this.applied = stored;
-    else await this.#beginCopy(indexes);
+    if (stored.length === 0) await this.#beginCopy(indexes);
+    else if (this.#file.get('lacksLineages')) await this.#beginCopy(stored);
+    else this.applied = stored;
   }
 
   /** Applies the cluster's schema changes to the file, and proposes local ones to the cluster. */
@@ -419,6 +420,7 @@ export class Replicator {
         tables.map(({ object }) => object),
       );
       this.#file.set('applied', applied);
+      this.#file.set('lacksLineages', false);
     });
     [this.applied, this.#held, this.#copying] = [applied, [], null];
   }

@@ -64,6 +64,7 @@ export const UPGRADE_TABLES: string = `
       'replaced: the table was resumed with --keep cluster', '{}', name
     FROM sqlite_schema WHERE type = 'table' AND name GLOB '${PREFIX}*_saved_[0-9]*'
       AND name NOT GLOB '*_change_log_replaced';
+  INSERT INTO ${STATE} VALUES ('lacksLineages', 'true');
   UPDATE ${STATE} SET value = 2 WHERE key = 'version'`;
 
 /**
@@ -95,6 +96,8 @@ export interface FileState {
   readonly keys: { readonly node: string; readonly lane: number } | null;
   /** The time in milliseconds up to which this file has the deletions of all nodes. */
   readonly seen: number;
+  /** Whether all rows must be copied again, because version 1 did not store their lineages. */
+  readonly lacksLineages: boolean;
 }
 
 /** The values of keys that were never set. */
@@ -107,6 +110,7 @@ export const INITIAL_STATE: FileState = {
   resume: {},
   keys: null,
   seen: 0,
+  lacksLineages: false,
 };
 
 /**
