@@ -10,8 +10,8 @@ import { type SidecarStatus, STARTING, statusOf } from './status.ts';
 const TICK_MS = 3000;
 
 /**
- * The pause before replication is retried after an error. It is also the minimum time between
- * status reports.
+ * The pause before replication is retried after a second error in a row. It is also the minimum
+ * time between status reports.
  */
 const PAUSE_MS = 100;
 
@@ -69,10 +69,11 @@ export class Driver {
         throw new QuorliteError('disk', text);
       }
       this.#woken = Promise.withResolvers();
+      const hadFailed = this.#error !== '';
       const isBusy = await this.#round();
       this.#hasProgress ||= isBusy;
       this.#reportSoon();
-      if (this.#error !== '') await delay(PAUSE_MS);
+      if (this.#error !== '') await (hadFailed ? delay(PAUSE_MS) : nextTurn());
       else await (isBusy ? nextTurn() : this.#woken.promise);
     }
     watcher[Symbol.dispose]();

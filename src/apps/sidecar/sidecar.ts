@@ -87,7 +87,12 @@ export class Sidecar {
         fails,
       };
     });
-    return lines.length > 0 ? lines : [{ line: '[+]sidecar ok', fails: false }];
+    const { state } = this.#status;
+    if (state === 'replicating' && lines.length > 0) return lines;
+    return [
+      ...lines,
+      { line: `[+]sidecar ${state === 'replicating' ? 'ok' : state}`, fails: false },
+    ];
   }
 
   /** Writes the sidecar's metrics for `/metrics`. */

@@ -36,6 +36,15 @@ test('write() stays on the main thread when the disk is fast', (t) => {
   assert.notEqual(group.execute(["UPDATE t SET b = 'y'"]), null);
 });
 
+test('write() gives only the first recorded write of a node more time', (t) => {
+  const group = slowGroup(t, 0);
+  const update = Array.from({ length: 20 }, () => "UPDATE t SET b = 'y'");
+  let ms = clock.now();
+  clock.now = () => (ms += 1);
+  assert.notEqual(group.execute(update), null);
+  assert.equal(group.execute(update), null);
+});
+
 test('write() moves only potentially slow statements to a worker thread', () => {
   const group = madeGroup();
   const rows = (count: number, value: string): string =>

@@ -25,6 +25,12 @@ import { Trial } from './trial.ts';
 const REQUEST_MS = 10;
 
 /**
+ * The limit for a node's first recorded write, which compiles the code that records rows. That
+ * takes longer than `REQUEST_MS`, but starting a worker would delay a new leader much more.
+ */
+const FIRST_RECORDED_MS = 200;
+
+/**
  * A request moves to a worker thread if it uses a text or blob larger than this. An SQL function
  * cannot be interrupted, so a call on large values would block the main thread. For example,
  * `instr` or `replace` can take 50 ms on arguments of 16 KB, and minutes on arguments of 1 MB.
@@ -154,7 +160,10 @@ export class LocalSqlite {
    */
   write(work: ConnectionWork, settings: number): Done | Unfinished | null {
     this.#prepareWriter();
-    return this.#run(this.#writing, work, this.#writeLimits, { settings });
+    const isFirst = this.#records && !this.#sqlite.hasRecorded;
+    this.#sqlite.hasRecorded ||= this.#records;
+    const limits = isFirst ? withTime(this.#writeLimits, FIRST_RECORDED_MS) : this.#writeLimits;
+    return this.#run(this.#writing, work, limits, { settings });
   }
 
   /**
@@ -331,6 +340,10 @@ export class LocalSqlite {
 
 function onlyText({ statements }: ConnectionWork): string | undefined {
   return statements.length === 1 ? statements[0]?.sql : undefined;
+}
+
+function withTime(limits: Limits, ms: number): Limits {
+  return { ...limits, budget: limits.budget && { ...limits.budget, ms } };
 }
 
 function limitsOf(base: TimeLimitedBase, steps: number, resultBytesMax: number): Limits {

@@ -16,7 +16,7 @@ import { type Key, readRows, type Row } from './row.ts';
 import { lineageOf, type StoredVersion, type Table } from './table.ts';
 import { accountsFor, reachOf, repetitionOf } from './tombstone.ts';
 import { compareVersions, tickOf, UNKNOWN_TIME, type Version } from './version.ts';
-import { setAside, stopWaiting, waitingCells } from './waiting.ts';
+import { setAside, stopWaiting } from './waiting.ts';
 import type { Writes } from './writes.ts';
 
 /** Maximum number of conflicting rows resolved per transaction. Each takes several statements. */
@@ -66,8 +66,8 @@ export class Merge {
   /** Retries the received rows that violated a constraint. Those that fail again keep waiting. */
   finish(): void {
     for (const [table, row] of this.#refused)
-      if (!isCurrent(table, row) || store(this.#file, table, row))
-        if (waitingCells(this.#file, table, row) !== null) stopWaiting(this.#file, table, row.key);
+      if (isCurrent(table, row) && store(this.#file, table, row))
+        stopWaiting(this.#file, table, row.key);
   }
 
   /** Applies or discards a batch of the rows that were set aside for violating a constraint. */
@@ -111,7 +111,7 @@ export class Merge {
   #onPresent(table: Table, row: Row, local: StoredVersion): void {
     const { key } = row;
     const isNewer = compareVersions(row, local) > 0;
-    const cells = waitingCells(this.#file, table, { ...local, key }) ?? table.read(key);
+    const cells = this.writes.waiting(table, key, local) ?? table.read(key);
     // The row has disappeared without a DELETE. The scan will stop the table.
     if (cells === null) return isNewer ? this.#adopt(table, row, local) : undefined;
     const isImplied = local.lineage === null;
@@ -184,6 +184,7 @@ export class Merge {
     // because its values in UNIQUE columns could block other incoming rows.
     table.delete(row.key);
     setAside(this.#file, table, row);
+    this.writes.hasWaiting = true;
     this.#refused.push([table, row]);
   }
 

@@ -2,6 +2,7 @@
 // has changed, the row is compared with the digests of the columns in its last version.
 
 import type { AppFile } from '../file/app-file.ts';
+import { WAITING } from '../file/layout.ts';
 import type { Cell } from './cell.ts';
 import type { Logged } from './change-log.ts';
 import { REASONS, ROW_MIB_MAX } from './conflicts.ts';
@@ -9,7 +10,7 @@ import { type Dot, inserted, type Lineage, stampAfter, stampOf, withLineage } fr
 import { type Key, type Row, sizeOf } from './row.ts';
 import { lineageOf, type StoredVersion, type Table } from './table.ts';
 import { deletionOf, repetitionOf } from './tombstone.ts';
-import { hashOf, nextTime, UNKNOWN_TIME } from './version.ts';
+import { hashOf, nextTime, UNKNOWN_TIME, type Version } from './version.ts';
 import { waitingCells } from './waiting.ts';
 
 /** How a node's writes are marked and handled. */
@@ -30,11 +31,14 @@ export class Writes {
   readonly outgoing: Row[] = [];
   /** The tables with new versions, whether local or received. */
   readonly touched: Set<Table> = new Set();
+  /** Whether any row waits. If none does, no row has to be looked up there. */
+  hasWaiting: boolean;
   readonly #file: AppFile;
   readonly #author: Author;
 
   constructor(file: AppFile, author: Author) {
     this.clock = BigInt(file.get('clock'));
+    this.hasWaiting = file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 1;
     this.#file = file;
     this.#author = author;
   }
@@ -51,6 +55,11 @@ export class Writes {
     return { time: this.clock, writer: this.#author.writer };
   }
 
+  /** Returns the values of a version of a row if it is waiting, and otherwise null. */
+  waiting(table: Table, key: Key, version: Version): Cell[] | null {
+    return this.hasWaiting ? waitingCells(this.#file, table, { ...version, key }) : null;
+  }
+
   /** Assigns a version to a row that the application wrote, and queues it for sending. */
   logged({ table, cells, type, createdMs }: Logged): void {
     const key = table.codec.keyOf(cells);
@@ -59,7 +68,7 @@ export class Writes {
     const live = last?.isDeleted === false ? last : null;
     const dot = this.next(createdMs);
     // The application has not seen a row that is waiting.
-    const unseen = live && waitingCells(this.#file, table, { ...live, key });
+    const unseen = live && this.waiting(table, key, live);
     if (unseen !== null) table.report(unseen, REASONS.row);
     if (type === 'delete') {
       const hash = deletionOf(live?.hash ?? 0);
@@ -91,7 +100,7 @@ export class Writes {
       if (need === 'resending') this.publish(table, row, last);
       else table.setVersion({ ...row, revision: last.revision }, last);
     } else if (cells !== null) this.found(table, key, cells);
-    else if (last !== null && waitingCells(this.#file, table, { ...last, key }) === null) {
+    else if (last !== null && this.waiting(table, key, last) === null) {
       if (!this.#author.replicatesDrops && table.tracked.missingRows !== 'confirmed') return false;
       // This deletion names no values that it has seen, so the other nodes save the row.
       const hash = repetitionOf({ time: last.time, hash: deletionOf(0) });
