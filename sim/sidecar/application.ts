@@ -31,6 +31,7 @@ export class Application {
   readonly #ledger = new Ledger();
   readonly #draw: Draw;
   readonly #inserted = new Map<Site, number>();
+  #hasRebuilt = false;
   #serial = 0;
 
   constructor(draw: Draw) {
@@ -66,7 +67,9 @@ export class Application {
       const isRenamed = old.endsWith('r') || (table === 'person' && draw.percent(50));
       choices.push(isRenamed ? `${alter} RENAME ${old} TO ${name}r` : `${alter} DROP ${old}`);
     }
-    return this.#execute(site, `BEGIN; ${draw.pick(choices)}; COMMIT`);
+    const sql = draw.pick(choices);
+    this.#hasRebuilt ||= sql.includes('DROP TABLE plain');
+    return this.#execute(site, `BEGIN; ${sql}; COMMIT`);
   }
 
   /** Asserts that a file has a prefix of each site's transactions on `pair`. */
@@ -88,8 +91,9 @@ export class Application {
     for (const [{ node }, count] of this.#inserted)
       assert.deepEqual(first.rows(`SELECT count(*) FROM auto WHERE site = '${node}'`), [[count]]);
     assert.deepEqual(first.rows('SELECT * FROM span WHERE low > high'), []);
-    const needless = `SELECT * FROM ${CONFLICTS}
-      WHERE table_name IN ('auto', 'pair') OR columns GLOB '*"n[1-3]"*'`;
+    // Right after a rebuild, no trigger tells a REPLACE from an update of all columns.
+    const own = this.#hasRebuilt ? 'false' : `columns GLOB '*"n[1-3]"*'`;
+    const needless = `SELECT * FROM ${CONFLICTS} WHERE table_name IN ('auto', 'pair') OR ${own}`;
     for (const site of sites) assert.deepEqual(site.rows(needless), []);
     return this.#ledger.check(sites, ['plain']);
   }

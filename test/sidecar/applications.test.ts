@@ -108,6 +108,19 @@ test('a migration that changes rows arrives with them, and is not listed before'
   );
 });
 
+test('a row that waits is saved when a write without triggers takes its key', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(START);
+  world.write(b, "INSERT INTO t VALUES (3, 'unseen')");
+  await world.settle(b);
+  world.write(a, rebuilt(`${COLUMNS}, w NOT NULL`, '*, id'));
+  await a.step('agree', 'agree', 'receive');
+  world.write(a, `${rebuilt(`${COLUMNS}, w NOT NULL`, '*')} INSERT INTO t VALUES (3, 'mine', 3)`);
+  await a.step('agree', 'scan', 'scan', 'scan', 'scan');
+  assert.match(String(a.rows('SELECT row FROM __marmot__conflicts')), /unseen/);
+  await world.converge();
+});
+
 test('a node does not send its list of migrations while it keeps a drop to itself', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(START, { drops: 'stop' });

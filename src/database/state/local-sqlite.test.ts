@@ -38,11 +38,14 @@ test('write() stays on the main thread when the disk is fast', (t) => {
 
 test('write() gives only the first recorded write of a node more time', (t) => {
   const group = slowGroup(t, 0);
-  const update = Array.from({ length: 20 }, () => "UPDATE t SET b = 'y'");
+  const insert = [
+    `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n
+     WHERE x < 150) SELECT x FROM n`,
+  ];
   let ms = clock.now();
   clock.now = () => (ms += 1);
-  assert.notEqual(group.execute(update), null);
-  assert.equal(group.execute(update), null);
+  assert.notEqual(group.execute(insert), null);
+  assert.equal(group.execute(insert), null);
 });
 
 test('write() moves only potentially slow statements to a worker thread', () => {

@@ -67,13 +67,11 @@ export class Writes {
     const last = table.version(key);
     const live = last?.isDeleted === false ? last : null;
     const dot = this.next(createdMs);
-    // The application has not seen a row that is waiting.
-    const unseen = live && this.waiting(table, key, live);
-    if (unseen !== null) table.report(unseen, REASONS.row);
+    const isUnseen = live !== null && this.#saveUnseen(table, key, live);
     if (type === 'delete') {
       const hash = deletionOf(live?.hash ?? 0);
       this.publish(table, table.tombstoneOf(key, { time: dot.time, hash }), last);
-    } else if (type === 'insert' || live === null || unseen !== null) {
+    } else if (type === 'insert' || live === null || isUnseen) {
       const lineage = inserted(dot, last && lineageOf(last));
       this.publish(table, table.rowOf(key, cells, dot.time, lineage), null);
     } else {
@@ -118,7 +116,7 @@ export class Writes {
     const last = table.version(key);
     let row: Row;
     if (last === null) row = table.rowOf(key, cells, UNKNOWN_TIME, null);
-    else if (last.isDeleted) {
+    else if (last.isDeleted || this.#saveUnseen(table, key, last)) {
       const time = nextTime(last.time, 0);
       row = table.rowOf(key, cells, time, inserted({ time, writer }, lineageOf(last)));
     } else {
@@ -143,6 +141,13 @@ export class Writes {
         .map((cell, at) => (columns[at]?.keyPlace === 0 ? null : cell));
       table.report(key, REASONS.oversized);
     }
+  }
+
+  /** The application cannot see a waiting row. If its write replaces one, saves that row. */
+  #saveUnseen(table: Table, key: Key, version: Version): boolean {
+    const cells = this.waiting(table, key, version);
+    if (cells !== null) table.report(cells, REASONS.row);
+    return cells !== null;
   }
 }
 

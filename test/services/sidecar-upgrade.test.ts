@@ -3,12 +3,12 @@ import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { checkout, MissingCommitError } from '../../../scripts/release/checkout.ts';
-import { MAIN } from '../../cluster/program.ts';
-import { FaultCluster, stableSpecs } from '../../fault/cluster.ts';
-import { rowsOf } from '../../sidecar/content.ts';
-import { fileOf, Machines, shows, statusWhen, TIMEOUT_MS } from '../../sidecar/machines.ts';
-import { releaseOf } from '../releases.ts';
+import { checkout, MissingCommitError } from '../../scripts/release/checkout.ts';
+import { MAIN } from '../cluster/program.ts';
+import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
+import { releaseOf } from '../releases/releases.ts';
+import { rowsOf } from '../sidecar/content.ts';
+import { fileOf, Machines, shows, statusWhen, TIMEOUT_MS } from '../sidecar/machines.ts';
 
 /** Runs the Node program that the link in $0 points to, in place of the one in the arguments. */
 const THROUGH_LINK = ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"'];
