@@ -1,5 +1,6 @@
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 
+import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { isInstalled } from './file/install.ts';
 import { FileWatcher } from './file/watcher.ts';
@@ -115,7 +116,10 @@ export class Driver {
       try {
         if (await step()) isBusy = true;
       } catch (error) {
-        firstError ||= messageOf(error);
+        // The advice for an unknown outcome is for clients. A repeated step does no harm.
+        firstError ||= isOutcomeUnknown(error)
+          ? 'the cluster did not confirm a write'
+          : messageOf(error);
         this.#error ||= firstError;
       }
     }

@@ -77,6 +77,7 @@ test('a node added later can use the same flags as the initial nodes', () => {
 
 test('errors use the flag names of rqlited', async () => {
   const cases = {
+    '-http a:1 /data': /no such flag\. Use -http-addr/,
     '-x 1 /data': /Cannot use -x: rqlited has no such flag/,
     '-extensions-path a.so /data': /-extensions-path: it is not supported.*--functions/,
     '-http-addr nonsense /data': /Cannot use -http-addr nonsense: /,
@@ -111,7 +112,7 @@ test('takePeers() reads the member addresses from peers.json only once', async (
 });
 
 test('less log is kept after a checkpoint only if -raft-snap is given', () => {
-  assert.equal(settings('/data').trailingBytes, 16 * 2 ** 20);
+  assert.equal(settings('/data').trailingBytes, 8 * 2 ** 20);
   assert.equal(settings('-raft-snap 100 /data').trailingBytes, 6400);
 });
 

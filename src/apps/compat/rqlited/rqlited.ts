@@ -91,7 +91,11 @@ export function optionsOf(flags: Flags, data: string): ServeOptions {
   const texts: Record<string, string> = { ...DEFAULTS, data };
   for (const [name, value] of flags) {
     const flag = flagOf(name);
-    if (flag === undefined) throw wrong(`Cannot use -${name}: rqlited has no such flag`);
+    if (flag === undefined) {
+      // Old releases of rqlite had -http and -raft.
+      const hint = flagOf(`${name}-addr`) === undefined ? '' : `. Use -${name}-addr`;
+      throw wrong(`Cannot use -${name}: rqlited has no such flag${hint}`);
+    }
     if (flag.kind === 'missing')
       throw wrong(`Cannot use -${name}: it is not supported. ${flag.instead}`);
     // Scripts pass empty values for unused flags, so treat these as unset.
