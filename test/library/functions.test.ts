@@ -154,6 +154,21 @@ test('a node without the functions has all data, and names the missing function'
   }
 });
 
+test('a schema that a member cannot run is refused with the name of that member', async () => {
+  if ((await cluster.leader()) === 2) await cluster.node(0).cluster.transferLeadership();
+  const db = cluster.node(2);
+  const sql = 'CREATE VIEW slugs AS SELECT slug(title) FROM article';
+  const message = /node n3 lacks the user-defined function slug\. Restart it/;
+  await assert.rejects(db.execute(sql), { code: 'invalid-request', message });
+  const transaction = db.transaction(async (tx) => {
+    await tx.execute`INSERT INTO log VALUES ('rolled back')`;
+    await tx.execute(sql);
+  });
+  await assert.rejects(transaction, { message });
+  await db.execute`CREATE VIEW sounds AS SELECT soundex(title) FROM article`;
+  assert.equal(await db.get`SELECT 1 FROM log WHERE slug = 'rolled back'`, undefined);
+});
+
 test('open() fails when the functions module has an invalid export', async () => {
   const file = join(folder, 'wrong.mjs');
   await writeFile(file, 'export const port = 4001');

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { Changes } from '../../database/changes/changes.ts';
+import { Abilities } from '../../database/requests/abilities.ts';
 import { Headers } from '../../database/requests/headers.ts';
 import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-data.ts';
 import { ReadService } from '../../database/requests/read.ts';
@@ -34,6 +35,7 @@ export function assembleDatabase(
   const leaderWaitMs = 3 * electionTimeoutMs;
   const self = (): NodeId => host.self.id;
   const common = { self, replica, rpc, clock, random, limits };
+  const abilities = new Abilities(host);
   return new ReplicatedDatabase({
     self: () => host.self,
     version: VERSION,
@@ -41,6 +43,7 @@ export function assembleDatabase(
     writes: new WriteService({
       ...common,
       execute: (work, deadline, terms) => machine.execute(work, deadline, terms),
+      refusalOf: (work) => abilities.refusalOf(work),
     }),
     reads: new ReadService({
       ...common,

@@ -9,6 +9,7 @@ import { memoryShare } from '../../base/system/memory.ts';
 import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
+import { abilitiesOf } from '../../database/requests/abilities.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { NO_DATA } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
@@ -127,6 +128,7 @@ export class DatabaseNode {
       sleepAfterMs: Math.max(options.sleepAfterMs, IDLE_LIMITS * transactionLimits.idleMs),
       version: VERSION,
       entryFormat: ENTRY_FORMAT,
+      abilities: abilitiesOf(sqlite.functions?.declarations.map(({ name }) => name) ?? []),
       openMachine: async (group, place) => {
         const records = options.keepsChanges && group !== CLUSTER_GROUP;
         const limits = (stored: DatabaseLimits | null): DatabaseLimits => {

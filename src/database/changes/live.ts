@@ -37,9 +37,16 @@ const ROWS_MAX = 10_000;
 /** Maximum size of a live query's result, in MiB. */
 const MIB_MAX = 8;
 
-/** Lists the tables that a statement reads, except virtual tables. */
+/**
+ * Lists the tables that a statement reads, except virtual tables. `vector_top_k` learns its index
+ * only when it runs, so a statement with any virtual table counts as reading all tables that have a
+ * vector index.
+ */
 const TABLES = `SELECT DISTINCT lower(s.tbl_name) FROM ${BUILT_IN}.tables_used(?1) AS u
-  JOIN sqlite_schema AS s ON s.name = u.name WHERE u.schema = 'main'`;
+  JOIN sqlite_schema AS s ON s.name = u.name WHERE u.schema = 'main'
+  UNION SELECT lower(tbl_name) FROM sqlite_schema WHERE CASE
+    WHEN type = 'index' AND sql LIKE '%libsql_vector_idx%'
+    THEN EXISTS (SELECT 1 FROM ${BUILT_IN}.bytecode(?1) WHERE opcode = 'VOpen') END`;
 
 /**
  * Lists the virtual tables and SQLite-internal tables that a statement reads. Changes to such

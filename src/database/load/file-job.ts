@@ -9,6 +9,7 @@ import { ConnectionState } from '../../sqlite/execute/connection-state.ts';
 import { DEFAULT_LIMITS } from '../../sqlite/execute/work.ts';
 import { checkDatabase, foreignCollations, LACKING } from '../../sqlite/load/check.ts';
 import { missingModules } from '../../sqlite/load/dumped-schema.ts';
+import { convertGraphIndexes, hasGraphIndexes } from '../../sqlite/load/graph-indexes.ts';
 import { rebuild } from '../../sqlite/load/rebuild.ts';
 import { Script } from '../../sqlite/load/script.ts';
 import { convertSchema, type Utf16 } from '../../sqlite/load/utf16.ts';
@@ -103,6 +104,7 @@ class Run implements Disposable {
   takeDatabase(source: StagedDatabase, utf16: Utf16 | null): ScriptOutcome {
     const { target, convertsFts } = this.#job;
     const isCopied = source.path !== target.path;
+    if (utf16 === null) this.#convertGraphs(source);
     const from = this.#open(source, utf16 === null);
     if (utf16 !== null) convertSchema(from, utf16);
     from.exec(CACHE);
@@ -138,6 +140,17 @@ class Run implements Disposable {
     }
     const last = { bytes: new Uint8Array(0), isLast: true, convertsFts };
     return script.run(last, LIMITS) ?? { error: 'the script did not end' };
+  }
+
+  #convertGraphs(database: StagedDatabase): void {
+    const reader = this.#open(database, true);
+    const isNeeded = hasGraphIndexes(reader);
+    reader.close();
+    if (!isNeeded) return;
+    const writer = this.#open(database, false);
+    writer.exec(DETACHED_SETTINGS.text + CACHE);
+    convertGraphIndexes(writer);
+    writer.close();
   }
 
   #openTarget(): Connection {

@@ -85,6 +85,7 @@ export class WriteService {
   readonly #rpc: Rpc;
   readonly #clock: Clock;
   readonly #execute: Execute;
+  readonly #refusalOf: (work: Work) => QuorliteError | null;
   readonly #self: () => NodeId;
   readonly #open: OpenTransactions<Transaction>;
 
@@ -95,12 +96,15 @@ export class WriteService {
     readonly clock: Clock;
     readonly random: Random;
     readonly execute: Execute;
+    /** Returns the error for a write that the leader must not start, or null. */
+    readonly refusalOf?: (work: Work) => QuorliteError | null;
     readonly limits: TransactionLimits;
   }) {
     this.#replica = options.replica;
     this.#rpc = options.rpc;
     this.#clock = options.clock;
     this.#execute = options.execute;
+    this.#refusalOf = options.refusalOf ?? (() => null);
     this.#self = options.self;
     this.#open = new OpenTransactions({
       ...options,
@@ -119,7 +123,9 @@ export class WriteService {
       return;
     }
     if (this.#replica.isLeader) {
-      this.#propose(write, settle);
+      const refusal = this.#refusalOf(write.work);
+      if (refusal === null) this.#propose(write, settle);
+      else settle.reject(refusal);
       return;
     }
     const { leader } = this.#replica.leadership;
@@ -180,6 +186,13 @@ export class WriteService {
       // outdated token. Roll back on that client's request even though its token is outdated.
       if (isRollback(write.work)) this.#open.abandon(token);
       this.#lookUpOutcome(write, held, settle);
+      return;
+    }
+    const refusal = this.#refusalOf(write.work);
+    if (refusal !== null) {
+      this.#open.end(held, 'the previous request in the transaction failed');
+      this.#rollBack(held.state);
+      settle.reject(refusal);
       return;
     }
     const deadline = Math.min(write.deadline, held.endsAt);

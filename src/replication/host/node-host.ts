@@ -49,6 +49,7 @@ export class NodeHost implements TransportEvents {
   leastFormat = 0;
   /** The entry format of each node that this process has been connected to. */
   readonly #formats = new Map<Incarnation, number>();
+  readonly #abilities = new Map<Incarnation, readonly string[]>();
   readonly #refusals = new RefusalLog();
   readonly #options: NodeHostOptions;
   readonly #ports: NodePorts;
@@ -130,6 +131,16 @@ export class NodeHost implements TransportEvents {
   /** Returns the newest entry format of a node, or null if this process has never met it. */
   formatOf(incarnation: Incarnation): number | null {
     return this.#formats.get(incarnation) ?? null;
+  }
+
+  /** What this node announces; see `Hello.abilities`. */
+  get abilities(): readonly string[] {
+    return this.#options.abilities ?? [];
+  }
+
+  /** Returns what a peer with data last announced, or null if this process has never met it. */
+  abilitiesOf(incarnation: Incarnation): readonly string[] | null {
+    return this.#abilities.get(incarnation) ?? null;
   }
 
   /** Calls `done` as soon as this node has a cluster configuration. */
@@ -238,6 +249,7 @@ export class NodeHost implements TransportEvents {
     if (this.#stopped) return;
     this.#refusals.forget(peer.peerAddress);
     this.#formats.set(peer.incarnation, peer.entryFormat);
+    if (peer.role !== 'witness') this.#abilities.set(peer.incarnation, peer.abilities ?? []);
     this.#host.onConnected(peer);
     this.#contacts.onConnected(peer);
     this.groups.repairs.surveySoon();
@@ -284,7 +296,7 @@ export class NodeHost implements TransportEvents {
   }
 
   #hello(): Hello {
-    const { version, entryFormat } = this.#options;
+    const { version, entryFormat, abilities = [] } = this.#options;
     const { plan } = this.#contacts;
     const founders = this.#cluster === null ? plan.founders : '';
     const recovering = [...this.#awake.values()]
@@ -294,7 +306,8 @@ export class NodeHost implements TransportEvents {
     if (!this.#awake.has(CLUSTER_GROUP) && (restored?.recovering ?? null) !== null) {
       recovering.push(CLUSTER_GROUP);
     }
-    return { ...this.self, cluster: this.#cluster, version, entryFormat, founders, recovering };
+    const build = { version, entryFormat, abilities };
+    return { ...this.self, ...build, cluster: this.#cluster, founders, recovering };
   }
 
   #belongTo(cluster: ClusterId): void {

@@ -72,6 +72,7 @@ export interface NodeHostOptions extends Participation {
   readonly cluster: ClusterId | null;
   readonly version: string;
   readonly entryFormat: number;
+  readonly abilities?: readonly string[];
   readonly clientAddress: Address;
   readonly plan: JoinPlan;
   /** Initial content for a new cluster's first database; null for an empty database. */

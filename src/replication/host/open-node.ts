@@ -75,6 +75,8 @@ export interface OpenNodeOptions extends Participation {
   readonly version: string;
   /** The newest log entry format that the state machine understands. */
   readonly entryFormat: number;
+  /** See `Hello.abilities`. */
+  readonly abilities?: readonly string[];
   /** Opens the database of a replication group. The database's directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   /** Called before the files of a group are deleted, and may move them elsewhere. */
@@ -401,6 +403,7 @@ async function makeTransport(
       zone,
       version,
       entryFormat,
+      abilities: options.abilities ?? [],
       // The handshake tells each peer the cluster's initial members. `host.start()` also sets them,
       // but that is too late for a peer that has already connected.
       founders: parts.founders,

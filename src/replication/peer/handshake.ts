@@ -233,7 +233,10 @@ function encodeIdentity({ hello, session }: Identity): Uint8Array {
     .u32(hello.entryFormat)
     .varint(hello.recovering.length);
   for (const group of hello.recovering) writer.varint(group);
-  writeRole(writer, hello);
+  const { abilities = [] } = hello;
+  writeRole(writer, hello, abilities.length > 0);
+  if (abilities.length > 0) writer.varint(abilities.length);
+  for (const name of abilities) writer.text(name);
   return writer.copy();
 }
 
@@ -250,6 +253,9 @@ function decodeIdentity(content: Uint8Array): Identity | null {
     recovering.push(reader.varint());
   }
   const role = readRole(reader);
+  const abilities: string[] = [];
+  for (let left = reader.left > 0 ? reader.varint() : 0; left > 0 && !reader.failed; left--)
+    abilities.push(reader.text());
   if (reader.failed) return null;
   if (id === '' || session.length !== SESSION_DIGITS) return null;
   return {
@@ -265,6 +271,7 @@ function decodeIdentity(content: Uint8Array): Identity | null {
       founders,
       entryFormat,
       recovering,
+      ...(abilities.length === 0 ? {} : { abilities }),
     },
   };
 }

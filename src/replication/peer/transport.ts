@@ -50,6 +50,8 @@ export interface Hello extends Member {
   readonly version: string;
   /** The newest log entry format that the node supports. */
   readonly entryFormat: number;
+  /** What the node's state machine can do, in its own words. Absent if it announces nothing. */
+  readonly abilities?: readonly string[];
   /**
    * While the node is trying to create a new cluster, the comma-separated addresses of that
    * cluster's initial members. At other times, an empty string.

@@ -94,8 +94,13 @@ function readDeparted(reader: ByteReader): Departed[] {
  * Writes a member's role and zone. Writes nothing for a voter without a zone, which keeps the
  * encoding identical to that of older versions.
  */
-export function writeRole(writer: ByteWriter, { role, zone }: Pick<Member, 'role' | 'zone'>): void {
-  if (role === 'voter' && zone === '') return;
+export function writeRole(
+  writer: ByteWriter,
+  { role, zone }: Pick<Member, 'role' | 'zone'>,
+  isFollowed: boolean = false,
+): void {
+  // A reader takes the end of the bytes for a plain voter.
+  if (role === 'voter' && zone === '' && !isFollowed) return;
   writer.u8(MEMBER_ROLES.indexOf(role)).text(zone);
 }
 

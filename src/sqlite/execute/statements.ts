@@ -1,6 +1,7 @@
 import { HASHED_LENGTH_MAX } from '../../base/pure/bytes.ts';
 import { parseColumnChange } from '../text/alter-column.ts';
 import { parseDropTable } from '../text/virtual-table.ts';
+import { MARKER } from '../vector/index-definition.ts';
 import type { Connection, Prepared } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement } from '../wasm/statement.ts';
@@ -10,6 +11,7 @@ import { dropUnusable } from './edit-schema.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
 import { SchemaCheck } from './schema-check.ts';
 import { schemaOf } from './schema.ts';
+import { completeVectorIndex } from './vector-index.ts';
 import type { Watch } from './watch.ts';
 
 /**
@@ -25,7 +27,7 @@ const BYTES_MAX = 8_388_608;
 export const SHORT_TEXT_LENGTH = 20_000;
 
 /** The built-in functions whose results cannot be repeated. */
-const RANDOM: ReadonlySet<string> = new Set(['random', 'randomblob']);
+const RANDOM: ReadonlySet<string> = new Set(['random', 'randomblob', 'uuid4', 'uuid7']);
 
 /** One prepared statement from a client's SQL text. */
 export interface Compiled extends Readonly<Observed> {
@@ -201,6 +203,11 @@ export class Statements {
       const answer = this.#compile(pragma.sql, 0);
       return answer === null ? null : { ...answer, end, bytes: 0 };
     }
+    const { program } = statement;
+    if (done.schemaChange !== null && program.functions.includes(MARKER)) {
+      const completed = this.#completed(statement, sql.slice(from, end));
+      if (completed !== null) return { ...completed, end, bytes: 0 };
+    }
     const isAlone = from === 0 && sql.slice(end).trim() === '';
     // PRAGMAs are never cached, because SQLite executes parts of them while preparing. A
     // DROP TABLE is prepared with or without foreign keys, as its session requires.
@@ -208,7 +215,6 @@ export class Statements {
     const isKept =
       isAlone && isPlain && sql.length <= HASHED_LENGTH_MAX && this.#guard.rights === null;
     const isChange = control !== null || pragma?.kind === 'setting' || pragma?.kind === 'upkeep';
-    const { program } = statement;
     return {
       ...done,
       statement,
@@ -218,6 +224,17 @@ export class Statements {
       isRepeatable: pragma === null && !program.functions.some((name) => RANDOM.has(name)),
       bytes: isKept ? statement.heapBytes + 2 * sql.length : 0,
     };
+  }
+
+  /** Replaces `statement` if it creates a vector index that needs more options. Else null. */
+  #completed(statement: Statement, sql: string): Compiled | null {
+    let completed: string | null = sql;
+    try {
+      completed = this.#guard.asOwner(() => completeVectorIndex(this.#connection, sql));
+    } finally {
+      if (completed !== null) statement.finalize();
+    }
+    return completed === null ? null : this.#compileNative(completed, 0);
   }
 
   /** Prepares a statement, and checks that the client may access the tables that it uses. */

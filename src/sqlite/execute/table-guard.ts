@@ -36,10 +36,10 @@ const HARMLESS: ReadonlySet<number> = new Set([3, 4, 12, 13, 21, 22, 32, 33]);
 const REVEALING = /^(?:total_changes|rtreecheck|sqlite_offset)$/;
 
 /**
- * Matches table-valued functions that need no table rights. The JSON functions read only their
- * arguments, and the `pragma_` functions are checked when they run.
+ * Matches table-valued functions that need no table rights. `vector_top_k` and the `pragma_`
+ * functions are checked when they run. The others read only their arguments.
  */
-const FUNCTION = /^(?:json_each|json_tree|pragma_.*)$/;
+const FUNCTION = /^(?:json_each|json_tree|generate_series|vector_top_k|pragma_.*)$/;
 
 /** SQLite's built-in tables, which the schema does not list. */
 const BUILT_IN = /^(?:sqlite_.*|dbstat|bytecode|tables_used)$/;

@@ -36,6 +36,11 @@ test('declareFunctions() lists exports without loading the module on this thread
   assert.equal('loaded' in globalThis, false);
 });
 
+test("declareFunctions() accepts the names of quorlite's own functions", async () => {
+  const { declarations } = await declareFunctions(moduleOf('export function Regexp(a, b) {}'));
+  assert.equal(declarations[0]?.name, 'Regexp');
+});
+
 test('declareFunctions() says which file cannot be used, and why', async () => {
   const refused: [text: string, message: RegExp][] = [
     ['export const port = 4001', /: export "port" must be a function/],

@@ -3,11 +3,13 @@
 import { parentPort, workerData } from 'node:worker_threads';
 
 import { messageOf } from '../../base/pure/errors.ts';
+import { foldName } from '../../base/pure/text.ts';
 import { MemoryFiles } from '../wasm/memory-files.ts';
 import type { SqlFunction } from '../wasm/sql-functions.ts';
 import { Sqlite } from '../wasm/sqlite.ts';
 import { refused } from './check.ts';
 import type { Declared, DeclaringData } from './declare.ts';
+import { libraryNames } from './library.ts';
 import { loadFunctions } from './load.ts';
 
 const HEAP_BYTES_MAX = 16_777_216;
@@ -42,7 +44,9 @@ function rejectBuiltInNames(functions: readonly SqlFunction[]): void {
   const connection = new Sqlite(options).open(':memory:', { readOnly: false });
   const sql = 'SELECT 1 FROM pragma_function_list WHERE name = ? COLLATE NOCASE';
   const { statement } = connection.prepare(sql);
+  const replaceable = libraryNames();
   for (const { name } of functions) {
+    if (replaceable.includes(foldName(name))) continue;
     statement?.bind([name]);
     if (statement?.step() === true)
       throw refused(name, 'has the name of a built-in SQLite function. Rename the export');

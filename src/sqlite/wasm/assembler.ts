@@ -16,7 +16,17 @@ import './webassembly.ts';
 export type Signatures = Readonly<Record<string, string>>;
 
 const MAGIC_AND_VERSION = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
-const VALUE_TYPES: Readonly<Record<string, number>> = { i: 0x7f, j: 0x7e, J: 0x7e, d: 0x7c };
+const SECTIONS = { types: 1, imports: 2, functions: 3, exports: 7, bodies: 10 } as const;
+
+/** The code of each type of `Signatures`, and of `v`, a vector of 128 bits. */
+export const VALUE_TYPES: Readonly<Record<string, number>> = {
+  i: 0x7f,
+  j: 0x7e,
+  J: 0x7e,
+  d: 0x7c,
+  v: 0x7b,
+};
+
 const F64_FROM_I64 = [0xb9];
 /** Opcode that converts a double to a 64-bit integer. It clamps to the range; NaN becomes 0. */
 const I64_FROM_F64 = [0xfc, 0x06];
@@ -48,19 +58,16 @@ export function assembleAdapter(
   const functions = entries.map((_, i) => leb(2 * i + 1));
   const exports = entries.map(([name], i) => [...text(name), 0, ...leb(entries.length + i)]);
   const bodies = entries.map(([, signature], i) => sized(passOn(signature, i, doubles)));
-  const sections = [
-    [1, types],
-    [2, imports],
-    [3, functions],
-    [7, exports],
-    [10, bodies],
-  ] as const;
-  return new WebAssembly.Module(
-    Uint8Array.from([
-      ...MAGIC_AND_VERSION,
-      ...sections.flatMap(([id, items]) => [id, ...sized(vector(items))]),
-    ]),
-  );
+  return new WebAssembly.Module(moduleOf({ types, imports, functions, exports, bodies }));
+}
+
+/** Returns the bytes of a module, given the encoded items of each section. */
+export function moduleOf(
+  items: Record<keyof typeof SECTIONS, readonly (readonly number[])[]>,
+): Uint8Array {
+  const names = Object.keys(SECTIONS) as (keyof typeof SECTIONS)[];
+  const sections = names.flatMap((name) => [SECTIONS[name], ...sized(vector(items[name]))]);
+  return Uint8Array.from([...MAGIC_AND_VERSION, ...sections]);
 }
 
 /**
@@ -82,7 +89,8 @@ function passOn(signature: string, index: number, doubles: 'imports' | 'exports'
   return code;
 }
 
-function functionType(signature: string): number[] {
+/** Encodes a signature. */
+export function functionType(signature: string): number[] {
   const [parameters = '', result = ''] = signature.split(':');
   const typesOf = (letters: string) =>
     letters.split('').map((letter) => [VALUE_TYPES[letter] ?? 0]);
@@ -90,7 +98,7 @@ function functionType(signature: string): number[] {
 }
 
 /** Encodes an unsigned integer as LEB128. */
-function leb(value: number): number[] {
+export function leb(value: number): number[] {
   const bytes: number[] = [];
   let rest = value;
   while (rest > 127) {
@@ -100,14 +108,17 @@ function leb(value: number): number[] {
   return [...bytes, rest];
 }
 
-function vector(items: readonly (readonly number[])[]): number[] {
+/** Encodes a list: its length, then its items. */
+export function vector(items: readonly (readonly number[])[]): number[] {
   return [...leb(items.length), ...items.flat()];
 }
 
-function sized(bytes: readonly number[]): number[] {
+/** Puts the number of bytes before them. */
+export function sized(bytes: readonly number[]): number[] {
   return [...leb(bytes.length), ...bytes];
 }
 
-function text(characters: string): number[] {
+/** Encodes a name. */
+export function text(characters: string): number[] {
   return sized([...Buffer.from(characters)]);
 }

@@ -18,7 +18,8 @@ export function readArguments(
   );
 }
 
-function readValue({ c, heap }: Instance, value: number): Value {
+/** Reads the `sqlite3_value` at the address `value`. */
+export function readValue({ c, heap }: Instance, value: number): Value {
   switch (c.sqlite3_value_type(value)) {
     case TYPE.null:
       return null;

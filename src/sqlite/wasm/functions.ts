@@ -6,7 +6,7 @@ import { assembleAdapter } from './assembler.ts';
  */
 export interface Functions extends Int64Functions {
   malloc(bytes: number): number;
-  free(address: number): void;
+  readonly free: (address: number) => void;
   sqlite3_malloc(bytes: number): number;
   sqlite3_initialize(): number;
   /**
@@ -63,7 +63,14 @@ export interface Functions extends Int64Functions {
 
   sqlite3_create_function_v2(...parameters: FunctionParameters): number;
   sqlite3_create_window_function(...parameters: WindowFunctionParameters): number;
+  sqlite3_create_module(db: number, name: number, module: number, userData: number): number;
+  sqlite3_declare_vtab(db: number, sql: number): number;
   sqlite3_user_data(context: number): number;
+  sqlite3_context_db_handle(context: number): number;
+  sqlite3_get_auxdata(context: number, argument: number): number;
+  sqlite3_set_auxdata(context: number, argument: number, address: number, release: number): void;
+  sqlite3_value_subtype(value: number): number;
+  sqlite3_result_subtype(context: number, subtype: number): void;
   sqlite3_aggregate_context(context: number, bytes: number): number;
   sqlite3_value_type(value: number): number;
   sqlite3_value_double(value: number): number;

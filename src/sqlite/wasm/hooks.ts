@@ -87,6 +87,11 @@ export class Hooks {
     this.#instance.c.sqlite3_progress_handler(db, steps, pointer, db);
   }
 
+  /** Asks the progress handler of `db`, for a function that runs for long. */
+  mustStop(db: number): boolean {
+    return this.#progress.get(db)?.() ?? false;
+  }
+
   setChangeListener(db: number, listener: ChangeListener | null): void {
     if (listener === null) this.#listeners.delete(db);
     else this.#listeners.set(db, listener);

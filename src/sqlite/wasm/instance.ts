@@ -108,6 +108,18 @@ export class Instance {
     return Object.fromEntries(names.map((name, i) => [name, first + i])) as Record<Name, number>;
   }
 
+  /** Returns a function pointer for the export of a WebAssembly module. */
+  addFunction(exported: unknown): number {
+    const pointer = this.#table.grow(1);
+    this.setFunction(pointer, exported);
+    return pointer;
+  }
+
+  /** Makes calls through `pointer` go to `exported`, which must have the same signature. */
+  setFunction(pointer: number, exported: unknown): void {
+    this.#table.set(pointer, exported);
+  }
+
   /**
    * Builds the error for the result `code` on the connection `db`. If a callback threw during
    * `run`, that exception is the `cause`.

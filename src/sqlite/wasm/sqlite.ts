@@ -1,6 +1,7 @@
 import { randomFillSync } from 'node:crypto';
 
 import { assert } from '../../base/pure/assert.ts';
+import { createLibrary } from '../functions/library.ts';
 import { Connection } from './connection.ts';
 import type { FileSystem, Heap } from './files.ts';
 import { Hooks } from './hooks.ts';
@@ -8,6 +9,7 @@ import { Instance } from './instance.ts';
 import { SOURCE_ID } from './module.ts';
 import { openDatabase, type OpenOptions } from './open-database.ts';
 import type { OpenFiles } from './open-files.ts';
+import { OwnFunctions } from './own-functions.ts';
 import { testValueLayout } from './self-test.ts';
 import { type SqlFunction, SqlFunctions } from './sql-functions.ts';
 import type { TimeZone } from './system.ts';
@@ -29,7 +31,7 @@ export interface SqliteOptions {
   readonly timeZone?: TimeZone | undefined;
   /** Source of random bytes. Default: the operating system's. */
   readonly random?: (into: Uint8Array) => void;
-  /** User-defined functions, which are added to every connection. */
+  /** User-defined functions, which are added to every connection. They replace quorlite's. */
   readonly functions?: readonly SqlFunction[];
   /**
    * Whether SQLite tracks its memory use. This is slower, but `PRAGMA hard_heap_limit` needs it.
@@ -111,6 +113,7 @@ interface Running {
   readonly instance: Instance;
   readonly openFiles: OpenFiles;
   readonly hooks: Hooks;
+  readonly own: OwnFunctions;
   /** Null if there are no user-defined functions. */
   readonly functions: SqlFunctions | null;
 }
@@ -125,10 +128,13 @@ function start(options: SqliteOptions): Running {
   c.sqlite3__wasm_config_i(CONFIG_MEMORY_STATISTICS, options.countsMemory === true ? 1 : 0);
   c.sqlite3_initialize();
   const openFiles = registerVfs(instance, { files, clock, random });
+  const hooks = new Hooks(instance);
+  const taken = functions.map(({ name }) => name);
   const running = {
     instance,
     openFiles,
-    hooks: new Hooks(instance),
+    hooks,
+    own: new OwnFunctions(instance, hooks, { library: createLibrary(clock), taken }),
     functions: functions.length === 0 ? null : new SqlFunctions(instance, functions),
   };
   const connection = connect(running, ':memory:', { readOnly: false });
@@ -138,10 +144,11 @@ function start(options: SqliteOptions): Running {
 }
 
 function connect(running: Running, name: string, options: OpenOptions): Connection {
-  const { instance, hooks, functions } = running;
+  const { instance, hooks, own, functions } = running;
   const db = openDatabase(instance, name, options);
   const connection = new Connection(instance, hooks, db);
   try {
+    own.addTo(db);
     functions?.addTo(db);
   } catch (error) {
     connection.close();

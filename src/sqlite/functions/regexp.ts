@@ -1,0 +1,181 @@
+/**
+ * Regular expressions that take time in proportion to the length of the text. A pattern becomes an
+ * automaton, all of whose paths are followed at once (Thompson, 1968). JavaScript's own engine
+ * backtracks, so it only checks the syntax and tests single characters.
+ */
+
+import { messageOf } from '../../base/pure/errors.ts';
+import { RESULT, SqliteError } from '../wasm/errors.ts';
+
+/** The same limit as for LIKE. */
+const PATTERN_LENGTH_MAX = 4096;
+
+/** A repetition such as `{1000}` has states for each copy. */
+const STATES_MAX = 10_000;
+
+/** The parser recurses for each group. */
+const DEPTH_MAX = 100;
+
+/** What it costs to compile the test for one character, in the steps of `Charge`. */
+const ATOM_STEPS = 4096;
+
+/** Is told of work done, and throws to stop it. */
+type Charge = (steps: number) => void;
+
+type State =
+  | { readonly kind: 'match'; seen: number }
+  | { readonly kind: 'character'; seen: number; readonly atom: Atom; readonly next: State }
+  | { readonly kind: 'assertion'; seen: number; readonly test: RegExp; readonly next: State }
+  | { readonly kind: 'choice'; seen: number; readonly options: State[] };
+
+/** Builds the states of a part of the pattern, given the state that follows it. */
+type Part = (next: State) => State;
+
+/** A test for one character, and its known results for ASCII: 1 for yes, and 2 for no. */
+interface Atom {
+  readonly test: RegExp;
+  readonly known: Uint8Array;
+}
+
+const TOKEN = new RegExp(
+  [
+    String.raw`\[(?:\\.|[^\]\\])*\]`,
+    String.raw`\\(?:[pPu]\{[^}]*\}|u[dD][89abAB]..\\u[dD][c-fC-F]..|u.{4}|x..|c.|.)`,
+    String.raw`\((?:\?(?:<[=!]|<[^>]*>|.))?`,
+    String.raw`(?:[*+?]|\{[^}]*\})\??`,
+    '.',
+  ].join('|'),
+  'gsu',
+);
+
+/** A compiled pattern. */
+export class Pattern {
+  readonly #flags: string;
+  readonly #tokens: string[];
+  readonly #start: State;
+  readonly #isAnchored: boolean;
+  #states = 0;
+  /** A state whose `seen` has this value is already in the set for the current position. */
+  #round = 0;
+
+  /** @throws {SqliteError} if the pattern is malformed, too large, or needs backtracking */
+  constructor(pattern: string, charge: Charge) {
+    if (pattern.length > PATTERN_LENGTH_MAX)
+      throw refused(`the pattern has more than ${PATTERN_LENGTH_MAX} characters`);
+    const [prefix = '', flags = ''] = /^\(\?([ims]+)\)/.exec(pattern) ?? [];
+    this.#flags = `${flags}u`;
+    // Other dialects may escape any punctuation, which JavaScript refuses with the flag `u`.
+    const source = pattern
+      .slice(prefix.length)
+      .replaceAll(/\\(.)/gsu, (escape, character: string) =>
+        /[a-z\d]/i.test(character) ? escape : `\\u{${character.codePointAt(0)?.toString(16)}}`,
+      );
+    try {
+      void new RegExp(source, this.#flags.replace('i', ''));
+    } catch (error) {
+      throw refused(`malformed pattern:${messageOf(error).split(':').at(-1)?.toLowerCase()}`);
+    }
+    this.#tokens = (source.match(TOKEN) ?? []).toReversed();
+    this.#start = this.#alternatives(0, charge)({ kind: 'match', seen: 0 });
+    charge(this.#states);
+    const start = this.#start;
+    this.#isAnchored =
+      start.kind === 'assertion' && start.test.source === '^' && !flags.includes('m');
+  }
+
+  /** Whether the pattern matches any part of `text`. */
+  test(text: string, charge: Charge): boolean {
+    let pending: State[] = [];
+    let following: State[] = [];
+    for (let at = 0; ;) {
+      const code = text.codePointAt(at) ?? -1;
+      const round = ++this.#round;
+      let steps = 1;
+      if (at === 0 || !this.#isAnchored) pending.push(this.#start);
+      for (let state = pending.pop(); state !== undefined; state = pending.pop(), steps++) {
+        if (state.seen === round) continue;
+        state.seen = round;
+        if (state.kind === 'match') return true;
+        if (state.kind === 'choice') for (const option of state.options) pending.push(option);
+        else if (state.kind === 'assertion') {
+          state.test.lastIndex = at;
+          if (state.test.test(text)) pending.push(state.next);
+        } else if (code >= 0 && accepts(state.atom, code)) following.push(state.next);
+      }
+      charge(steps);
+      if (code < 0 || (this.#isAnchored && following.length === 0)) return false;
+      [pending, following] = [following, pending];
+      at += code > 0xffff ? 2 : 1;
+    }
+  }
+
+  #alternatives(depth: number, charge: Charge): Part {
+    if (depth > DEPTH_MAX) throw refused(`groups are nested more than ${DEPTH_MAX} deep`);
+    let parts: Part[] = [];
+    const branches = [parts];
+    for (let token = this.#tokens.pop(); token !== undefined && token !== ')';) {
+      if (token === '|') branches.push((parts = []));
+      else parts.push(this.#repeated(this.#single(token, depth, charge)));
+      token = this.#tokens.pop();
+    }
+    return (next) => {
+      const options = branches.map((branch) =>
+        branch.reduceRight((rest, part) => part(rest), next),
+      );
+      const choice = this.#counted({ kind: 'choice', seen: 0, options });
+      return options.length === 1 ? (options[0] ?? choice) : choice;
+    };
+  }
+
+  #single(token: string, depth: number, charge: Charge): Part {
+    if (/^(?:\(|\(\?:|\(\?<.*>)$/s.test(token)) return this.#alternatives(depth + 1, charge);
+    if (/^(?:\(|\\[1-9k])/.test(token))
+      throw refused(`${token} is not supported: no lookaround, backreferences or inner flags`);
+    charge(ATOM_STEPS);
+    const test = new RegExp(token, `${this.#flags}y`);
+    if (/^(?:[$^]|\\[bB])$/.test(token))
+      return (next) => this.#counted({ kind: 'assertion', seen: 0, test, next });
+    const atom = { test, known: new Uint8Array(128) };
+    // The first use compiles the test, and is paid for above.
+    accepts(atom, 0);
+    return (next) => this.#counted({ kind: 'character', seen: 0, atom, next });
+  }
+
+  /** Applies the quantifier that follows `part`, if there is one. */
+  #repeated(part: Part): Part {
+    if (!/^[*+?{]/.test(this.#tokens.at(-1) ?? '')) return part;
+    const token = this.#tokens.pop() ?? '';
+    const range = { '*': '0,', '+': '1,', '?': '0,1' }[token.charAt(0)] ?? token;
+    const [, from = '', to = from] = /(\d+)(?:,(\d*))?/.exec(range) ?? [];
+    return (next) => {
+      let first = next;
+      if (to === '') {
+        const options = [next];
+        first = this.#counted({ kind: 'choice', seen: 0, options });
+        options.push(part(first));
+      }
+      for (let count = Number(to); count > Number(from); count--)
+        first = this.#counted({ kind: 'choice', seen: 0, options: [next, part(first)] });
+      for (let count = 0; count < Number(from); count++) first = part(first);
+      return first;
+    };
+  }
+
+  #counted(state: State): State {
+    if (++this.#states <= STATES_MAX) return state;
+    throw refused(`the pattern needs more than ${STATES_MAX} states; repeat less`);
+  }
+}
+
+function accepts({ test, known }: Atom, code: number): boolean {
+  const answer = code < 128 ? known[code] : 0;
+  if (answer !== 0) return answer === 1;
+  test.lastIndex = 0;
+  const isAccepted = test.test(String.fromCodePoint(code));
+  if (code < 128) known[code] = isAccepted ? 1 : 2;
+  return isAccepted;
+}
+
+function refused(reason: string): SqliteError {
+  return new SqliteError(RESULT.error, `regexp: ${reason}`);
+}
