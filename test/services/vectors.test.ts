@@ -24,7 +24,7 @@ const MASTRA = `
   const indexName = 'notes';
   const show = async (options) => {
     const found = await store.query({ indexName, queryVector: [1, 0.5, 0], topK: 3, ...options });
-    console.log(JSON.stringify(found, (key, value) => (key === 'score' ? value.toFixed(5) : value)));
+    console.log(JSON.stringify(found.map((one) => ({ ...one, score: one.score.toFixed(5) }))));
   };
   await store.createIndex({ indexName, dimension: 3 });
   const vectors = Array.from({ length: 20 }, (_, i) => [Math.cos(i), Math.sin(i), i / 20]);
