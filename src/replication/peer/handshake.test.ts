@@ -106,8 +106,16 @@ describe('the handshake', () => {
 
   test('ignores unknown fields in the hello of a newer node', () => {
     const hello = frameOf(encodeHello(identity, transcript, null));
-    const payload = Uint8Array.of(...hello.payload, 0, 0, 1, 2, 3);
+    const payload = Uint8Array.of(...hello.payload, 0, 0, 0, 1, 2, 3);
     assert.deepEqual(decodeHello({ ...hello, payload }, transcript, null), identity);
+  });
+
+  test('abilities follow the role and zone, where release 0.2 ignores them', () => {
+    const able = { ...identity, hello: { ...identity.hello, abilities: ['a', 'bc'] } };
+    const hello = frameOf(encodeHello(able, transcript, null));
+    const plain = frameOf(encodeHello(identity, transcript, null));
+    assert.deepEqual([...hello.payload], [...plain.payload, 0, 0, 2, 1, 97, 2, 98, 99]);
+    assert.deepEqual(decodeHello(hello, transcript, null), able);
   });
 
   test('an HMAC is valid for only one side, one hello and one connection', () => {
