@@ -72,7 +72,7 @@ interface Outstanding {
   readonly to: NodeId;
   readonly channel: Channel;
   readonly deadlineMs: number;
-  readonly done: (result: CallResult) => void;
+  done: ((result: CallResult) => void) | null;
 }
 
 /**
@@ -297,7 +297,10 @@ export class Calls {
     const count = (this.#countOf.get(call.to) ?? 1) - 1;
     if (count === 0) this.#countOf.delete(call.to);
     else this.#countOf.set(call.to, count);
-    call.done(result);
+    const { done } = call;
+    // A table that the map has outgrown still refers to `call`, until a full garbage collection.
+    call.done = null;
+    done?.(result);
   }
 
   #cancel(callId: number): void {

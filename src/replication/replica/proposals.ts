@@ -138,6 +138,8 @@ export class Proposals {
       if (waiters.term === entry.term) done({ kind: 'applied', index, result });
       else done({ kind: 'superseded' });
     }
+    // A table that the map has outgrown still refers to `waiters`, until a full garbage collection.
+    waiters.executed = [];
   }
 
   /**

@@ -16,7 +16,7 @@ import { DEFAULT_WRITE_QUEUE } from '../../../server/server.ts';
 import { describeFailure } from '../failure.ts';
 import { createLogger } from '../logger.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';
-import { limitNewSpace } from './new-space.ts';
+import { limitNewSpace, limitOldSpace } from './heap.ts';
 import type { ServeOptions } from './options.ts';
 import { httpTlsOf, peerTlsOf } from './tls.ts';
 
@@ -72,6 +72,7 @@ export async function runNode(
 ): Promise<number> {
   exitWithParent();
   limitNewSpace();
+  limitOldSpace();
   watchMemory();
   const asked = stopOnSignals().then(() => 'asked' as const);
   for (;;) {

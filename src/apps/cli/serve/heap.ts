@@ -22,3 +22,8 @@ export function limitNewSpace(): void {
   });
   observer.observe({ entryTypes: ['gc'] });
 }
+
+/** Lets V8's old generation double between two collections. By default it grows up to fourfold. */
+export function limitOldSpace(): void {
+  v8.setFlagsFromString('--heap-growing-percent=100');
+}

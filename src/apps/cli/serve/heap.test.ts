@@ -9,7 +9,7 @@ import { test } from 'node:test';
 const SCRIPT = `
   import { setImmediate } from 'node:timers/promises';
   import v8 from 'node:v8';
-  import { limitNewSpace } from ${JSON.stringify(new URL('new-space.ts', import.meta.url).href)};
+  import { limitNewSpace } from ${JSON.stringify(new URL('heap.ts', import.meta.url).href)};
 
   if (process.argv[1] === 'limited') limitNewSpace();
   const kept = [];
