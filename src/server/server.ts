@@ -45,6 +45,8 @@ import { InFlight } from './in-flight.ts';
 import type { MonitoringSources } from './metrics/metrics.ts';
 import { ProcessMeasures } from './metrics/process-measures.ts';
 import { RequestMeasures } from './metrics/requests.ts';
+import { libsqlRoutes } from './replicas/libsql.ts';
+import { tursoRoutes } from './replicas/turso.ts';
 import { backupRoutes } from './rqlite/backup-routes.ts';
 import { DataRoutes } from './rqlite/data-routes.ts';
 import { loadRoutes } from './rqlite/load-routes.ts';
@@ -137,6 +139,8 @@ export class HttpServer {
       ...clusterRoutes({ answers, logger, server: () => this.#status() }),
       ...backupRoutes({ answers, logger }),
       ...changeRoutes({ answers, gate, subscribers: this.#subscribers }),
+      ...tursoRoutes({ answers, subscribers: this.#subscribers }),
+      ...libsqlRoutes(answers, databases),
       ...databaseRoutes(databases, answers),
       ...loadRoutes(databases, answers),
       ...userRoutes(options.directory, answers),

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { Changes } from '../../database/changes/changes.ts';
+import { pull } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
 import { Headers } from '../../database/requests/headers.ts';
 import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-data.ts';
@@ -71,6 +72,10 @@ export function assembleDatabase(
     leaderWaitMs,
     trailingBytes,
     backup: (job, settle) => machine.backup(job, settle),
+    pull: (request, epoch) => {
+      const origin = (): string => `${host.cluster} ${group.id}`;
+      return pull({ replica, clock, origin, machine }, request, epoch);
+    },
     machine,
     headers: new Headers({ replica, machine, rpc, clock }),
     onlyReads: (statements, rights) =>

@@ -7,6 +7,8 @@ import type { Statement } from '../../sqlite/request/command.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { ChangesRequest } from '../changes/changes.ts';
 import { type ChangesPart, gap } from '../changes/cursor.ts';
+import type { PageUpdate } from '../replicas/page-source.ts';
+import type { PullRequest } from '../replicas/pull.ts';
 import { moved } from '../state/moved.ts';
 import { isUnused } from '../state/piece-channel.ts';
 import type { Database } from './database.ts';
@@ -129,6 +131,18 @@ export class DatabaseGate implements Database {
       usage?.begin();
       backup.pieces.once('close', () => usage?.end());
       return { ...backup, generation: record.generation };
+    });
+  }
+
+  pull(request: PullRequest): Promise<PageUpdate> {
+    return this.#use(async (database, { epoch, held: { usage } }) => {
+      const update = await database.pull(request, epoch);
+      usage?.begin();
+      const release = (): void => {
+        update.release();
+        usage?.end();
+      };
+      return { ...update, release };
     });
   }
 

@@ -3,6 +3,8 @@ import type { Statement } from '../../sqlite/request/command.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { ChangesRequest } from '../changes/changes.ts';
 import type { ChangesPart } from '../changes/cursor.ts';
+import type { PageUpdate } from '../replicas/page-source.ts';
+import type { PullRequest } from '../replicas/pull.ts';
 import type {
   Backup,
   BackupRequest,
@@ -56,6 +58,8 @@ export interface Database {
   ): Promise<{ readonly index: number; readonly nodes: readonly NodeChecksum[] }>;
   /** Starts a consistent backup of this node's data, without blocking other requests. */
   backup(request: BackupRequest): Promise<Backup>;
+  /** Returns the pages that bring a replica in a client up to date with all acknowledged writes. */
+  pull(request: PullRequest): Promise<PageUpdate>;
   /** Returns the row changes after a given log index, waiting for new ones if there are none. */
   changes(request: ChangesRequest): Promise<ChangesPart>;
   /** Makes the state durable and compacts the log. Returns false if no entry was removed. */

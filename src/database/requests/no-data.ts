@@ -23,6 +23,7 @@ export type DatabaseEngine = Pick<
   | 'holdNext'
   | 'contentHash'
   | 'backup'
+  | 'pageSource'
   | 'copy'
   | 'onlyReads'
 > & {
@@ -57,6 +58,7 @@ export const NO_DATA: DatabaseEngine = {
   setClosedBy: refuse,
   holdNext: refuse,
   backup: refuse,
+  pageSource: refuse,
 };
 
 /**

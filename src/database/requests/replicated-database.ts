@@ -19,6 +19,8 @@ import { takeSession } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { Changes, ChangesRequest } from '../changes/changes.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
+import type { PageUpdate } from '../replicas/page-source.ts';
+import type { PullRequest } from '../replicas/pull.ts';
 import { moved } from '../state/moved.ts';
 import { ROLLBACK } from '../state/rollback.ts';
 import { type BackUp, beginBackup } from './backup.ts';
@@ -86,6 +88,7 @@ export interface DatabaseParts {
   readonly leaderWaitMs: number;
   readonly trailingBytes: number;
   readonly backup: BackUp;
+  readonly pull: (request: PullRequest, epoch: number) => Promise<PageUpdate>;
   readonly machine: Pick<DatabaseEngine, 'copy' | 'header' | 'pragmas' | 'lastWrite'>;
   readonly headers: Headers;
   readonly onlyReads: Database['onlyReads'];
@@ -228,12 +231,19 @@ export class ReplicatedDatabase implements Database {
   async backup(request: BackupRequest, epoch = 0): Promise<Backup> {
     const { content, level, timeoutMs, caller } = request;
     checkBackup(content);
-    if (this.#parts.replica.isWitness) throw noData(this.leader());
-    if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
+    this.#checkHasData();
     const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
     // Run an empty read first. It waits until the local data meets the consistency level.
     const { servedBy } = await this.query(caller === undefined ? read : { ...read, caller }, epoch);
     return { ...(await beginBackup(this.#parts.backup, request)), servedBy };
+  }
+
+  async pull(request: PullRequest, epoch = 0): Promise<PageUpdate> {
+    this.#checkHasData();
+    const read = { ...NO_BOUNDS, work: NO_WORK, timeoutMs: request.timeoutMs, forward: false };
+    // The replica may come from a node that is ahead of this one.
+    await this.query({ ...read, level: 'linearizable' }, epoch);
+    return this.#parts.pull(request, epoch);
   }
 
   changes(request: ChangesRequest, epoch = 0): Promise<HistoryPart> {
@@ -266,6 +276,11 @@ export class ReplicatedDatabase implements Database {
     return new Promise((resolve) => {
       replica.compact(trailingBytes, resolve);
     });
+  }
+
+  #checkHasData(): void {
+    if (this.#parts.replica.isWitness) throw noData(this.leader());
+    if (this.#parts.replica.isOutside) throw outsideChain(this.#parts.replica);
   }
 
   #asked(ask: (done: (error: string | null) => void) => void): Promise<void> {

@@ -16,6 +16,7 @@ import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { KeptChanges } from '../changes/kept-changes.ts';
 import type { Recorder } from '../history/recorder.ts';
+import { PageSource } from '../replicas/page-source.ts';
 import { type BegunBackup, Copies } from './copies.ts';
 import { NO_BODY, NO_REPLIES, type PackedBody, packBody, unpackBody } from './entry.ts';
 import { failureOf } from './failure.ts';
@@ -60,6 +61,7 @@ export class DatabaseMachine implements Machine {
   readonly #long: LongCommands;
   readonly #queries: Queries;
   readonly #copies: Copies;
+  #pageSource: PageSource | null = null;
   #sequence: Sequence;
   #replies: Replies;
   #applied: Index;
@@ -124,6 +126,7 @@ export class DatabaseMachine implements Machine {
       limits,
       onFailure: (error) => void this.#isDamage(error),
     });
+    if (PageSource.wasUsed(main)) this.pageSource();
   }
 
   get applied(): Index {
@@ -353,6 +356,7 @@ export class DatabaseMachine implements Machine {
       this.#applied = mark.index;
       this.changes.begin(mark.index);
       this.recorder?.begin(start);
+      this.#pageSource?.restart();
       this.#adoptTip();
       this.#isBroken = false;
       done(mark.index);
@@ -362,6 +366,18 @@ export class DatabaseMachine implements Machine {
   /** Takes a snapshot of the committed data, for a read-only transaction or a backup. */
   keep(share?: number): KeptState {
     return this.#versions.keep(share);
+  }
+
+  /** Returns the source of pages for replicas in clients. It is made at the first call. */
+  pageSource(): PageSource {
+    return (this.#pageSource ??= new PageSource({
+      ...this.#options,
+      versions: this.#versions,
+      digestAt: (index) => (index > this.#applied ? null : this.digestAt(index)),
+      digest: () => this.#sequence.complete.digest,
+      isBroken: () => this.#isBroken,
+      onFailure: (error) => void this.#isDamage(error),
+    }));
   }
 
   /** Runs a read-only request. Returns a function that cancels it. */
@@ -384,6 +400,7 @@ export class DatabaseMachine implements Machine {
     this.#long.drop();
     await this.#longWork.close();
     await this.#copies.finish();
+    this.#pageSource?.close();
     this.#sqlite.close();
     main.close();
     this.#versions.close();

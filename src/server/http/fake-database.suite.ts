@@ -129,6 +129,10 @@ export class FakeDatabase implements Database {
     return this.#unlessFailing({ index: 9, servedBy: '127.0.0.1:4001', pieces });
   }
 
+  pull(): Promise<never> {
+    return Promise.reject(this.failure ?? new Error('A fake database has no pages'));
+  }
+
   changes(_request: ChangesRequest): Promise<HistoryPart> {
     return this.#unlessFailing({ records: [], through: 9 });
   }

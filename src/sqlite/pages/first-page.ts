@@ -11,6 +11,8 @@
  * The original values of these bytes are kept in `main.state` and restored on every read.
  */
 
+import { PAGE_BYTES } from './base-file.ts';
+
 const FORMATS_AT = 18;
 const COUNTER_AT = 24;
 const VALID_FOR_AT = 92;
@@ -61,6 +63,23 @@ export function fromDisk(page: Uint8Array, first: FirstPage): boolean {
     view.getUint32(VALID_FOR_AT) === first.stamp;
   if (isStamped) put(view, first);
   return isStamped;
+}
+
+/** Returns the only page of a database without tables. */
+export function emptyFirstPage(): Uint8Array {
+  const page = Buffer.alloc(PAGE_BYTES);
+  page.write('SQLite format 3\0');
+  page.writeUInt16BE(PAGE_BYTES, 16);
+  // The payload fractions, the page count, the schema format, and UTF-8.
+  page.set([64, 32, 32], 21);
+  page.writeUInt32BE(1, 28);
+  page.writeUInt32BE(4, 44);
+  page.writeUInt32BE(1, 56);
+  // The schema table is a leaf without cells.
+  page[100] = 13;
+  page.writeUInt16BE(PAGE_BYTES, 105);
+  toPlain(page, false);
+  return page;
 }
 
 function put(

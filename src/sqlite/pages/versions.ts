@@ -3,6 +3,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Heap } from '../wasm/files.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyReader, isBody } from './body.ts';
+import { CutPages } from './cut-pages.ts';
 import { Draft } from './draft.ts';
 import type { SharedContents } from './page-contents.ts';
 import { PAGES_MAX, PageIndex, type SharedIndex, makeIndex } from './page-index.ts';
@@ -75,6 +76,10 @@ const PAGE_COUNT_AT = 28;
 export class PageVersions {
   /** No later entry has changed a page. This one may be uncommitted, or have changed none. */
   lastWrite: number;
+  /** The version of the last checkpoint. `main.db` contains all changes up to it. */
+  saved: number;
+  /** Receives `lastChanges` at each checkpoint, before the saved versions can be evicted. */
+  onSave: ((changes: ReadonlyMap<number, number>) => void) | null = null;
   readonly share: SharedPages;
   readonly readers: Readers = new Readers();
   readonly #base: BaseFile;
@@ -88,8 +93,7 @@ export class PageVersions {
   #committed: State;
   /** Uncommitted entries, oldest first. */
   readonly #entries: Entry[] = [];
-  /** The version of the last checkpoint. `main.db` contains all changes up to it. */
-  #saved: number;
+  readonly #cut = new CutPages();
   /** Pages of `main.db` that are being overwritten with a newer version. */
   readonly #overwritten = new Set<number>();
   readonly #integer = Buffer.alloc(4);
@@ -128,7 +132,7 @@ export class PageVersions {
     });
     this.#spilledMax = Math.floor(spillBytesMax / PAGE_BYTES);
     this.#committed = { version: committed, pageCount: base.pageCount };
-    this.#saved = committed;
+    this.saved = committed;
     this.lastWrite = committed;
     this.#publish(this.#committed);
     this.#draft.restart(base.pageCount);
@@ -137,6 +141,10 @@ export class PageVersions {
   /** The version that new readers see. */
   get committed(): number {
     return this.#committed.version;
+  }
+
+  get committedPageCount(): number {
+    return this.#committed.pageCount;
   }
 
   /** Number of pages in the newest database version, committed or not. */
@@ -233,6 +241,7 @@ export class PageVersions {
     const pageCount = entries.at(-1)?.pageCount ?? pagesBefore;
     this.#publish({ version, pageCount });
     for (const { pages } of entries) for (const page of pages) this.#pruner.prune(page);
+    if (pageCount < pagesBefore) this.#cut.add(this.#committed, pagesBefore);
     // If the database shrank, also free unneeded versions of the pages that were cut off. The loop
     // above covers only pages that the log entries wrote.
     for (let page = pageCount + 1; page <= pagesBefore; page++) {
@@ -327,6 +336,19 @@ export class PageVersions {
   }
 
   /**
+   * Returns the pages that were written or cut off after `version`, each with the last committed
+   * version that may have done so. Changes that precede `saved` may be missing.
+   */
+  lastChanges(version: number): Map<number, number> {
+    const [index, changes] = [this.#index, this.#cut.after(version)];
+    for (const page of this.changedSince(version, this.committed)) {
+      const written = index.version(index.find(page, this.committed));
+      changes.set(page, Math.max(written, changes.get(page) ?? 0));
+    }
+    return changes;
+  }
+
+  /**
    * Call before `page` of `main.db` is overwritten or truncated. Copies its old content to memory
    * if a reader still needs it. If that content is damaged, the affected reads are aborted.
    *
@@ -359,7 +381,9 @@ export class PageVersions {
    * pages may then be evicted from memory.
    */
   checkpointed(version: number): void {
-    this.#saved = version;
+    this.onSave?.(this.lastChanges(this.saved));
+    this.#cut.forget(version);
+    this.saved = version;
     this.#pruner.observe(this.#committed);
     for (const page of this.#overwritten) {
       const slot = this.#index.find(page, version);
@@ -383,7 +407,8 @@ export class PageVersions {
     }
     this.#entries.length = 0;
     this.#overwritten.clear();
-    this.#saved = committed;
+    this.#cut.forget(Infinity);
+    this.saved = committed;
     this.lastWrite = committed;
     this.#publish({ version: committed, pageCount: this.#base.pageCount });
     this.discard();
@@ -393,7 +418,7 @@ export class PageVersions {
   get usage(): PageUsage {
     const { contents, freeMemory, spilled } = this.#slots;
     return {
-      unsavedPages: this.changedSince(this.#saved, this.committed).length,
+      unsavedPages: this.changedSince(this.saved, this.committed).length,
       memoryShare: 1 - freeMemory / contents.memorySlots,
       spilledBytes: spilled * PAGE_BYTES,
     };

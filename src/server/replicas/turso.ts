@@ -1,0 +1,118 @@
+/**
+ * The protocol of `@tursodatabase/sync`. It has no specification; the field numbers are those of
+ * `sync/engine/src/server_proto.rs` in https://github.com/tursodatabase/turso. The client pushes
+ * its writes through Hrana.
+ */
+
+import { ByteWriter } from '../../base/pure/bytes.ts';
+import { WaitingCaller } from '../../base/pure/caller.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { PageUpdate } from '../../database/replicas/page-source.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { HranaError } from '../hrana/error.ts';
+import { decodeRequest, type RequestMessage } from '../hrana/protobuf-requests.ts';
+import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+import { countOf, type PageLayout, sendPages } from './send-pages.ts';
+
+/** Dependencies of the route. */
+export interface TursoRoutesOptions {
+  readonly answers: Answers;
+  /** The waiting requests, which the server ends when it stops. */
+  readonly subscribers: Set<{ leave(): void }>;
+}
+
+/** A node that is cut off hears of no change. Its replicas notice that at their next request. */
+const WAIT_MS_MAX = 60_000;
+
+/** A request is a revision and a few numbers. */
+const REQUEST_BYTES_MAX = 65_536;
+
+const REQUEST: RequestMessage = {
+  empty: { wanted: '', revision: '', waitMs: 0, pages: '', query: '' },
+  2: ['wanted', 'string'],
+  3: ['revision', 'string'],
+  4: ['waitMs', 'uint32'],
+  5: ['pages', 'bytes'],
+  7: ['query', 'string'],
+};
+
+/** The tags of the response: a field's number times 8, plus 2 if it has a length. */
+const TAG = { revision: 10, size: 16, raw: 26, protocol: 64, number: 8, page: 18 } as const;
+const PAGES_PROTOCOL = 1;
+
+/** The page number is padded to five bytes, so that all records have one size. */
+const NUMBER_BYTES = 5;
+const NUMBER_AT = 3;
+const PREFIX = new ByteWriter()
+  .varint(1 + NUMBER_BYTES + 3 + PAGE_BYTES)
+  .u8(TAG.number)
+  .raw(new Uint8Array(NUMBER_BYTES))
+  .u8(TAG.page)
+  .varint(PAGE_BYTES)
+  .copy();
+
+/** `POST /pull-updates` */
+export function tursoRoutes(options: TursoRoutesOptions): Readonly<Record<string, Route>> {
+  return { '/pull-updates': { permissions: ['backup'], methods: { POST: handler(options) } } };
+}
+
+function handler({ answers, subscribers }: TursoRoutesOptions): Handler {
+  return async (exchange) => {
+    const { database, parameters, response } = exchange;
+    const { revision, waitMs } = requestOf(await bodyOf(exchange));
+    const caller = new WaitingCaller();
+    response.onDisconnect(() => caller.leave());
+    if (answers.closing) caller.leave();
+    subscribers.add(caller);
+    const update = await database
+      .pull({ revision, waitMs, timeoutMs: parameters.timeoutMs, caller })
+      .finally(() => subscribers.delete(caller));
+    try {
+      // The client may have lost its permission while it waited.
+      await exchange.admitAgain();
+      await sendPages({ answers, response }, update, layoutOf(update));
+    } finally {
+      update.release();
+    }
+  };
+}
+
+function requestOf(body: Buffer): { readonly revision: string; readonly waitMs: number } {
+  if (body.length > REQUEST_BYTES_MAX) {
+    const text = `Cannot sync the replica: its request is larger than ${REQUEST_BYTES_MAX} bytes`;
+    throw new QuorliteError('too-large', text);
+  }
+  try {
+    const { wanted, revision, waitMs, pages, query } = decodeRequest(body, REQUEST);
+    if (wanted === '' && pages === '' && query === '')
+      return { revision: String(revision), waitMs: Math.min(Number(waitMs), WAIT_MS_MAX) };
+  } catch (cause) {
+    if (!(cause instanceof HranaError)) throw cause;
+    const text = 'Cannot sync the replica: the request is not the protobuf of @tursodatabase/sync';
+    throw new QuorliteError('invalid-request', text, { cause });
+  }
+  throw new QuorliteError(
+    'invalid-request',
+    'Cannot sync a part of a database: ' +
+      'remove the options partialSyncExperimental and pullBytesThreshold',
+  );
+}
+
+function layoutOf(update: PageUpdate): PageLayout {
+  const header = new ByteWriter().u8(TAG.revision).text(update.revision);
+  header.u8(TAG.size).varint(update.pageCount).u8(TAG.raw).varint(0);
+  header.u8(TAG.protocol).varint(PAGES_PROTOCOL);
+  return {
+    contentType: 'application/protobuf',
+    head: new ByteWriter().blobOf(header).view(),
+    prefixBytes: PREFIX.length,
+    count: countOf(update),
+    finish: (record, page) => {
+      record.set(PREFIX);
+      for (let at = 0; at < NUMBER_BYTES; at++)
+        record[NUMBER_AT + at] =
+          (((page - 1) >>> (7 * at)) & 127) | (at < NUMBER_BYTES - 1 ? 128 : 0);
+    },
+  };
+}

@@ -1,0 +1,221 @@
+/** Runs the unmodified sync clients of Turso and libSQL against a cluster of real processes. */
+
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+
+import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
+import { FaultCluster } from '../fault/cluster.ts';
+import { importClient, skip } from './clients.ts';
+
+interface Replica {
+  sync(): Promise<unknown>;
+  rows(sql: string): Promise<unknown[][]>;
+  write(sql: string): Promise<unknown>;
+  close(): unknown;
+}
+
+type Kind = 'turso' | 'libsql';
+type Open = (path: string, url: string, options?: object) => Promise<Replica>;
+
+const KINDS = ['turso', 'libsql'] as const;
+const TABLE = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v)';
+const SUMMARY = 'SELECT count(*), total(id), total(length(v)), max(v) FROM t';
+
+let cluster: FaultCluster;
+let root: Quorlite;
+
+before(async () => {
+  if (skip !== false) return;
+  cluster = await FaultCluster.start();
+  root = connect({ nodes: [...cluster.urls] });
+});
+
+after(async () => {
+  if (skip !== false) return;
+  await root.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+for (const kind of KINDS) {
+  test(`${kind}: follows writes, VACUUM, a rename and restores`, { skip }, async () => {
+    await root.databases.create(kind);
+    let db = root.database(kind);
+    let replica = await open(kind, 'life', `${cluster.url(0)}/dev/${kind}`);
+    const same = async (sql = SUMMARY): Promise<void> => {
+      await replica.sync();
+      assert.deepEqual(await replica.rows(sql), (await db.query(sql)).map(Object.values));
+      assert.deepEqual(await replica.rows('PRAGMA integrity_check'), [['ok']]);
+    };
+    await same("SELECT name FROM sqlite_schema WHERE name = 't'");
+    await db.execute(`${TABLE}; ${fill(5000)}`);
+    await same();
+    await replica.write("INSERT INTO t VALUES (9000, 'zz')");
+    assert.deepEqual(await db.query('SELECT v FROM t WHERE id = 9000'), [{ v: 'zz' }]);
+    assert.deepEqual(await replica.rows('SELECT v FROM t WHERE id = 9000'), [['zz']]);
+    await same();
+    await db.execute('DELETE FROM t WHERE id > 100');
+    await db.execute('VACUUM');
+    await same();
+
+    await root.databases.rename(kind, `${kind}2`);
+    db = root.database(`${kind}2`);
+    await replica.close();
+    replica = await open(kind, 'life', `${cluster.url(1)}/dev/${kind}2`);
+    await db.execute(fill(50));
+    await same();
+
+    // Both histories have the same schema cookie, but their tables have swapped root pages.
+    const file = join(cluster.directory, `${kind}.backup`);
+    await db.backup(file);
+    for (const tables of ['ab', 'ba']) {
+      await load(`${kind}2`, file);
+      for (const table of tables)
+        await db.execute(`CREATE TABLE ${table} AS SELECT '${table}' AS v`);
+      await same('SELECT a.v AS a, b.v AS b FROM a, b');
+      await same();
+    }
+    await replica.write("INSERT INTO t VALUES (9001, 'zzz')");
+    await same();
+
+    await root.databases.drop(`${kind}2`);
+    await root.databases.create(`${kind}2`);
+    await same("SELECT name FROM sqlite_schema WHERE name = 't'");
+    await replica.close();
+  });
+}
+
+test('replicas have a committed, current state while leaders are killed', { skip }, async () => {
+  await root.execute(`${TABLE}; ${fill(1000)}; CREATE TABLE s AS SELECT 0 AS n`);
+  const writer = { acknowledged: 0, isOn: true };
+  const writing = (async (): Promise<void> => {
+    while (writer.isOn) {
+      // Each transaction adds one row, and changes two others that are far apart.
+      await root.batch([
+        "INSERT INTO t (v) VALUES ('new')",
+        'UPDATE s SET n = n + 1',
+        'UPDATE t SET v = (SELECT n FROM s) WHERE id IN (1, 900)',
+      ]);
+      writer.acknowledged++;
+    }
+  })();
+  const newest = { turso: 0, libsql: 0 };
+  const visit = async (at: number): Promise<void> => {
+    for (const kind of KINDS) {
+      const replica = await open(kind, 'failover', cluster.url(at));
+      await root.execute('UPDATE s SET n = n');
+      const least = Math.max(newest[kind], writer.acknowledged);
+      await replica.sync();
+      const [[n, ...others] = []] = await replica.rows(`SELECT n, (SELECT count(*) - 1000 FROM t),
+        (SELECT v FROM t WHERE id = 1), (SELECT v FROM t WHERE id = 900) FROM s`);
+      assert.deepEqual(others, [n, n, n]);
+      assert(Number(n) >= least, `${kind} has state ${String(n)} after state ${least}`);
+      newest[kind] = Number(n);
+      await replica.close();
+    }
+  };
+  try {
+    await visit(0);
+    for (let kills = 0; kills < 2; kills++) {
+      const { at } = await cluster.leader();
+      await cluster.kill(at);
+      for (const other of cluster.others(at)) await visit(other);
+      await cluster.restart(at);
+      await visit(at);
+    }
+  } finally {
+    writer.isOn = false;
+    await writing;
+  }
+});
+
+test('copies of a libSQL replica follow on their own', { skip }, async () => {
+  await root.databases.create('copied');
+  const db = root.database('copied');
+  await db.execute(`${TABLE}; ${fill(100)}`);
+  const url = `${cluster.url(0)}/dev/copied`;
+  await (await open('libsql', 'first', url)).close();
+  const { directory } = cluster;
+  for (const name of readdirSync(directory).filter((one) => one.startsWith('libsql-first')))
+    cpSync(join(directory, name), join(directory, name.replace('first', 'second')));
+  const replicas = [await open('libsql', 'first', url), await open('libsql', 'second', url)];
+  for (let id = 1; id < 100; id += 9) {
+    await db.execute("UPDATE t SET v = 'x' WHERE id = ?", [id]);
+    const replica = replicas[id % 2] as Replica;
+    await replica.sync();
+    assert.deepEqual(await replica.rows(SUMMARY), (await db.query(SUMMARY)).map(Object.values));
+  }
+  for (const replica of replicas) await replica.close();
+});
+
+test('a long poll of Turso ends with the next write', { skip }, async () => {
+  await root.databases.create('polled');
+  const db = root.database('polled');
+  await db.execute(TABLE);
+  const options = { longPollTimeoutMs: 60_000 };
+  const replica = await open('turso', 'polled', `${cluster.url(2)}/dev/polled`, options);
+  const pulled = replica.sync();
+  await db.query('SELECT 1');
+  await db.execute("INSERT INTO t VALUES (1, 'a')");
+  assert.equal(await pulled, true);
+  assert.deepEqual(await replica.rows('SELECT v FROM t'), [['a']]);
+  await replica.close();
+});
+
+test('what cannot be served is refused with the remedy', { skip }, async () => {
+  const url = cluster.url(0);
+  await assert.rejects(
+    open('turso', 'part', url, { pullBytesThreshold: 8192 }),
+    /remove the options .*pullBytesThreshold/,
+  );
+  const offline = await open('libsql', 'offline', url, { offline: true });
+  await offline.write('CREATE TABLE local (a)');
+  await assert.rejects(offline.sync(), /Turn the option offline off/);
+  await offline.close();
+});
+
+test('a replica needs the permission to back up', { skip }, async () => {
+  const grants = {
+    table: { databases: { main: { tables: { t: ['query'] } } } },
+    whole: { databases: { main: { perms: ['query', 'execute', 'backup'] } } },
+  } as const;
+  await root.users.add('*', { perms: ['all'] });
+  const tokens: Record<string, string> = {};
+  for (const [name, grant] of Object.entries(grants)) {
+    await root.users.add(name, grant);
+    tokens[name] = await root.users.addToken(name, 'replica');
+  }
+  await root.users.add('root', { password: 'correct-horse', perms: ['all'] });
+  await root.users.remove('*');
+  for (const path of ['/pull-updates', '/info', '/export/2000000', '/sync/2000000/1/2']) {
+    const method = path === '/pull-updates' ? 'POST' : 'GET';
+    const headers = { authorization: `Bearer ${tokens['table']}` };
+    const response = await fetch(cluster.url(0) + path, { method, headers });
+    assert.match(await response.text(), /backup/, path);
+    assert(!response.ok);
+  }
+  for (const kind of KINDS) {
+    await assert.rejects(open(kind, 'table', cluster.url(0), { authToken: tokens['table'] }));
+    const replica = await open(kind, 'whole', cluster.url(0), { authToken: tokens['whole'] });
+    await replica.write(`INSERT INTO t (v) VALUES ('${kind}')`);
+    assert.deepEqual(await replica.rows(`SELECT count(*) FROM t WHERE v = '${kind}'`), [[1]]);
+    await replica.close();
+  }
+});
+
+async function open(kind: Kind, name: string, url: string, options?: object): Promise<Replica> {
+  const clients = (await importClient('replicas')) as Record<Kind, Open>;
+  return clients[kind](join(cluster.directory, `${kind}-${name}.db`), url, options);
+}
+
+function fill(rows: number): string {
+  return `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
+    INSERT INTO t (v) SELECT hex(randomblob(450)) FROM n`;
+}
+
+async function load(name: string, file: string): Promise<void> {
+  const request = { method: 'POST', body: readFileSync(file) };
+  const response = await fetch(`${cluster.url(0)}/db/load?db=${name}`, request);
+  assert(response.ok, await response.text());
+}
