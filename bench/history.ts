@@ -15,17 +15,14 @@ import { openStore } from '../src/cluster/archive/open-store.ts';
 import { chooseByName, openArchive } from '../src/cluster/archive/restore.ts';
 import { LATEST } from '../src/database/history/moment.ts';
 import { open, type Quorlite } from '../src/index.ts';
-import { connect } from '../src/sdk/remote/index.ts';
-import { FaultCluster, loopbackSpecs, STABLE_LEADER } from '../test/fault/cluster.ts';
 import { CREDENTIALS, Seaweed } from '../test/services/seaweed.ts';
-import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';
 
 const SCHEMA = 'CREATE TABLE t (id INTEGER PRIMARY KEY, k INTEGER, v); CREATE INDEX t_k ON t (k)';
 const INSERT = 'INSERT INTO t (k, v) VALUES (random(), hex(randomblob(32)))';
 const ROUNDS = 3;
-const INSERTS = 40_000;
-const PHASE_MS = 120_000;
+const INSERTS = 20_000;
+const PHASE_MS = 60_000;
 
 const folder = mkdtempSync(join(tmpdir(), 'quorlite-history-'));
 try {
@@ -45,39 +42,30 @@ async function write(count: number, writers: number, one: () => Promise<unknown>
   await Promise.all(Array.from({ length: writers }, caller));
 }
 
-/** Three clusters of three nodes take the same load at the same time, so that noise hits all. */
+/** Single nodes in this process take turns, so no protocol and no replication hide the cost. */
 async function inserts(): Promise<void> {
   const variants = {
-    neither: ['--history-size', '0'],
-    history: [],
-    'history and archive': ['--archive', `file://${folder}`, '--archive-key', 'k'.repeat(32)],
+    neither: { historyBytesMax: 0 },
+    history: {},
+    'history and archive': { archive: `file://${folder}`, archiveKey: 'k'.repeat(32) },
   };
-  await using stack = new AsyncDisposableStack();
-  const runs: { name: string; cluster: FaultCluster; db: Quorlite; costs: number[] }[] = [];
-  for (const [name, args] of Object.entries(variants)) {
-    const cluster = stack.use(
-      await FaultCluster.start((at) => loopbackSpecs(at, [...STABLE_LEADER, ...args])),
-    );
-    const db = stack.use(connect({ nodes: [cluster.url((await cluster.leader()).at)] }));
-    await db.execute(SCHEMA);
-    await write(INSERTS / 8, 64, () => db.execute(INSERT));
-    runs.push({ name, cluster, db, costs: [] });
-  }
-  for (let round = 0; round < ROUNDS; round++)
-    await Promise.all(
-      runs.map(async ({ cluster, db, costs }) => {
-        const cpu = (): number =>
-          cluster.nodes.reduce((sum, { pid }) => sum + (readCpuMicroseconds(pid ?? 0) ?? NaN), 0);
-        const before = cpu();
-        await write(INSERTS, 64, () => db.execute(INSERT));
-        for (const url of cluster.urls) await fetch(`${url}/snapshot`, { method: 'POST' });
-        costs.push((cpu() - before) / INSERTS);
-      }),
-    );
-  for (const { name, costs } of runs) {
-    const ratios = costs.map((cost, at) => (runs[0]?.costs[at] ?? NaN) / cost);
-    const each = costs.map((cost) => cost.toFixed(0)).join(', ');
-    console.log(`${name}: ${each} us of CPU per insert; ${median(ratios)?.toFixed(2)} of the rate`);
+  const costs = Object.keys(variants).map((): number[] => []);
+  for (let round = 0; round <= ROUNDS; round++)
+    for (const [at, options] of Object.values(variants).entries()) {
+      const db = await open({ directory: join(folder, `node${at}`), ...options });
+      if (round === 0) await db.execute(SCHEMA);
+      const before = process.cpuUsage();
+      await write(INSERTS / (round === 0 ? 4 : 1), 64, () => db.execute(INSERT));
+      // Closing includes a checkpoint and the last upload.
+      await db.close();
+      const { user, system } = process.cpuUsage(before);
+      if (round > 0) costs[at]?.push((user + system) / INSERTS);
+    }
+  for (const [at, name] of Object.keys(variants).entries()) {
+    const own = costs[at] ?? [];
+    const share = median(own.map((cost, round) => (costs[0]?.[round] ?? NaN) / cost));
+    const each = own.map((cost) => cost.toFixed(1)).join(', ');
+    console.log(`${name}: ${each} us of CPU per insert; ${share?.toFixed(2)} of the rate`);
   }
 }
 
@@ -96,12 +84,12 @@ async function restore(): Promise<void> {
   {
     await using db = await open({ directory, archive, archiveKey: key });
     const { index: first } = await db.execute('UPDATE t SET k = 0 WHERE id = 1');
-    await archived(archive, key, 0);
+    await archived(archive, [key], 0);
     const update = 'UPDATE t SET k = k + 1, v = hex(randomblob(32)) || substr(v, 65) WHERE id = ?';
     await write(1_000_000, 32, () =>
       db.execute(update, [1 + Math.floor(Math.random() * 1_000_000)]),
     );
-    await archived(archive, key, db.index);
+    await archived(archive, [key], db.index);
     console.log(`1,000,000 writes in ${db.index - first} entries`);
   }
   const file = join(folder, 'restored.db');
@@ -118,8 +106,8 @@ async function restore(): Promise<void> {
   });
 }
 
-async function archived(url: string, key: string, index: number): Promise<void> {
-  const access = { store: openStore(url, new AbortController().signal), keys: [key] };
+async function archived(url: string, keys: string[], index: number): Promise<void> {
+  const access = { store: openStore(url, new AbortController().signal), keys };
   const end = async (): Promise<number> =>
     chooseByName(await openArchive(access), 'main', LATEST).span.end.index;
   while ((await end().catch(() => -1)) < index) await delay(1000);
@@ -151,6 +139,7 @@ async function requests(): Promise<void> {
   using plain = new DatabaseSync(join(folder, 'plain.db'), { timeout: 30_000 });
   plain.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; ${SCHEMA}`);
   await db.execute(SCHEMA);
+  await archived(`s3://plain/own?endpoint=${seaweed.endpoint}`, [], db.index);
   const replica = {
     type: 's3',
     bucket: 'plain',
@@ -164,6 +153,7 @@ async function requests(): Promise<void> {
     JSON.stringify({ dbs: [{ path: join(folder, 'plain.db'), replica }] }),
   );
   const other = spawn('litestream', ['replicate', '-config', join(folder, 'litestream.yml')], {
+    env: { PATH: process.env['PATH'], ...CREDENTIALS },
     stdio: 'ignore',
   });
   other.on('error', () => console.log('Litestream is not installed'));
