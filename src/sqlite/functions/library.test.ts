@@ -140,6 +140,25 @@ test('UUIDs are distinct, and those of version 7 increase while the clock stands
   }
 });
 
+test('after reseed(), results and the work counted do not depend on earlier statements', () => {
+  const sqlite = new Sqlite({
+    module: loadModule(),
+    heapBytesMax: 2 ** 24,
+    files: new MemoryFiles(),
+    clock: () => 1000,
+    random: (into) => void into.fill(7),
+  });
+  const runs = [1, 2, 3].map(() => {
+    const connection = sqlite.open(':memory:', { readOnly: false });
+    let checks = 0;
+    connection.setProgress(1000, () => ++checks < 0);
+    sqlite.reseed();
+    const sql = "SELECT uuid4(), uuid7(), format('%.3000c', 'x') REGEXP 'abcdefgh'";
+    return [textRows(connection, sql), checks];
+  });
+  assert.deepEqual(runs.slice(1), [runs[0], runs[0]]);
+});
+
 test("a user's function hides ours, whatever its number of arguments", () => {
   const functions = [adapt('REGEXP', { call: () => 'mine', varargs: true })];
   assert.deepEqual(open({ functions })("SELECT 'a' REGEXP 'b'"), ['mine']);

@@ -53,6 +53,9 @@ function regexp(): OwnFunction {
   return {
     name: 'regexp',
     arity: 2,
+    reset: () => {
+      patterns.clear();
+    },
     call: ([given = null, value = null], caller) => {
       if (given === null || value === null) return null;
       const source = textOf(given, caller);
@@ -79,11 +82,14 @@ function soundex(text: string): string {
 
 /** Within a millisecond, the 12 bits after the time count up: RFC 9562, section 6.2, method 1. */
 function uuid7(clock: () => number): OwnFunction {
-  let [ms, count] = [0, 0];
+  let [ms, count] = [-1, 0];
   return {
     name: 'uuid7',
     arity: 0,
     isRandom: true,
+    reset: () => {
+      ms = -1;
+    },
     call: (_, caller) => {
       const now = Math.floor(clock());
       if (now > ms || ++count > 0xfff) [ms, count] = [Math.max(now, ms + 1), 0];

@@ -19,6 +19,8 @@ export interface OwnFunction {
   /** Set unless equal arguments always give equal results. */
   readonly isRandom?: true;
   readonly call: (values: readonly Value[], caller: Caller) => Value;
+  /** Forgets what earlier calls have left, if that can change a result or the work charged. */
+  readonly reset?: () => void;
 }
 
 /** A deterministic scalar function in WebAssembly. It may read and set subtypes. */
@@ -62,6 +64,7 @@ export class OwnFunctions {
   readonly #tables: TableFunctions;
   /** The arguments of `sqlite3_create_function_v2`, computed once for all connections. */
   readonly #entries: (readonly [name: number, arity: number, flags: number, number, number])[] = [];
+  readonly #scalars: readonly OwnFunction[];
   #steps = 0;
 
   /** Scalar functions whose names are in `taken` are left out. */
@@ -72,6 +75,7 @@ export class OwnFunctions {
   ) {
     this.#instance = instance;
     this.#hooks = hooks;
+    this.#scalars = library.scalars;
     this.#tables = new TableFunctions(instance, library.tables, (db) => this.#caller(db));
     const left = new Set(taken.map(foldName));
     const add = (
@@ -99,6 +103,12 @@ export class OwnFunctions {
       if (code !== RESULT.ok) throw this.#instance.error(db, code);
     }
     this.#tables.addTo(db);
+  }
+
+  /** Makes later calls independent of earlier ones. */
+  reset(): void {
+    this.#steps = 0;
+    for (const { reset } of this.#scalars) reset?.();
   }
 
   #addScalars(scalars: readonly OwnFunction[]): number {

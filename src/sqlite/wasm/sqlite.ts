@@ -76,9 +76,13 @@ export class Sqlite {
     return this.#running.instance.failure;
   }
 
-  /** Makes SQLite reseed its random number generator from the `random` option on next use. */
+  /**
+   * Makes SQLite reseed its random number generator from the `random` option on next use. Functions
+   * then depend only on that, the clock and their arguments.
+   */
   reseed(): void {
     this.#running.instance.c.sqlite3_randomness(0, 0);
+    this.#running.own.reset();
   }
 
   /** Clears `failure` after the caller has handled it. */
