@@ -31,7 +31,7 @@ for (let at = 0; at < Number(rows); at++) {
 }
 native.exec('COMMIT');
 
-const node = await open({ directory: `${directory}/node` });
+const node = await open({ directory: `${directory}/node`, writeTimeoutMs: 600_000 });
 await node.databases.load('v', `${directory}/native.db`);
 await node.databases.configure('v', { statementTimeoutMs: 600_000 });
 const db = node.database('v');
