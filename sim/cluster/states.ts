@@ -4,6 +4,7 @@ import { checksum } from '../../src/base/disk/crc.ts';
 import { Recorder } from '../../src/database/history/recorder.ts';
 import type { State } from '../../src/database/state/sequence.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from '../../src/sqlite/pages/base-file.ts';
+import { toPlain } from '../../src/sqlite/pages/first-page.ts';
 import { PinnedPages } from '../../src/sqlite/pages/versioned-pages.ts';
 import { PageVersions } from '../../src/sqlite/pages/versions.ts';
 
@@ -12,14 +13,22 @@ export interface Seen {
   readonly index: number;
   readonly digest: string;
   readonly sum: number;
+  /** The checksum of the file that a replica in a client has. */
+  readonly plainSum: number;
 }
 
 /** Returns a checksum of all pages. */
 export function sumOf(pages: BaseFile): number {
+  return sumsOf(pages).sum;
+}
+
+function sumsOf(pages: BaseFile): Pick<Seen, 'sum' | 'plainSum'> {
   const bytes = new Uint8Array(pages.pageCount * PAGE_BYTES);
   for (let page = 1; page <= pages.pageCount; page++)
     pages.read(page, bytes, (page - 1) * PAGE_BYTES);
-  return checksum(bytes);
+  const sum = checksum(bytes);
+  if (bytes.length > 0) toPlain(bytes, true);
+  return { sum, plainSum: checksum(bytes) };
 }
 
 /** The states of all groups, as the first node that reached each one had it. */
@@ -29,6 +38,16 @@ export class States {
   /** Returns the states of a group, oldest first. */
   of(group: number): Seen[] {
     return [...(this.#groups.get(group)?.values() ?? [])].sort((a, b) => a.index - b.index);
+  }
+
+  /** Whether some group had the file with this checksum at entry `index`. */
+  has(index: number, plainSum: number): boolean {
+    const groups = [...this.#groups];
+    if (groups.some(([, states]) => states.get(index)?.plainSum === plainSum)) return true;
+    // The entry may belong to a transaction that was abandoned.
+    return groups.some(
+      ([group]) => this.of(group).findLast((state) => state.index <= index)?.plainSum === plainSum,
+    );
   }
 
   /** Forgets all states, because a new cluster uses the same group ids. */
@@ -68,7 +87,7 @@ export class States {
     const states = this.#groups.get(group) ?? new Map<number, Seen>();
     this.#groups.set(group, states);
     try {
-      if (!states.has(index)) states.set(index, { index, digest, sum: sumOf(pages) });
+      if (!states.has(index)) states.set(index, { index, digest, ...sumsOf(pages) });
     } catch (error) {
       // Another node records the state.
       if (!(error instanceof DamagedPage)) throw error;

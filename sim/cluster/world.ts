@@ -27,6 +27,7 @@ export type Invariant =
   | 'names'
   | 'past'
   | 'recorded'
+  | 'replica'
   | 'running'
   | 'sessions'
   | 'sink'
