@@ -36,7 +36,7 @@ test('write() stays on the main thread when the disk is fast', (t) => {
   assert.notEqual(group.execute(["UPDATE t SET b = 'y'"]), null);
 });
 
-test('write() gives only the first recorded write of a node more time', (t) => {
+test('write() gives only the first write of each kind more time', (t) => {
   const group = slowGroup(t, 0);
   const insert = [
     `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n

@@ -25,10 +25,10 @@ import { Trial } from './trial.ts';
 const REQUEST_MS = 10;
 
 /**
- * The limit for a node's first recorded write, which compiles the code that records rows. That
- * takes longer than `REQUEST_MS`, but starting a worker would delay a new leader much more.
+ * The limit for a node's first write of each kind, which compiles the code that it runs. That
+ * can take longer than `REQUEST_MS`, but starting a worker would delay a new leader much more.
  */
-const FIRST_RECORDED_MS = 200;
+const FIRST_WRITE_MS = 200;
 
 /**
  * A request moves to a worker thread if it uses a text or blob larger than this. An SQL function
@@ -160,9 +160,10 @@ export class LocalSqlite {
    */
   write(work: ConnectionWork, settings: number): Done | Unfinished | null {
     this.#prepareWriter();
-    const isFirst = this.#records && !this.#sqlite.hasRecorded;
-    this.#sqlite.hasRecorded ||= this.#records;
-    const limits = isFirst ? withTime(this.#writeLimits, FIRST_RECORDED_MS) : this.#writeLimits;
+    const kind = this.#records ? 'recorded' : 'plain';
+    const isFirst = !this.#sqlite.written.has(kind);
+    if (isFirst) this.#sqlite.written.add(kind);
+    const limits = isFirst ? withTime(this.#writeLimits, FIRST_WRITE_MS) : this.#writeLimits;
     return this.#run(this.#writing, work, limits, { settings });
   }
 

@@ -36,8 +36,8 @@ export interface SqliteFacts {
 
 /** The SQLite instance of the main thread, shared by all databases of the process. */
 export class SharedSqlite {
-  /** Whether a write that records its changed rows has run on this thread. */
-  hasRecorded = false;
+  /** The kinds of write that have run on this thread, and whose code is therefore compiled. */
+  readonly written: Set<'plain' | 'recorded'> = new Set();
   /**
    * Returns the time for SQL's 'now', in milliseconds since 1970. Each database installs its own
    * function here before it runs a request.
