@@ -8,7 +8,7 @@ import { BackupSchedule } from '../../src/cluster/backups/schedule.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 
-const NOTHING = { stored: 0, failed: 0, unchanged: 0, known: 0 };
+const NOTHING = { stored: 0, failed: 0, unchanged: 0, known: 0, databases: [] };
 
 test('a database is backed up after it changes, and can sleep afterwards', async (t) => {
   const transactionLimits = { idleMs: 50, totalMs: 1000 };
@@ -54,7 +54,7 @@ test('a database is backed up after it changes, and can sleep afterwards', async
   );
   ending.abort();
   await running;
-  assert.deepEqual({ ...schedule.counts, unchanged: 0 }, { ...NOTHING, stored: 1 });
+  assert.deepEqual({ ...schedule.counts, unchanged: 0, databases: [] }, { ...NOTHING, stored: 1 });
   const later = new BackupSchedule(options);
   const ended = new AbortController();
   t.after(() => ended.abort());
@@ -62,5 +62,5 @@ test('a database is backed up after it changes, and can sleep afterwards', async
   await until('the existing backup to be detected', () => (later.counts.known > 0 ? true : null));
   ended.abort();
   await again;
-  assert.deepEqual({ ...later.counts, unchanged: 0 }, { ...NOTHING, known: 1 });
+  assert.deepEqual({ ...later.counts, unchanged: 0, databases: [] }, { ...NOTHING, known: 1 });
 });

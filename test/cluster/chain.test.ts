@@ -130,14 +130,14 @@ describe('a database on a chain', () => {
     });
     const running = sinks.map((each, at) => each.run(cluster.node(at), end.signal));
     const sql = 'SELECT x FROM t WHERE x IN (0, 1)';
-    const live = new LiveResult(tail, sql, []);
+    const live = new LiveResult(tail, sql, '');
     t.after(async () => {
       live.leave();
       end.abort();
       await Promise.all(running);
     });
     assert.deepEqual((await live.next(MS))?.added, []);
-    await assert.rejects(new LiveResult(database, sql, []).next(MS), { code: 'no-data' });
+    await assert.rejects(new LiveResult(database, sql, '').next(MS), { code: 'no-data' });
     let { through } = await tail.changes({ after: null, timeoutMs: 0 });
     for (const head of [1, 0]) {
       const order = [`n${head + 1}`, 'n3'];
