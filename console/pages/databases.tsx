@@ -28,7 +28,10 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
   const [opened, setOpened] = useState<{ View: Action; name: string } | null>(null);
   const [filter, setFilter] = useState('');
   const [done, setDone] = useState('');
-  const windows = useLoad((signal) => fetchJson<Windows>('/databases', { signal }), done).value;
+  const { value: windows, reload } = useLoad(
+    (signal) => fetchJson<Windows>('/databases', { signal }),
+    'poll',
+  );
   const guard = (needed: Permission, more: readonly Permission[] = []): object =>
     [...session.permissions, ...more].includes(needed)
       ? {}
@@ -40,6 +43,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
   const onClose = (): void => {
     setOpened(null);
     refresh();
+    reload();
   };
   const found = session.databases
     .filter(({ name }) => name.includes(filter))

@@ -360,7 +360,7 @@ inBrowser('users sign in, and see what their rights allow', async () => {
   await user.run('SELECT name FROM city');
   await user.sees('Bergen');
   await user.run('DELETE FROM city WHERE id = 1');
-  await user.sees('no right to use');
+  await user.sees('no right to change it');
   await user.press('Sign out');
   await user.submit({ User: 'root', Password: 'sécret' });
   await user.sees('Sign out root');
