@@ -103,7 +103,11 @@ function Commits({
   ]);
   return (
     <div class="commits">
-      <Table head={['Time', 'Index', 'Changed', 'Size after', 'Schema', '']} rows={rows} />
+      <Table
+        head={['Time', 'Index', 'Changed', 'Size after', 'Schema', '']}
+        rows={rows}
+        ids={commits.map(({ index }) => index)}
+      />
     </div>
   );
 }

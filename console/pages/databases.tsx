@@ -95,6 +95,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
           <Table
             head={['Name', 'Replication', 'Size', 'Changes', 'History from', '']}
             rows={rows}
+            ids={found.map(({ name }) => name)}
           />
         )}
         {found.length > SHOWN_MAX && (
@@ -123,23 +124,27 @@ function Dropped({
   const dropped = windows?.dropped ?? [];
   // Of several databases with one name, a restore brings back the newest, if the name is free.
   const names = new Set(windows?.databases.map(({ name }) => name));
-  const rows = dropped
+  const shown = dropped
     .filter(({ name }) => !names.has(name) && names.add(name).has(name))
-    .slice(0, SHOWN_MAX)
-    .map(({ name, droppedAt, keptUntil }) => [
-      name,
-      formatDate(droppedAt),
-      formatDate(keptUntil),
-      <div class="row end">
-        <button {...guard} onClick={() => onPick(name)}>
-          Bring back
-        </button>
-      </div>,
-    ]);
+    .slice(0, SHOWN_MAX);
+  const rows = shown.map(({ name, droppedAt, keptUntil }) => [
+    name,
+    formatDate(droppedAt),
+    formatDate(keptUntil),
+    <div class="row end">
+      <button {...guard} onClick={() => onPick(name)}>
+        Bring back
+      </button>
+    </div>,
+  ]);
   if (rows.length === 0) return null;
   return (
     <Card title="Dropped">
-      <Table head={['Name', 'Dropped', 'Kept until', '']} rows={rows} />
+      <Table
+        head={['Name', 'Dropped', 'Kept until', '']}
+        rows={rows}
+        ids={shown.map(({ name }) => name)}
+      />
     </Card>
   );
 }

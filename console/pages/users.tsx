@@ -33,6 +33,7 @@ export function Users({ session, refresh }: PageProps): JSX.Element {
           ? 'None'
           : tokens.map((one) => (
               <button
+                key={one}
                 class="badge"
                 aria-label={`Remove token ${one}`}
                 onClick={() => remove(`the token ${one}`, pathOf(name, one))}
@@ -72,7 +73,11 @@ export function Users({ session, refresh }: PageProps): JSX.Element {
             users.length === 0 ? (
               none
             ) : (
-              <Table head={['Name', 'Rights', 'Password', 'Tokens', '']} rows={users.map(rowOf)} />
+              <Table
+                head={['Name', 'Rights', 'Password', 'Tokens', '']}
+                rows={users.map(rowOf)}
+                ids={users.map((one) => one.username)}
+              />
             )
           }
         </Await>

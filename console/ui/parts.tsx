@@ -118,8 +118,11 @@ export function Await<T>({
 export function Table({
   head,
   rows,
+  ids,
 }: {
   readonly head: readonly string[];
+  /** Identifies each row, so that a focused button stays with its row when the list changes. */
+  readonly ids?: readonly (string | number)[];
   readonly rows: readonly (readonly ComponentChildren[])[];
 }): JSX.Element {
   return (
@@ -133,8 +136,8 @@ export function Table({
           </tr>
         </thead>
         <tbody>
-          {rows.map((row) => (
-            <tr>
+          {rows.map((row, line) => (
+            <tr key={ids?.[line] ?? line}>
               {row.map((cell, at) => (
                 <td data-label={head[at]}>{cell}</td>
               ))}

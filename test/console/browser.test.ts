@@ -298,7 +298,12 @@ inBrowser('a database is backed up, loaded into a chain, forked and dropped', as
   await user.shoot('history');
   await user.submit({ 'Name of a fork': 'earlier' });
   await user.sees('Forked an earlier state of shop');
-  await user.press('Drop', user.row('staging'));
+  // A button keeps the focus, and its database, when another client adds a row above it.
+  await user.row('staging').getByRole('button', { name: 'Drop' }).focus();
+  await fetch(`${cluster.url(own)}/databases/another`, { method: 'PUT' });
+  await user.row('another').waitFor();
+  await user.page.keyboard.press('Enter');
+  assert.equal(await user.page.locator('dialog h2').innerText(), 'Drop staging?');
   await user.submit({ 'to confirm': 'staging' });
   await user.sees('Kept until');
   await user.shoot('dropped');
