@@ -8,6 +8,8 @@ const AGENT = 'cluster/catalog/agent.ts';
 const DATABASES = 'cluster/catalog/databases.ts';
 const GATE = 'database/requests/database-gate.ts';
 const MACHINE = 'database/state/machine.ts';
+const PAGES = 'database/replicas/page-source.ts';
+const POSITIONS = 'server/replicas/positions.ts';
 const RECONCILER = 'cluster/catalog/reconciler.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
 const SHORT = 'database/state/short-transaction.ts';
@@ -120,6 +122,39 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['sdk/api/migrate.ts', 'sql`INSERT INTO quorlite', 'sql`REPLACE INTO quorlite'],
   ],
   'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
+  'replica: ignores the pages of checkpoints': [
+    [PAGES, 'if (index < versions.saved)', 'if (false)'],
+  ],
+  'replica: may be older than the marks': [[PAGES, 'index < this.#marks.since', 'false']],
+  'replica: keeps the marks across a snapshot': [[MACHINE, 'this.#pageSource?.restart();', '']],
+  'replica: takes the marks of another checkpoint': [
+    ['database/replicas/page-marks.ts', 'digest)) return null;', 'digest));'],
+  ],
+  'replica: reads the newest pages': [
+    [PAGES, 'readPage(page, state.version,', 'readPage(page, this.#options.versions.committed,'],
+  ],
+  'replica: trusts the revision of another database': [
+    [PAGES, ' || revisionOf(origin, digest, claimed) !== text', ''],
+  ],
+  'replica: syncs from a node that lags': [
+    [
+      'database/requests/replicated-database.ts',
+      "await this.query({ ...read, level: 'linearizable' }, epoch);",
+      '',
+    ],
+  ],
+  'replica: copies get the same frame number': [
+    [POSITIONS, 'max(?3, frame + 1)', '?3'],
+    [
+      POSITIONS,
+      'frame DESC LIMIT 1 RETURNING',
+      'frame LIMIT 1 ON CONFLICT DO UPDATE SET revision = ?4 RETURNING',
+    ],
+  ],
+  'replica: copies share the start of a generation': [
+    [POSITIONS, "iif(revision = ?3, ?3, '')", '?3'],
+  ],
+  'replica: trusts restored positions': [[POSITIONS, ' ${group}`', '`']],
   'cursor: skips an entry': [
     [
       'database/changes/cursor.ts',

@@ -14,7 +14,7 @@ import { Past } from './past.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
-import { ClientReplica } from './replicas.ts';
+import { ClientReplicas } from './replicas.ts';
 import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
 import { States } from './states.ts';
@@ -66,8 +66,6 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   const { world } = cluster;
   await setUp(cluster);
   const faults = new Faults(cluster);
-  // Replicas keep their databases awake, so only a third of the seeds have them.
-  const replicated = world.plan.seed % 6 >= 4 ? [SHARED, 'log1', 'a1', 'c1', 'past0'] : [];
   const workloads = [
     new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
     new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
@@ -81,7 +79,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
     new Migrations(cluster),
     new UserChanges(cluster),
     new Past(cluster, states),
-    ...replicated.map((name) => new ClientReplica(cluster, states, name)),
+    new ClientReplicas(cluster, states),
   ];
   const working = Promise.all(workloads.map((workload) => workload.run()));
   await world.sleep(world.plan.workMs);

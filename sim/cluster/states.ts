@@ -40,14 +40,15 @@ export class States {
     return [...(this.#groups.get(group)?.values() ?? [])].sort((a, b) => a.index - b.index);
   }
 
-  /** Whether some group had the file with this checksum at entry `index`. */
-  has(index: number, plainSum: number): boolean {
-    const groups = [...this.#groups];
-    if (groups.some(([, states]) => states.get(index)?.plainSum === plainSum)) return true;
-    // The entry may belong to a transaction that was abandoned.
-    return groups.some(
-      ([group]) => this.of(group).findLast((state) => state.index <= index)?.plainSum === plainSum,
-    );
+  /** Returns a test of whether a file with this checksum is a state of now, or of a later time. */
+  fromNow(): (plainSum: number) => boolean {
+    const newest = new Map([...this.#groups].map(([id, all]) => [id, Math.max(...all.keys())]));
+    return (sum) =>
+      [...this.#groups].some(([id, all]) =>
+        [...all.values()].some(
+          ({ index, plainSum }) => plainSum === sum && index >= (newest.get(id) ?? 0),
+        ),
+      );
   }
 
   /** Forgets all states, because a new cluster uses the same group ids. */

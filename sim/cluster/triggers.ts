@@ -1,6 +1,7 @@
 /** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
 
 import type { Fault, FaultKind, Plan } from './plan.ts';
+import { hasReplicas, replacesPositions } from './replicas.ts';
 
 type Trigger = (plan: Plan) => boolean;
 
@@ -29,11 +30,13 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     plan.roles.length > 3 && lasting(plan, ['remove']) >= 2,
   'header: its log entry has no seal': (plan) =>
     plan.hasChains && plan.aim?.startsWith('convert') === true,
+  'replica: trusts restored positions': replacesPositions,
   'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
 };
 
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
 export function mayShow(bug: string, plan: Plan): boolean {
+  if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   return TRIGGERS[bug]?.(plan) ?? true;
 }
 

@@ -101,7 +101,7 @@ test('malformed requests and unknown positions are refused with the reason', asy
     ['/pull-updates', Uint8Array.of(26, 99), 400, /not the protobuf/],
     ['/pull-updates', new Uint8Array(70_000), 413, /larger than 65536 bytes/],
     ['/export/1', null, 409, /not one that GET \/info has returned/],
-    ['/sync/1/1/129', null, 409, /does not know its generation 1\. Delete the files/],
+    ['/sync/1/1/129', null, 409, /does not know its generation 1\..* Delete the files/],
     ['/sync/1/0/x', null, 409, /path is not/],
   ] as const;
   for (const [path, body, status, message] of cases) {

@@ -2,9 +2,6 @@
  * The protocol of `@libsql/client` with `syncUrl`. It has no specification; the client is
  * `libsql/src/sync.rs` in https://github.com/tursodatabase/libsql. It downloads a file, and then
  * appends frames to its WAL until a request is answered with status 400. Its writes use Hrana.
- *
- * The client takes any number of frames from one response. So each response is one transaction
- * that leads to the current state, and a replica is never left between two nodes' responses.
  */
 
 import { randomInt } from 'node:crypto';
@@ -16,28 +13,21 @@ import type { PageUpdate } from '../../database/replicas/page-source.ts';
 import { refuse } from '../http/error.ts';
 import type { Admitted, Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import { type Position, Positions } from './positions.ts';
+import { LibsqlSync, refusal, START_ANEW, SYNC_LIMITS, type SyncRequest } from './libsql-sync.ts';
+import type { Position } from './positions.ts';
 import { countOf, type PageLayout, sendPages } from './send-pages.ts';
 
 /** Generations are 32-bit numbers. Other servers, and clients without one, count from 1. */
 const GENERATION_MIN = 2 ** 20;
 const GENERATION_END = 2 ** 31;
 
-/** The client empties its WAL only between generations. This is SQLite's own size for a WAL. */
-const GENERATION_FRAMES = 1000;
-
-/** The client asks until nothing is new. On a busy database, its sync ends after this many. */
-const ROUNDS_MAX = 2;
-
 const FRAME_HEADER_BYTES = 24;
 const SCHEMA_COOKIE_AT = 40;
 const BINARY = 'application/octet-stream';
 
-const START_ANEW = 'Delete the files of the replica, and it will download the database again';
-
 interface Parts {
   readonly answers: Answers;
-  readonly positions: Positions;
+  readonly sync: LibsqlSync;
 }
 
 /** `GET /info`, `GET /export/GENERATION` and `GET /sync/GENERATION/FROM/TO` */
@@ -45,7 +35,7 @@ export function libsqlRoutes(
   answers: Answers,
   databases: DatabaseRegistry,
 ): Readonly<Record<string, Route>> {
-  const parts = { answers, positions: new Positions(databases) };
+  const parts = { answers, sync: new LibsqlSync(databases, SYNC_LIMITS) };
   const info: Handler = ({ response }) => {
     answers.json(
       response,
@@ -71,54 +61,30 @@ export function libsqlRoutes(
   };
 }
 
-async function sendFile({ answers, positions }: Parts, exchange: Admitted): Promise<void> {
-  const generation = Number(/\/export\/(\d{1,10})$/.exec(exchange.target.path)?.[1]);
+async function sendFile({ answers, sync }: Parts, exchange: Admitted): Promise<void> {
+  const { response, target } = exchange;
+  const generation = Number(/\/export\/(\d{1,10})$/.exec(target.path)?.[1]);
   if (!(generation >= GENERATION_MIN && generation < GENERATION_END))
     throw refusal('its generation is not one that GET /info has returned');
-  await withUpdate(exchange, '', async (update) => {
-    await positions.begin(generation, { revision: update.revision, rounds: 0 });
-    await sendPages({ answers, response: exchange.response }, update, {
-      contentType: BINARY,
-      head: NO_BYTES,
-      prefixBytes: 0,
-      count: countOf(update),
-      finish: (record, page) => {
-        if (page === 1) changeCookie(record, { generation, frame: 0 });
-      },
-    });
+  await sync.file(generation, {
+    pull: pullOf(exchange),
+    send: (update, to) => sendPages({ answers, response }, update, fileOf(update, to)),
   });
 }
 
-async function sendFrames({ answers, positions }: Parts, exchange: Admitted): Promise<void> {
+async function sendFrames({ answers, sync }: Parts, exchange: Admitted): Promise<void> {
   const { response, target } = exchange;
   const [, first, second] = /\/sync\/(\d{1,10})\/([1-9]\d{0,9})\/\d+$/.exec(target.path) ?? [];
   if (first === undefined) throw refusal('the path is not /sync/GENERATION/FROM/TO');
   const at = { generation: Number(first), frame: Number(second) - 1 };
-  const known = await positions.find(at);
-  if (known === null)
-    throw refusal(`this cluster does not know its generation ${at.generation}. ${START_ANEW}`);
-  const end = (generation: number): void => {
-    answers.pieces(response, 400, { contentType: 'application/json' }, [
-      JSON.stringify({ generation }),
-    ]);
-  };
-  if (at.frame >= GENERATION_FRAMES) {
-    await positions.begin(at.generation + 1, known);
-    end(at.generation + 1);
-    return;
-  }
-  const rest = async (): Promise<void> => {
-    if (known.rounds > 0) await positions.rest(at);
-    end(at.generation);
-  };
-  if (known.rounds >= ROUNDS_MAX) return rest();
-  await withUpdate(exchange, known.revision, async (update) => {
-    if (countOf(update) === 0) return rest();
-    const least = { ...at, frame: at.frame + countOf(update) };
-    const next = { revision: update.revision, rounds: known.rounds + 1 };
-    const to = { ...at, frame: await positions.advance(least, next) };
-    await sendPages({ answers, response }, update, framesOf(update, to, to.frame - at.frame));
+  const generation = await sync.frames(at, {
+    pull: pullOf(exchange),
+    send: (update, to) =>
+      sendPages({ answers, response }, update, framesOf(update, to, to.frame - at.frame)),
   });
+  if (generation === null) return;
+  const body = JSON.stringify({ generation });
+  answers.pieces(response, 400, { contentType: 'application/json' }, [body]);
 }
 
 function refusePush(): Promise<void> {
@@ -128,17 +94,20 @@ function refusePush(): Promise<void> {
   return Promise.reject(refusal(reason));
 }
 
-async function withUpdate(
-  { database, parameters: { timeoutMs } }: Admitted,
-  revision: string,
-  use: (update: PageUpdate) => Promise<void>,
-): Promise<void> {
-  const update = await database.pull({ revision, waitMs: 0, timeoutMs });
-  try {
-    await use(update);
-  } finally {
-    update.release();
-  }
+function pullOf({ database, parameters: { timeoutMs } }: Admitted): SyncRequest['pull'] {
+  return (revision) => database.pull({ revision, waitMs: 0, timeoutMs });
+}
+
+function fileOf(update: PageUpdate, to: Position): PageLayout {
+  return {
+    contentType: BINARY,
+    head: NO_BYTES,
+    prefixBytes: 0,
+    count: countOf(update),
+    finish: (record, page) => {
+      if (page === 1) changeCookie(record, to);
+    },
+  };
 }
 
 /** Lays out WAL frames (https://www.sqlite.org/fileformat.html#wal_file_format). */
@@ -163,8 +132,4 @@ function framesOf({ pageCount }: PageUpdate, to: Position, count: number): PageL
 function changeCookie(firstPage: Buffer, { generation, frame }: Position): void {
   const cookie = (generation % 2 ** 20) * 2 ** 11 + Math.min(frame, 2 ** 11 - 1);
   firstPage.writeUInt32BE(cookie, SCHEMA_COOKIE_AT);
-}
-
-function refusal(reason: string): QuorliteError {
-  return new QuorliteError('invalid-request', `Cannot sync the replica: ${reason}`);
 }
