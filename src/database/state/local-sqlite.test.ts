@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 
+import { memoryShare } from '../../base/system/memory.ts';
 import type { TestStatement } from '../../sqlite/execute/client.suite.ts';
 import { clock, madeGroup, type TestGroup } from './group.suite.ts';
 
@@ -79,4 +80,11 @@ test('onlyReads() returns false when the database cannot be read', (t) => {
   assert.equal(leader.machine.onlyReads(select), false);
   leader.disk.fault = null;
   assert.equal(leader.machine.onlyReads(select), true);
+});
+
+test('the page caches of 24 connections fit into the heap that they share', () => {
+  const group = madeGroup();
+  const [written] = group.write(['PRAGMA cache_size'], { rows: true }) as { values: number[][] }[];
+  for (const size of [group.leader.value('PRAGMA cache_size'), written?.values[0]?.[0]])
+    assert.ok(Number(size) < 0 && -Number(size) * 1024 * 24 < memoryShare('mainHeap'), `${size}`);
 });

@@ -16,7 +16,7 @@ import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { NO_BODY, type PackedBody, packBody } from './entry.ts';
 import { LazyRunner } from './lazy-runner.ts';
 import { Overruns } from './overruns.ts';
-import type { SharedSqlite } from './shared-sqlite.ts';
+import { cacheLimit, type SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
 import type { TimeLimitedBase } from './time-limited-base.ts';
 import { Trial } from './trial.ts';
@@ -134,7 +134,7 @@ export class LocalSqlite {
     this.#writing = new LazyRunner({
       now,
       connections: sqlite.connectionsTo((heap) => versions.openWriter(heap), { readOnly: false }),
-      pragmas: () => WRITER_SETTINGS.text + sizeLimit(this.#maxBytes),
+      pragmas: () => WRITER_SETTINGS.text + cacheLimit() + sizeLimit(this.#maxBytes),
       recorder: () => (this.#records ? this.#recorder : null),
       // This connection is closed whenever another one has changed the database.
       version: () => 0,
@@ -142,7 +142,7 @@ export class LocalSqlite {
     this.#reading = new LazyRunner({
       now,
       connections: sqlite.connectionsTo((heap) => this.#reader.open(heap), { readOnly: true }),
-      pragmas: () => READER_SETTINGS.text + sizeLimit(0),
+      pragmas: () => READER_SETTINGS.text + cacheLimit() + sizeLimit(0),
       recorder: () => null,
       version: () => this.#reader.version,
     });

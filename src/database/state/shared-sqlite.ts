@@ -11,8 +11,17 @@ import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
 import type { TimeZone } from '../../sqlite/wasm/system.ts';
 import type { ConnectionOwner, Connections } from './lazy-runner.ts';
 
-/** Maximum number of open connections. Each caches up to 2 MB of pages. */
+/** Maximum number of open connections. */
 const CONNECTIONS_MAX = 24;
+
+/** The part of the heap that all connections together may fill with cached pages. */
+const CACHED = 3 / 4;
+
+/** Returns the PRAGMA that limits a connection's cache. A full heap would fail every statement. */
+export function cacheLimit(): string {
+  const bytes = (memoryShare('mainHeap') * CACHED) / CONNECTIONS_MAX;
+  return `PRAGMA cache_size = -${Math.floor(bytes / 1024)};`;
+}
 
 /** Creates the virtual file of a connection. */
 type OpenFile = (heap: Heap) => VirtualFile;

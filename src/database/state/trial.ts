@@ -5,7 +5,7 @@ import { READER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import { LazyRunner } from './lazy-runner.ts';
 import { ROLLBACK } from './rollback.ts';
-import type { SharedSqlite } from './shared-sqlite.ts';
+import { cacheLimit, type SharedSqlite } from './shared-sqlite.ts';
 import { sizeLimit } from './size-limit.ts';
 
 const END: ConnectionWork = { ...ROLLBACK, mode: 'write' };
@@ -34,7 +34,8 @@ export class Trial {
       connections: sqlite.connectionsTo((heap) => this.#reader.open(heap, true), {
         readOnly: false,
       }),
-      pragmas: () => `${READER_SETTINGS.text} PRAGMA journal_mode = memory; ${sizeLimit(0)}`,
+      pragmas: () =>
+        `${READER_SETTINGS.text} PRAGMA journal_mode = memory; ${cacheLimit()}${sizeLimit(0)}`,
       recorder: () => null,
       version: () => this.#reader.version,
     });
