@@ -66,7 +66,7 @@ export async function assembleNode(
   checkPackageFiles('open the database');
   const { clock = SYSTEM_CLOCK, random = new SystemRandom(), openSink = openTarget } = ports;
   const { logger, auth, sidecar } = settings;
-  const users = new Users(auth === null ? [] : readAuthFile(auth));
+  const users = new Users(auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text)));
   const backups = new AutoBackups(settings, process.env);
   const { cdcConfig, directory } = settings;
   const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);

@@ -47,7 +47,10 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
   const { auth, cdcConfig, functions, syncDelay } = options;
   const settings = settingsOf(options, silentLogger);
   checkSettings(settings, FLAGS);
-  if (auth !== null) readAuthFile(auth);
+  const users: Finding[] = [];
+  const warn = (text: string): void =>
+    void users.push(judge('users', text, [true, 'warning', 'Correct the file of --auth.']));
+  if (auth !== null) readAuthFile(auth, warn);
   if (cdcConfig !== null) readCdcConfig(cdcConfig, process.env);
   if (functions !== null) accessSync(functions, constants.R_OK);
   void new AutoBackups(settings, process.env);
@@ -60,6 +63,7 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
       'warning',
       'Remove --sync-delay: it slows every write down.',
     ]),
+    ...users,
     ...certificates.map(checkCertificate),
   ];
 }

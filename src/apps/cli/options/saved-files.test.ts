@@ -67,9 +67,14 @@ test('a syntax error has a place and advice, and nothing of the file', () => {
   assert.throws(() => readConfigFile(saved('cluster-secret = tulip42')), hiding('value'));
 });
 
-test('a hash of another program is not taken as the password', () => {
-  const users = (password: string): string => saved(JSON.stringify([{ username: 'u', password }]));
-  assert.throws(() => readAuthFile(users(`$2y$10$${'a'.repeat(53)}`)), /by bcrypt.*scrypt/);
-  assert.throws(() => readAuthFile(users('$argon2id$v=19$m=65536,t=3,p=4$a$b')), /by Argon2/);
-  assert.equal(readAuthFile(users('$2y$10$short'))[0]?.password, '$2y$10$short');
+test('a password that looks like a hash of another program gets a warning', () => {
+  const warningOf = (password: string): string => {
+    let warning = '';
+    const file = saved(JSON.stringify([{ username: 'u', password }]));
+    assert.equal(readAuthFile(file, (text) => (warning += text))[0]?.password, password);
+    return warning;
+  };
+  assert.match(warningOf(`$2y$10$${'a'.repeat(53)}`), /by bcrypt.*scrypt/);
+  assert.match(warningOf('$argon2id$v=19$m=65536,t=3,p=4$a$b'), /by Argon2/);
+  assert.equal(warningOf('$2y$10$short'), '');
 });
