@@ -10,12 +10,16 @@ import type { Site } from './site.ts';
 
 const KEYS = 6;
 
+/** How often each row of `tally` is incremented. */
+const TALLY = 3;
+
 /** In `plain`, each of the columns `n1` to `n3` is written only by the node of that name. */
 export const SCHEMA = `
   CREATE TABLE plain (id INTEGER PRIMARY KEY, born, v, w, n1, n2, n3);
   CREATE TABLE auto (id INTEGER PRIMARY KEY AUTOINCREMENT, site, v);
   CREATE TABLE pair (site, n, side, PRIMARY KEY (site, n, side)) WITHOUT ROWID;
   CREATE TABLE span (id INTEGER PRIMARY KEY, low, high, v, CHECK (low <= high));
+  CREATE TABLE tally (id INTEGER PRIMARY KEY, n);
   CREATE TABLE link (plain_id NOT NULL, span_id NOT NULL);
   CREATE TABLE person (name TEXT COLLATE NOCASE PRIMARY KEY, mail UNIQUE, phone, v,
     edits DEFAULT 0);
@@ -32,6 +36,7 @@ export class Application {
   readonly #draw: Draw;
   readonly #inserted = new Map<Site, number>();
   #hasRebuilt = false;
+  #increments = 0;
   #serial = 0;
 
   constructor(draw: Draw) {
@@ -40,8 +45,9 @@ export class Application {
 
   /** Executes a random statement. Returns it, or why it was refused. */
   write(site: Site): string {
-    const kind = this.#draw.below(10);
+    const kind = this.#draw.below(12);
     if (kind < 2) return this.#append(site);
+    if (kind === 11) return this.#increment(site);
     return this.#execute(site, kind < 7 ? this.#plain(site) : this.#other(site));
   }
 
@@ -95,7 +101,21 @@ export class Application {
     const own = this.#hasRebuilt ? 'false' : `columns GLOB '*"n[1-3]"*'`;
     const needless = `SELECT * FROM ${CONFLICTS} WHERE table_name IN ('auto', 'pair') OR ${own}`;
     for (const site of sites) assert.deepEqual(site.rows(needless), []);
+    const short = `SELECT id FROM tally
+      WHERE n < min(${TALLY}, ${this.#increments} - ${TALLY} * id)`;
+    const named = `SELECT atom FROM ${CONFLICTS}, json_tree(row)
+      WHERE table_name = 'tally' AND key = 'id'`;
+    const recorded = sites.flatMap((site) => site.rows(named).flat());
+    for (const id of first.rows(short).flat())
+      assert.ok(recorded.includes(id), `An increment of ${String(id)} is lost without a record`);
     return this.#ledger.check(sites, ['plain']);
+  }
+
+  #increment(site: Site): string {
+    const id = Math.floor(this.#increments / TALLY);
+    this.#increments++;
+    const sql = `INSERT INTO tally VALUES (${id}, 1) ON CONFLICT DO UPDATE SET n = n + 1`;
+    return this.#execute(site, sql);
   }
 
   #execute(site: Site, sql: string): string {

@@ -11,7 +11,7 @@ import { contentOf } from '../../test/sidecar/content.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { Faults } from '../cluster/faults.ts';
 import type { Machine } from '../cluster/machine.ts';
-import { drawPlan, type Plan } from '../cluster/plan.ts';
+import { drawPlan, FAULT_KINDS, type FaultKind, type Plan } from '../cluster/plan.ts';
 import { World } from '../cluster/world.ts';
 import { banNondeterminism } from '../globals.ts';
 import { type Draw, Randomness, STREAM } from '../random.ts';
@@ -24,19 +24,10 @@ const WORK_MS = 20_000;
 /** If the sidecars are still busy after this many rounds, they are considered livelocked. */
 const ROUNDS_MAX = 400;
 
-const FAULTS = [
-  'kill',
-  'power',
-  'blackout',
-  'restart',
-  'pause',
-  'cut',
-  'isolate',
-  'loss',
-  'slow-disk',
-  'disk-error',
-  'transfer',
-] as const;
+/** These faults add or remove machines, but each of the three has an application until the end. */
+const CHANGES_MEMBERS = new Set<FaultKind>(['add', 'remove', 'bad-journal', 'bad-page']);
+
+const FAULTS = FAULT_KINDS.filter((kind) => !CHANGES_MEMBERS.has(kind));
 
 /** The result of a run. */
 export interface Outcome {

@@ -58,6 +58,27 @@ test('a value that loses in its column is saved, and restoring it changes no oth
   assert.deepEqual(saved(a), []);
 });
 
+test('equal writes of two nodes are counted in one conflict for each column', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`CREATE TABLE t (id INTEGER PRIMARY KEY, n);
+    CREATE TABLE link (a_id, b_id);
+    INSERT INTO t WITH RECURSIVE s(i) AS (SELECT 1 UNION SELECT i + 1 FROM s LIMIT 150)
+    SELECT i, 5 FROM s`);
+  const onBoth = async (sql: string): Promise<string[]> => {
+    for (const site of [a, b]) world.write(site, sql);
+    await world.converge();
+    return world.sites.flatMap(saved);
+  };
+  assert.deepEqual(await onBoth('INSERT INTO link VALUES (1, 2)'), []);
+  const first = '{"writes":1,"keys":[{"id":7}]} n';
+  assert.deepEqual(await onBoth('UPDATE t SET n = n + 1 WHERE id = 7'), [first]);
+  assert.match(a.warnings.join(), /Saved 1 conflict\(s\) of t \(counted once/);
+  await assert.rejects(restore(a, 1), /correct the rows with SQL. Then use --dismiss 1/);
+  const [column, ...rest] = await onBoth('UPDATE t SET n = n * 100; INSERT INTO t (n) VALUES (1)');
+  assert.match(column ?? '', /^{"writes":151,"keys":\[({"id":\d+},?){100}]} n$/);
+  assert.deepEqual(rest, ['{"writes":1,"keys":[{"id":151}]} null']);
+});
+
 test('successive writes are no conflict, even for a node that missed some', async () => {
   await using world = await World.start();
   const c = world.add(ACCOUNTS);

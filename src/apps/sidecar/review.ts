@@ -7,6 +7,7 @@ import type { AppFile } from './file/app-file.ts';
 import { isInstalled } from './file/install.ts';
 import { CONFLICTS, FILE_VERSION } from './file/layout.ts';
 import { quoted } from './file/sql-text.ts';
+import { REASONS } from './rows/conflicts.ts';
 import { keyColumns, readColumns } from './schema/columns.ts';
 
 /** An entry of the conflict table. */
@@ -15,7 +16,7 @@ export interface Conflict {
   readonly createdMs: number;
   readonly table: string;
   readonly reason: string;
-  /** The row as JSON. With `savedIn`, the number of rows instead. */
+  /** The row as JSON. With `savedIn`, the number of rows; for equal writes, their keys. */
   readonly row: string;
   /** The columns whose values were lost; null if the whole row was. */
   readonly columns: readonly string[] | null;
@@ -73,6 +74,11 @@ export function restoreConflict(file: AppFile, id: number, how: Restoring): Prom
       if (conflict.savedIn !== null) return restoreTable(file, conflict, conflict.savedIn);
       if (conflict.reason.startsWith('not replicated'))
         throw new Error('the row was never removed from this file. Correct it there');
+      if (conflict.reason === REASONS.equal)
+        throw new Error(
+          'both nodes wrote the values that the rows have. If the writes should have added up, ' +
+            `correct the rows with SQL. Then use --dismiss ${id}`,
+        );
       const done = restoreRow(file, conflict, how);
       remove(file, conflict);
       return done;

@@ -10,10 +10,14 @@ import { hashOf } from './version.ts';
 /** Maximum size of a replicated row. Each row must fit in one request to the cluster. */
 export const ROW_MIB_MAX = 15;
 
+/** A conflict of equal writes lists this many keys. A migration on two nodes can make millions. */
+const EQUAL_KEYS_MAX = 100;
+
 /** Why a row is saved. */
 export const REASONS = {
   columns: 'overwritten: another node changed the same column at the same time',
   row: 'replaced: another node inserted a row with the same key at the same time',
+  equal: 'counted once: another node wrote the same values at the same time',
   deleted: 'deleted: another node deleted the row, and may not have seen these values',
   unique: 'deleted: a newer row has the same value in a UNIQUE column',
   check: "overwritten: together with another node's change, the row would violate a CHECK",
@@ -38,14 +42,33 @@ export interface SavedRow {
 /** Saves a row as JSON. Needs the write lock. */
 export function saveRow(file: AppFile, saved: SavedRow): void {
   const { table, reason, names, cells, places, time } = saved;
-  const fields = names.map((name, at) => `${JSON.stringify(name)}:${jsonOf(cells[at] ?? null)}`);
-  const row = `{${fields.join()}}`;
+  const row = objectOf(names, cells);
   const columns = places && JSON.stringify(places.map((at) => names[at]));
   const mark = time === null ? null : `${time} ${hashOf(Buffer.from(table + row + columns))}`;
   const sql = `INSERT OR IGNORE INTO ${CONFLICTS}
     (created_at, table_name, reason, row, columns, mark)
     VALUES (?, ?, ?, ?, ?, ?)`;
   file.run(sql, now(file), table, reason, row, columns, mark);
+}
+
+/** A write that two nodes have made. `names` and `cells` are the key of its row. */
+export interface EqualWrite extends Pick<SavedRow, 'table' | 'names' | 'cells'> {
+  /** The updated columns; null for an insert. */
+  readonly columns: readonly string[] | null;
+}
+
+/**
+ * Adds an equal write to the one conflict that counts them for its table and columns. Nothing tells
+ * two increments, of which one is lost, from two harmless assignments. Needs the write lock.
+ */
+export function countEqual(file: AppFile, { table, names, cells, columns }: EqualWrite): void {
+  const sql = `INSERT INTO ${CONFLICTS} (created_at, table_name, reason, row, columns, mark)
+    VALUES (?1, ?2, ?3, json_object('writes', 1, 'keys', json_array(json(?4))), ?5, ?6)
+    ON CONFLICT (mark) DO UPDATE SET row = json_set(
+      iif(row ->> 'writes' < ${EQUAL_KEYS_MAX}, json_insert(row, '$.keys[#]', json(?4)), row),
+      '$.writes', (row ->> 'writes') + 1)`;
+  const [key, mark] = [objectOf(names, cells), JSON.stringify([table, columns])];
+  file.run(sql, now(file), table, REASONS.equal, key, columns && JSON.stringify(columns), mark);
 }
 
 /** Rows to copy from one of the application's tables. */
@@ -73,6 +96,11 @@ export function saveTable(file: AppFile, { table, reason, part }: SavedTable): v
 
 function now(file: AppFile): bigint {
   return BigInt(Math.floor(file.clock.calendar()));
+}
+
+function objectOf(names: readonly string[], cells: readonly Cell[]): string {
+  const fields = names.map((name, at) => `${JSON.stringify(name)}:${jsonOf(cells[at] ?? null)}`);
+  return `{${fields.join()}}`;
 }
 
 /** A whole real keeps its decimal point, so that it is restored as a real. */

@@ -2,6 +2,7 @@
 
 import type { Cell } from './cell.ts';
 import { compareDots, hasSeen, type Lineage, type Stamp, stampOf } from './lineage.ts';
+import { isCorrection } from './version.ts';
 
 /** A version of a row that is not deleted. */
 export interface Side {
@@ -16,6 +17,8 @@ export interface Loss {
   readonly side: Side;
   /** The positions of the lost columns; null if the whole row is lost. */
   readonly places: readonly number[] | null;
+  /** Whether the other write had the same values. Two increments of a counter are such writes. */
+  readonly isEqual: boolean;
 }
 
 /** The result of `join`. */
@@ -31,12 +34,13 @@ export function join(newer: Side, older: Side, ids: readonly number[]): Joined {
   if (order === 0) return byColumn(newer, older, ids);
   const isByTime = newer.isImplied || older.isImplied;
   const [result, side] = order > 0 || isByTime ? [newer, older] : [older, newer];
-  const isLost = ids.some(
-    (id, at) =>
-      !isSameCell(result.cells[at], side.cells[at]) &&
-      !hasSeen(result.lineage.birth, stampOf(side.lineage, id)),
+  const unseen = ids.flatMap((id, at) =>
+    hasSeen(result.lineage.birth, stampOf(side.lineage, id)) ? [] : [at],
   );
-  return { result, losses: isLost ? [{ side, places: null }] : [] };
+  const isEqual = unseen.every((at) => isSameCell(result.cells[at], side.cells[at]));
+  // An equal row without a lineage is a copy of the other, not a second write.
+  const isLost = unseen.length > 0 && !(isEqual && isByTime);
+  return { result, losses: isLost ? [{ side, places: null, isEqual }] : [] };
 }
 
 /** Whether two cells have the same type and value. */
@@ -49,6 +53,7 @@ export function isSameCell(left: Cell | undefined, right: Cell | undefined): boo
 function byColumn(newer: Side, older: Side, ids: readonly number[]): Joined {
   const updates = new Map<number, Stamp>();
   const lost = new Map<Side, number[]>();
+  const equal: Loss[] = [];
   let isMixed = false;
   const cells = ids.map((id, at) => {
     const isOlder = compareDots(stampOf(older.lineage, id), stampOf(newer.lineage, id)) > 0;
@@ -59,11 +64,14 @@ function byColumn(newer: Side, older: Side, ids: readonly number[]): Joined {
     const isConcurrent = kept !== undefined && replaced !== undefined && !hasSeen(kept, replaced);
     if (isConcurrent && !isSameCell(winner.cells[at], loser.cells[at]))
       lost.set(loser, [...(lost.get(loser) ?? []), at]);
+    // Two nodes that run one migration, or resolve one conflict, make equal corrections.
+    else if (isConcurrent && !(isCorrection(kept.time) && isCorrection(replaced.time)))
+      equal.push({ side: loser, places: [at], isEqual: true });
     return winner.cells[at] ?? null;
   });
   const lineage = { birth: newer.lineage.birth, updates };
   return {
     result: isMixed ? { lineage, isImplied: false, cells } : newer,
-    losses: [...lost].map(([side, places]) => ({ side, places })),
+    losses: [...[...lost].map(([side, places]) => ({ side, places, isEqual: false })), ...equal],
   };
 }

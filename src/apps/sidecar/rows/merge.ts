@@ -128,7 +128,12 @@ export class Merge {
     const isNewer = compareVersions(row, own.version) >= 0;
     const [newer, older] = isNewer ? [received, own] : [own, received];
     const { result, losses } = join(newer, older, table.ids);
-    for (const { side, places } of losses) {
+    for (const { side, places, isEqual } of losses) {
+      if (isEqual) {
+        // A file gives up a write once, but may receive it many times.
+        if (side === own) table.reportEqual(own.cells, places);
+        continue;
+      }
       // Release 0.2 stored no lineage with the rows that it received. So a local row without one
       // may be an earlier state of the received row.
       const { time } = side === own ? own.version : row;
@@ -150,7 +155,8 @@ export class Merge {
       (at) => !isSameCell(mixed.cells[at], newer.cells[at]),
     );
     table.report(older.cells, REASONS.check, { time: older.version.time, places });
-    const dot = this.writes.next();
+    const { time, writer } = this.writes.next();
+    const dot = { time: time + 1n, writer };
     const updates = new Map(mixed.lineage.updates);
     for (const [id, stamp] of mixed.lineage.updates)
       if (places.includes(table.ids.indexOf(id))) updates.set(id, stampAfter(dot, [stamp]));

@@ -8,7 +8,7 @@ import type { Tracked } from '../schema/tracked.ts';
 import { CREATED_AT, matchesKey } from '../schema/triggers.ts';
 import { type Cell, cellColumn, cellParameter } from './cell.ts';
 import { digestsOf, readDigests, RowCodec } from './codec.ts';
-import { type SavedRow, saveRow } from './conflicts.ts';
+import { countEqual, type SavedRow, saveRow } from './conflicts.ts';
 import { hasCounter } from './keys.ts';
 import {
   decodeLineage,
@@ -172,6 +172,20 @@ export class Table {
   ): void {
     const names = this.revision.columns.map(({ name }) => name);
     saveRow(this.#file, { table: this.revision.name, reason, names, cells, places, time });
+  }
+
+  /** Counts a write to the columns at `places`, or an insert, that another node has made too. */
+  reportEqual(cells: readonly Cell[], places: readonly number[] | null): void {
+    const { name: table, columns } = this.revision;
+    const key = keyColumns(columns);
+    // A row that is only a key, as in a join table, exists or not. Inserting it twice adds nothing.
+    if (key.length === columns.length && !this.generatesKeys) return;
+    countEqual(this.#file, {
+      table,
+      names: key.map(({ name }) => name),
+      cells: key.map((column) => cells[columns.indexOf(column)] ?? null),
+      columns: places?.map((at) => columns[at]?.name ?? '') ?? null,
+    });
   }
 }
 

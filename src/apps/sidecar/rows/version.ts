@@ -41,6 +41,11 @@ export function tickOf(time: bigint): number {
   return Number(time >> 10n);
 }
 
+/** Whether the sidecar has made up a timestamp, because no trigger has logged the write. */
+export function isCorrection(time: bigint): boolean {
+  return (time & 1023n) > 0n;
+}
+
 /** Returns a positive number if `left` is newer, a negative one if `right` is, and 0 if equal. */
 export function compareVersions(left: Version, right: Version): number {
   return left.time === right.time ? left.hash - right.hash : Number(left.time - right.time);
