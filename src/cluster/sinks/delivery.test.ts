@@ -41,6 +41,33 @@ test('run() sends all rows of a transaction that spans several log entries', asy
   assert.deepEqual(text.match(/"v":\d/g), ['"v":1', '"v":2', '"v":3']);
 });
 
+test('run() waits for the rest of a transaction that a lagging node lacks', async () => {
+  const end = new AbortController();
+  const sink = { ...DEFAULT_SINK, url: 'stdout:' };
+  const bodies: string[] = [];
+  let isLagging = true;
+  await new Delivery({
+    clock: SYSTEM_CLOCK,
+    open: () =>
+      Promise.resolve({
+        send: ({ body }) => Promise.resolve(void bodies.push(body)),
+        close: () => Promise.resolve(),
+      }),
+    progress: progressOf(),
+    changes: (request) => {
+      if (request.after === 3) end.abort();
+      if (request.after !== 2 || !isLagging) return splitChanges(request);
+      isLagging = false;
+      return Promise.resolve({ records: [], through: 2 });
+    },
+    sink,
+    source: { database: 'main', node: 'a', sink },
+    place: { database: 'main', sinkId: 'a', directory: '' },
+    save: () => Promise.resolve(),
+  }).run(end.signal);
+  assert.deepEqual(bodies.join().match(/"v":\d/g), ['"v":1', '"v":2', '"v":3']);
+});
+
 test('run() ends a batch after 4 MiB of changes', async () => {
   const writer = new ChangesWriter(1e9);
   writer.schema('x'.repeat(2 ** 20));

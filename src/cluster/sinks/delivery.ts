@@ -142,7 +142,7 @@ export class Delivery {
     }, this.#position);
     for (;;) {
       const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - clock.now())));
-      const records = await cursor.records(leftMs);
+      const records = await cursor.records(reader.isInTransaction ? WAIT_MS : leftMs);
       const [through, { generation }] = [cursor.after ?? 0, cursor];
       from = Math.min(from, records[0]?.index ?? through + 1);
       for (const [at, record] of records.entries()) {
@@ -163,9 +163,9 @@ export class Delivery {
       }
       if (until === Infinity) until = clock.now() + sink.batchDelayMs;
       const isFull = entries.length >= sink.batchSize || clock.now() >= until;
-      // Never end a batch in the middle of a transaction. The history holds only complete
-      // transactions, so the rest of this one is available immediately.
-      if (reader.isInTransaction && records.length > 0) continue;
+      // Never end a batch in the middle of a transaction. The rest may have to come from
+      // another node, which has not applied it yet.
+      if (reader.isInTransaction && !signal.aborted) continue;
       if (entries.length > 0 && !isFull && !signal.aborted) continue;
       return { entries, from, through, generation };
     }

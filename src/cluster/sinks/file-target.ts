@@ -1,5 +1,7 @@
 import { type FileHandle, mkdir, open, rename } from 'node:fs/promises';
+import { promisify } from 'node:util';
 
+import { syncDirectorySoon } from '../../base/disk/sync-directory.ts';
 import type { Place, Target } from './target.ts';
 
 /** The size at which a sink's output file is rotated. */
@@ -16,12 +18,17 @@ export async function openFile(name: string, { directory }: Place): Promise<Targ
   return {
     async send({ messages }) {
       if (isFirst) await endLine(file);
-      isFirst = false;
       if ((await file.stat()).size >= FILE_BYTES) {
         await file.close();
         await rotate(path);
         file = await open(path, 'a');
+        isFirst = true;
       }
+      // The sink's position moves on after this call, so a new file must survive a power failure.
+      if (isFirst)
+        for (const one of [directory, `${directory}/sinks`])
+          await promisify(syncDirectorySoon)(one);
+      isFirst = false;
       await file.appendFile(messages.map(({ text }) => `${text}\n`).join(''));
       await file.datasync();
     },
