@@ -1,6 +1,6 @@
 /**
- * Sends votes and log entries as the gRPC calls `RequestVote` and `AppendEntries`. The peer
- * connections still admit nodes, and carry heartbeats, snapshots and changes of membership. A call
+ * Sends votes, log entries and heartbeats as the gRPC calls `RequestVote` and `AppendEntries`. The
+ * peer connections still admit nodes, and carry snapshots and changes of membership. A call
  * counts only while its two nodes are connected, so it is subject to the checks of their handshake.
  *
  * Raft tolerates lost and reordered messages, and a reply says itself what it acknowledges. So a
@@ -31,6 +31,7 @@ import {
 import { RAFT_SERVICE } from '../../server/grpc/resqlite.ts';
 import { NODES_METADATA } from './protocol.ts';
 import {
+  METHODS,
   type Question,
   questionOf,
   type Reply,
@@ -94,6 +95,7 @@ export class RaftTransport extends SharedTransport {
           client: new Client(hello.peerAddress, credentials.createInsecure(), CHANNEL),
           waiting: {
             'append-reply': new Set(),
+            'heartbeat-reply': new Set(),
             'vote-reply': new Set(),
             'pre-vote-reply': new Set(),
           },
@@ -112,9 +114,9 @@ export class RaftTransport extends SharedTransport {
     const peer = this.#peers.get(to);
     if (peer?.hasMethods !== true || packet.kind !== 'raft') return super.send(to, packet);
     const { message } = packet;
-    if (message.kind === 'append' || message.kind === 'vote' || message.kind === 'pre-vote') {
+    if (Object.hasOwn(METHODS, message.kind)) {
       if (payloadBytesMax(packet) > CALL_BYTES_MAX) return super.send(to, packet);
-      this.#call(peer, message);
+      this.#call(peer, message as Question);
       return true;
     }
     if (!Object.hasOwn(peer.waiting, message.kind)) return super.send(to, packet);
@@ -154,7 +156,7 @@ export class RaftTransport extends SharedTransport {
   }
 
   #call(peer: Peer, question: Question): void {
-    const name = question.kind === 'append' ? 'AppendEntries' : 'RequestVote';
+    const name = METHODS[question.kind];
     const method = must(this.#service[name], () => `The service Raft has no method ${name}`);
     const { to } = question;
     peer.client.makeUnaryRequest<Wire, Wire>(

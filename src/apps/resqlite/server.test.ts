@@ -79,6 +79,7 @@ test('nodes elect a leader with RequestVote, and replicate with AppendEntries', 
   const client = new ResqliteClient(founders);
   stack.defer(() => client.close());
   await client.send({ command: "CREATE TABLE t AS SELECT 'carried by a call' AS a" });
+  await client.send({ query: 'SELECT 1' });
   const paths = new Set(calls.mock.calls.map(({ arguments: [call] }) => call.getPath()));
   assert.deepEqual(
     paths,
@@ -87,7 +88,9 @@ test('nodes elect a leader with RequestVote, and replicate with AppendEntries', 
   const kinds = plain.mock.calls.map(
     ({ arguments: [, one] }) => one.kind === 'raft' && one.message.kind,
   );
-  assert.deepEqual([kinds.includes('append'), kinds.includes('vote')], [false, false]);
+  for (const kind of ['append', 'vote', 'heartbeat'] as const)
+    assert.ok(!kinds.includes(kind), kind);
+  assert.ok(calls.mock.calls.some(({ arguments: [call] }) => call.request['heartbeat'] === true));
   // This command is too large for a call.
   await client.send({ command: `INSERT INTO t VALUES ('b') /* ${'x'.repeat(3_900_000)} */` });
   assert.equal(await client.send({ query: 'SELECT a FROM t' }), 'carried by a call\nb\n');
