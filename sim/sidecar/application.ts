@@ -28,6 +28,8 @@ export const SCHEMA = `
     BEGIN UPDATE person SET edits = edits + 1 WHERE name = NEW.name; END;
   CREATE TABLE pet (id INTEGER PRIMARY KEY, v,
     owner REFERENCES person ON DELETE CASCADE ON UPDATE CASCADE);
+  CREATE TABLE page (path TEXT PRIMARY KEY, title, v, slug AS (lower(title)) UNIQUE,
+    parent REFERENCES page ON UPDATE CASCADE) WITHOUT ROWID;
   CREATE TABLE schema_migrations (adds PRIMARY KEY)`;
 
 /** The applications of all sites. */
@@ -64,7 +66,10 @@ export class Application {
       rebuilt(site, 'auto', null),
       `${rebuilt(site, 'plain', [`k${name} NOT NULL`, draw.pick(['7', 'id'])])}; ${listed}`,
       `${rebuilt(site, 'plain', null)}; ${this.#plain(site)}`,
-      ...extraTables(site).map((old) => `DROP TABLE ${old}`),
+      recreated(site, draw.pick(['plain', 'auto', 'span'])),
+      ...extraTables(site).map((old) =>
+        draw.percent(50) ? `DROP TABLE ${old}` : `ALTER TABLE ${old} RENAME TO ${name}`,
+      ),
     ];
     for (const old of columnsOf(site, table, 'x*')) {
       // Never drop a renamed column (its name ends in "r"). The sidecar cannot handle a column that
@@ -174,6 +179,13 @@ export class Application {
           ON CONFLICT DO UPDATE SET ${end} = ${value()}, v = ${token}`,
       ),
       `INSERT INTO link SELECT ${value()}, 1 EXCEPT SELECT * FROM link`,
+      `INSERT OR ${policy} INTO page (path, title, v, parent)
+    VALUES (${name()}, ${name()}, ${token}, (SELECT max(path) FROM page))`,
+      // No trigger logs the row that a REPLACE removes if a cascade writes to the same table.
+      ...['page SET path', 'page SET parent', `OR ${policy} page SET title`].map(
+        (set) => `UPDATE ${set} = ${name()}, v = ${token}
+    WHERE path = (SELECT min(path) FROM page)`,
+      ),
       `DELETE FROM link WHERE plain_id = ${value()}`,
       ...extraTables(site)
         .slice(0, 2)
@@ -202,4 +214,11 @@ function rebuilt(site: Site, table: string, added: readonly [string, string] | n
   const [column, value] = added?.map((text) => `, ${text}`) ?? ['', ''];
   return `CREATE TABLE new (${columns}${column}); INSERT INTO new SELECT *${value} FROM ${table};
     DROP TABLE ${table}; ALTER TABLE new RENAME TO ${table}`;
+}
+
+/** Returns SQL that rebuilds a table as Rails does, through a temporary one. */
+function recreated(site: Site, table: string): string {
+  const sql = String(site.rows(`SELECT sql FROM sqlite_schema WHERE name = '${table}'`));
+  return `CREATE TEMP TABLE old AS SELECT * FROM ${table}; DROP TABLE ${table}; ${sql};
+    INSERT INTO ${table} SELECT * FROM old; DROP TABLE old`;
 }

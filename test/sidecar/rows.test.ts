@@ -104,6 +104,21 @@ test('triggers and cascades take effect once, and full-text indexes stay current
     assert.deepEqual(site.rows("SELECT words.rowid, t FROM words('fox'), audit"), [[1, 1]]);
 });
 
+test('a row that changes again before its write is logged arrives as it is', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`
+    CREATE TABLE t (id PRIMARY KEY, v REFERENCES t ON UPDATE CASCADE);
+    INSERT INTO t VALUES ('root', 'root')`);
+  world.write(
+    a,
+    `UPDATE t SET id = 'top';
+     CREATE TEMP TRIGGER adopt AFTER INSERT ON t BEGIN UPDATE t SET v = 'top' WHERE v ISNULL; END;
+     INSERT INTO t VALUES ('leaf', NULL)`,
+  );
+  await world.converge();
+  assert.deepEqual(b.rows('SELECT v FROM t').flat(), ['top', 'top']);
+});
+
 test('an identical file sends no rows; a differing one saves its conflicting rows', async () => {
   await using world = await World.start();
   const start = `${TABLE} INSERT INTO t ${series(6000, 'n')};`;

@@ -64,6 +64,33 @@ for (const [name, migration, query, expected] of MIGRATIONS) {
   });
 }
 
+test('a migration that ends with the definition that it began with sends its values', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`${TABLE} INSERT INTO t VALUES (1, 'a')`);
+  for (const expected of ['a!', 'a!!']) {
+    world.write(a, "ALTER TABLE t ADD w; UPDATE t SET w = v || '!'");
+    world.write(a, 'ALTER TABLE t DROP v; ALTER TABLE t RENAME w TO v');
+    await world.converge();
+    assert.deepEqual(b.rows('SELECT v FROM t'), [[expected]]);
+  }
+});
+
+test('writes that arrive during a rebuild outside a transaction are not lost', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`${START} INSERT INTO t VALUES (4, 'd')`);
+  world.write(a, 'CREATE TABLE n (id INTEGER PRIMARY KEY, v, w)');
+  world.write(a, 'INSERT INTO n SELECT *, id FROM t');
+  world.write(b, "UPDATE t SET v = 'new' WHERE id = 1; DELETE FROM t WHERE id = 2");
+  world.write(b, "INSERT INTO t VALUES (3, 'c')");
+  await world.converge();
+  world.write(a, 'DROP TABLE t; ALTER TABLE n RENAME TO t');
+  await world.converge();
+  assert.deepEqual(b.rows('SELECT id, w FROM t').join(' '), '1,1 4,4');
+  const saved = `SELECT row ->> 'id', row ->> 'v' FROM __marmot__conflicts
+    WHERE table_name = 't' ORDER BY 1`;
+  assert.deepEqual([a.rows(saved).join(' '), b.rows(saved).join(' ')], ['2,b', '1,new 3,c']);
+});
+
 test('adding or renaming a column does not resend rows', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(START);

@@ -57,13 +57,7 @@ export class Driver {
       this.#woken.resolve();
       this.#reportSoon();
     }, TICK_MS).unref();
-    setInterval(
-      () =>
-        replica.scan(
-          replica.tracked.map(({ slot }) => slot).filter((slot) => !replica.scans.has(slot)),
-        ),
-      SCAN_MS,
-    ).unref();
+    setInterval(() => replica.scanAll(), SCAN_MS).unref();
     while (!signal.aborted) {
       if (this.#isTickDue && watcher.isReplaced) {
         const text = `${replica.file.path} was deleted or replaced. Start the sidecar again`;

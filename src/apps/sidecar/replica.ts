@@ -10,7 +10,8 @@ import { ChangeLog } from './rows/change-log.ts';
 import { hasCounter, moveCounter } from './rows/keys.ts';
 import { writerOf } from './rows/lineage.ts';
 import { Merge } from './rows/merge.ts';
-import { Outbox } from './rows/outbox.ts';
+import { BATCH, Outbox } from './rows/outbox.ts';
+import type { Key } from './rows/row.ts';
 import { SCAN_START, type ScanPosition } from './rows/scan.ts';
 import { Table } from './rows/table.ts';
 import { Writes } from './rows/writes.ts';
@@ -96,6 +97,8 @@ export class FileReplica {
   /** The schema fingerprint after the last call to `reconcile`, if a migration failed in it. */
   #failed = '';
   #hasHiddenTriggers = false;
+  /** The rows to compare with their versions when the change log is empty. */
+  #repeated: (readonly [Table, Key])[] = [];
   /** The last `schema_version` at which the sidecar's internal tables were found in the file. */
   #installedVersion: number | undefined;
 
@@ -165,6 +168,11 @@ export class FileReplica {
       this.#moveCounters(loadTracked(this.file).filter(hasCounter));
       return this.#cookie();
     });
+  }
+
+  /** Adds a scan of each table that has none. */
+  scanAll(): void {
+    this.scan(this.#tracked.flatMap(({ slot }) => (this.scans.has(slot) ? [] : [slot])));
   }
 
   /** Starts scanning tables for rows to replicate. `slots` are local table ids (default: all). */
@@ -263,6 +271,8 @@ export class FileReplica {
       if (!this.#collect(file.clock.now() + COLLECT_MS)) return false;
       const writes = this.#newWrites();
       const merge = new Merge(file, { writes, revisions: this.#revisions, unscanned: this.scans });
+      for (const [table, key] of this.#repeated.splice(0))
+        if (this.#tables.get(table.revision.object) === table) writes.correct(table, key);
       work(merge);
       merge.finish();
       assert(!this.log.observe(), () => 'A row from another node was recorded as a local write');
@@ -291,6 +301,7 @@ export class FileReplica {
       const writes = this.#newWrites();
       for (const entry of entries) writes.logged(entry);
       this.#finish(writes);
+      this.#repeated = [...this.#repeated, ...writes.repeated.values()].slice(-BATCH.rows);
       const createdMs = entries[0]?.createdMs ?? Math.floor(this.file.clock.calendar());
       this.outbox.add({ rows: writes.outgoing, sender: this.sender, createdMs, isEnd });
     } while (this.file.clock.now() < deadline);
@@ -323,8 +334,12 @@ export class FileReplica {
       this.#agreed = '';
       this.#hasHiddenTriggers = false;
       this.file.reloadSchema();
-      this.mayBeRestored ||= this.#captured !== '' && this.#captured !== this.#cookie();
-      return change();
+      const isForeign = this.#captured !== '' && this.#captured !== this.#cookie();
+      this.mayBeRestored ||= isForeign;
+      const result = change();
+      // A table with an unchanged definition may have had a column dropped and added again.
+      if (isForeign) this.scanAll();
+      return result;
     });
   }
 

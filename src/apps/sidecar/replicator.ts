@@ -292,7 +292,9 @@ export class Replicator {
    */
   async scan(): Promise<boolean> {
     const { scans, tables, outbox } = this.replica;
-    const table = [...tables.values()].find(({ tracked }) => scans.has(tracked.slot));
+    if (scans.size === 0) return false;
+    const bySlot = new Map([...tables.values()].map((one) => [one.tracked.slot, one]));
+    const table = bySlot.get([...scans.keys()].find((slot) => bySlot.has(slot)) ?? 0);
     const position = scans.get(table?.tracked.slot ?? 0);
     if (table === undefined || position === undefined || !this.isReady) return false;
     if (this.incomplete.length > 0 || outbox.backlog.rows > BATCH.rows) return false;
@@ -303,8 +305,10 @@ export class Replicator {
       const isDone = await this.replica.merge((merge) => {
         if (!suspects.every((key) => merge.writes.correct(table, key)))
           tracked.missingRows = 'found';
-        else if (next === null)
+        else if (next === null) {
           Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
+          delete tracked.copied;
+        }
         saveTracked(this.#file, tracked);
       });
       // 'found' means that rows have disappeared although no DELETE was logged. Setting

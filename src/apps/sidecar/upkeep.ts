@@ -44,10 +44,11 @@ export class Upkeep {
     const { isReady, incomplete, replica, settings } = this.#replicator;
     if (!isReady || !replica.checkSchema()) return false;
     this.#logConflicts();
-    if (incomplete.length > 0 || replica.isScanning) return false;
-    this.#findOrphans();
+    if (incomplete.length > 0) return false;
+    if (!replica.isScanning) this.#findOrphans();
     if (replica.outbox.backlog.rows > 0) return false;
     if (await this.#reportSettled()) return true;
+    if (replica.isScanning) return false;
     const { file } = replica;
     if (this.#pruning === null) {
       const isDue = file.clock.now() >= this.#pruneAt || file.get('seen') < settings.pruned;
@@ -92,12 +93,15 @@ export class Upkeep {
 
   /** Tells the other nodes that the rows which this node's migrations have changed are all sent. */
   async #reportSettled(): Promise<boolean> {
-    const { revisions, settings, options } = this.#replicator;
+    const { revisions, settings, options, replica } = this.#replicator;
     const { number = 0 } =
       revisions.findLast(
         (one) => one.by === options.node && one.kind === 'table' && one.number > one.object,
       ) ?? {};
-    if (number <= (settings.reported('settled', options.node) ?? 0)) return false;
+    const settled = settings.reported('settled', options.node) ?? 0;
+    if (number <= settled) return false;
+    for (const { revision, tracked } of replica.tables.values())
+      if (revision.number > settled && replica.scans.has(tracked.slot)) return false;
     await settings.report({ settled: number });
     return true;
   }

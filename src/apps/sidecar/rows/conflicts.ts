@@ -22,6 +22,7 @@ export const REASONS = {
   unique: 'deleted: a newer row has the same value in a UNIQUE column',
   check: "overwritten: together with another node's change, the row would violate a CHECK",
   unversioned: "replaced: the cluster's version overwrote this local row",
+  copied: 'deleted: the row was deleted while a migration copied its table',
   pruned: 'deleted: the cluster deleted the row while this file was away',
   keyless: "not replicated: the row's primary key is NULL",
   oversized: `not replicated: the row is larger than ${ROW_MIB_MAX} MiB` as string,

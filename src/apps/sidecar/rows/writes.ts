@@ -3,7 +3,7 @@
 
 import type { AppFile } from '../file/app-file.ts';
 import { WAITING } from '../file/layout.ts';
-import type { Cell } from './cell.ts';
+import { type Cell, cellToHex } from './cell.ts';
 import type { Logged } from './change-log.ts';
 import { REASONS, ROW_MIB_MAX } from './conflicts.ts';
 import { type Dot, inserted, type Lineage, stampAfter, stampOf, withLineage } from './lineage.ts';
@@ -31,13 +31,20 @@ export class Writes {
   readonly outgoing: Row[] = [];
   /** The tables with new versions, whether local or received. */
   readonly touched: Set<Table> = new Set();
+  /**
+   * The rows that were logged more than once. Cascades and temporary triggers run before the write
+   * that causes them is logged, so the last entry of such a row may have outdated values.
+   */
+  readonly repeated: Map<string, readonly [Table, Key]> = new Map();
   /** Whether any row waits. If none does, no row has to be looked up there. */
   hasWaiting: boolean;
   readonly #file: AppFile;
   readonly #author: Author;
+  readonly #start: bigint;
 
   constructor(file: AppFile, author: Author) {
     this.clock = BigInt(file.get('clock'));
+    this.#start = this.clock;
     this.hasWaiting = file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 1;
     this.#file = file;
     this.#author = author;
@@ -66,6 +73,8 @@ export class Writes {
     if (key === null) return type === 'delete' ? undefined : table.report(cells, REASONS.keyless);
     const last = table.version(key);
     const live = last?.isDeleted === false ? last : null;
+    if (live !== null && live.time > this.#start)
+      this.repeated.set(`${table.tracked.slot} ${cellToHex(key)}`, [table, key]);
     const dot = this.next(createdMs);
     const isUnseen = live !== null && this.#saveUnseen(table, key, live);
     if (type === 'delete') {
@@ -97,6 +106,9 @@ export class Writes {
       const row = { ...table.tombstoneOf(key, last), data };
       if (need === 'resending') this.publish(table, row, last);
       else table.setVersion({ ...row, revision: last.revision }, last);
+    } else if (cells !== null && last?.isDeleted === true && table.tracked.copied !== undefined) {
+      table.report(cells, REASONS.copied, { time: last.time });
+      table.delete(key);
     } else if (cells !== null) this.found(table, key, cells);
     else if (last !== null && this.waiting(table, key, last) === null) {
       if (!this.#author.replicatesDrops && table.tracked.missingRows !== 'confirmed') return false;
@@ -119,6 +131,10 @@ export class Writes {
     else if (last.isDeleted || this.#saveUnseen(table, key, last)) {
       const time = nextTime(last.time, 0);
       row = table.rowOf(key, cells, time, inserted({ time, writer }, lineageOf(last)));
+    } else if (this.#mayBeOutdated(table, last, cells)) {
+      // As a new row that has seen no other, it makes the other nodes save what it replaces.
+      const time = nextTime(last.time, 0);
+      row = table.rowOf(key, cells, time, inserted({ time, writer }, null));
     } else {
       const before = lineageOf(last);
       const changed = table.changed(last, table.codec.encode(cells));
@@ -141,6 +157,16 @@ export class Writes {
         .map((cell, at) => (columns[at]?.keyPlace === 0 ? null : cell));
       table.report(key, REASONS.oversized);
     }
+  }
+
+  /** Whether a row comes from a copy of its table that may be older than another node's write. */
+  #mayBeOutdated(table: Table, last: StoredVersion, cells: readonly Cell[]): boolean {
+    const { copied } = table.tracked;
+    if (copied === undefined) return false;
+    return table.changed(last, table.codec.encode(cells)).some((id) => {
+      const { time, writer } = stampOf(lineageOf(last), id);
+      return copied.includes(id) && writer !== this.#author.writer && time > UNKNOWN_TIME;
+    });
   }
 
   /** The application cannot see a waiting row. If its write replaces one, saves that row. */

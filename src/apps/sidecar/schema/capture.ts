@@ -58,6 +58,7 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
     const id = idOf({ kind: 'table', name });
     if (id !== idOf(one.object)) renamed.set(one, id);
   }
+  const targets = new Set(renamed.values());
   const free = new Map(objects.map((object) => [idOf(object), object]));
   // A migration often copies table `t` to `t_new`, drops `t`, and renames `t_new` to `t`. The
   // result must be tracked as the original `t`, not as `t_new`. So match renamed tables later than
@@ -69,6 +70,7 @@ function pairUp(file: AppFile, objects: readonly SchemaObject[]): [Tracked, Sche
       const id = [renamed.get(one) ?? '', idOf(one.object)].find((each) => free.has(each)) ?? '';
       const now = free.get(id) ?? { ...one.object, sql: null };
       free.delete(id);
+      if (!renamed.has(one) && targets.has(id)) one.copied = one.columns.map((column) => column.id);
       return [one, now];
     });
   for (const object of free.values()) pairs.push([track(file, object), object]);

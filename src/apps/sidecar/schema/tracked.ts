@@ -61,6 +61,11 @@ export interface Tracked {
    * deletions are replicated only after the operator has confirmed them.
    */
   missingRows: 'none' | 'found' | 'confirmed';
+  /**
+   * The ids of the table's columns when a copy replaced it that an earlier transaction had begun.
+   * The copy may lack writes that were received meanwhile. The end of the scan removes this field.
+   */
+  copied?: readonly number[];
   /** Why replication of the object is stopped; null if it is not stopped. */
   stopped: string | null;
 }
