@@ -74,8 +74,8 @@ export class PageIndex {
   /** Returns the slot of the newest version of `page`, or 0 if there is none. */
   head(page: number): number {
     if (page >= this.#heads.length) {
+      if (4 * page >= this.share.heads.byteLength) return 0;
       this.#refresh();
-      if (page >= this.#heads.length) return 0;
     }
     return Atomics.load(this.#heads, page);
   }

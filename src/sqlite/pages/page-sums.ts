@@ -11,6 +11,7 @@
  */
 import { checksum } from '../../base/disk/crc.ts';
 import { type FirstPage, fromDisk } from './first-page.ts';
+import { pageChecksum } from './page-checksum.ts';
 import { PAGES_MAX } from './page-index.ts';
 
 const WRITE_SEQUENCE = 0;
@@ -65,7 +66,8 @@ export class PageSums {
    * method first converts `bytes` in place to the in-memory form.
    */
   accepts(page: number, bytes: Uint8Array): boolean {
-    return (page !== 1 || fromDisk(bytes, this.firstPage)) && checksum(bytes) === this.get(page);
+    if (page === 1 && !fromDisk(bytes, this.firstPage)) return false;
+    return pageChecksum(bytes) === this.get(page);
   }
 
   // Only the thread that writes `main.db` may use the members below.

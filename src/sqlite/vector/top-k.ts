@@ -56,7 +56,7 @@ export const TOP_K: TableFunction = {
   },
 };
 
-/** Rows at equal distances are ordered by key, so that the result is the same on every node. */
+/** Rows at equal distances stay in the order of their keys, in which SQLite visits them. */
 function searchOf(
   { table, column, options, expression, condition }: IndexDefinition,
   { name, key, count }: { readonly name: string; readonly key: string; readonly count: number },
@@ -64,7 +64,7 @@ function searchOf(
   const from = `SELECT ${key} FROM main.${quoted(table)}`;
   const partial = condition === null ? '' : `AND (${condition})`;
   const distance = `vector_distance_${options.metric === 'l2' ? 'l2' : 'cos'}`;
-  const nearest = `ORDER BY ${distance}(${quoted(column)}, ?1) NULLS LAST, 1 LIMIT ${count}`;
+  const nearest = `ORDER BY ${distance}(${quoted(column)}, ?1) NULLS LAST LIMIT ${count}`;
   if (options.oversample === null)
     return `${from} NOT INDEXED WHERE ${quoted(column)} NOT NULL ${partial} ${nearest}`;
   // SQLite takes the value of `expression` from the index, and does not read the table.

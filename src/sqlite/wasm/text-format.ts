@@ -26,10 +26,10 @@ const LOADS = table('i32.load 28 i64.load 29 i32.load8_u 2d');
 
 /** Vector instructions follow the prefix `SIMD`. None is "relaxed", so all are deterministic. */
 const SIMD = 0xfd;
-const SIMD_PLAIN = table(`v128.and 4e i16x8.extend_low_i8x16_s 87 i16x8.extend_low_i8x16_u 89
-  i32x4.extend_low_i16x8_s a7 f32x4.abs e0 f32x4.add e4 f32x4.sub e5 f32x4.mul e6 f64x2.add f0
-  f64x2.sub f1 f64x2.mul f2 f32x4.convert_i32x4_s fa`);
-const SIMD_LOADS = table(`v128.load 00 v128.load8_splat 07 v128.load32_splat 09
+const SIMD_PLAIN = table(`v128.and 4e v128.xor 51 i16x8.extend_low_i8x16_s 87
+  i16x8.extend_low_i8x16_u 89 i32x4.extend_low_i16x8_s a7 f32x4.abs e0 f32x4.add e4 f32x4.sub e5
+  f32x4.mul e6 f64x2.add f0 f64x2.sub f1 f64x2.mul f2 f32x4.convert_i32x4_s fa`);
+const SIMD_MEMORY = table(`v128.load 00 v128.load8_splat 07 v128.load32_splat 09 v128.store 0b
   v128.load32_zero 5c v128.load64_zero 5d`);
 const SIMD_LANES = table('i32x4.replace_lane 1c f32x4.extract_lane 1f f64x2.extract_lane 21');
 
@@ -75,19 +75,23 @@ function bodyOf({ signature, locals, body }: TextFunction, functions: readonly s
       return [0x03, NO_RESULT, ...encode(first), 0x04, NO_RESULT, ...all(rest), 0x0c, 1, END, END];
     const lane = SIMD_LANES.get(name);
     if (lane !== undefined) return [...all(rest), SIMD, lane, Number(first)];
-    return [...all(form.slice(1)), ...opcodeOf(name)];
+    const [, offset] = /^offset=(\d+)$/.exec(typeof first === 'string' ? first : '') ?? [];
+    return [
+      ...all(offset === undefined ? form.slice(1) : rest),
+      ...opcodeOf(name, Number(offset ?? 0)),
+    ];
   };
   const others = declared.slice(signature.indexOf(':'));
   const types = others.map(([, type = 'i']) => [1, VALUE_TYPES[type] ?? 0]);
   return [...vector(types), ...all(parse(body)), END];
 }
 
-/** A load has two more bytes: it promises no alignment, and has no offset. */
-function opcodeOf(name: string): number[] {
-  const [plain, load, simdLoad] = [PLAIN.get(name), LOADS.get(name), SIMD_LOADS.get(name)];
+/** A load or store promises no alignment, and has an offset. */
+function opcodeOf(name: string, offset: number): number[] {
+  const [plain, load, simdLoad] = [PLAIN.get(name), LOADS.get(name), SIMD_MEMORY.get(name)];
   if (plain !== undefined) return [plain];
-  if (load !== undefined) return [load, 0, 0];
-  if (simdLoad !== undefined) return [SIMD, simdLoad, 0, 0];
+  if (load !== undefined) return [load, 0, ...leb(offset)];
+  if (simdLoad !== undefined) return [SIMD, simdLoad, 0, ...leb(offset)];
   return [SIMD, ...leb(must(SIMD_PLAIN.get(name), () => `Unknown instruction ${name}`))];
 }
 
