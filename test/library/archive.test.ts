@@ -146,7 +146,11 @@ test('a missing, truncated or altered object never gives a wrong state', async (
       const verdict = await run(() => verify({ archiveKey: null }, url(copy))).catch(String);
       assert.match(verdict, /^1 [^]*FAILED|Cannot read the archive/, `${kind} ${name}`);
       const result = await restored(copy, { db: 'copy' }).then(String, String);
-      assert.match(result, /^0,1,2$|can be restored|archive still has|keys/, `${kind} ${name}`);
+      assert.match(
+        result,
+        /^0,1,2$|can be restored|archive still has|no other copy|keys/,
+        `${kind} ${name}`,
+      );
     }
   assert(names.length >= 5);
 });
@@ -166,6 +170,20 @@ test('a second cluster cannot write to an archive, even if it was restored from 
     await other.execute('CREATE TABLE u (b)');
     assert.match(await until('an error', () => errors.pop() ?? null), reason);
   }
+  assert.deepEqual(await restored(path), [1, 2]);
+});
+
+test('a copy of a data directory cannot continue the archive of the original', async () => {
+  const [path, directory, copy] = [await folder(), await folder(), await folder()];
+  for (const sql of ['CREATE TABLE t AS SELECT 1 a', 'INSERT INTO t VALUES (2)']) {
+    await cp(directory, copy, { recursive: true });
+    await using db = await start({ directory, archive: url(path) });
+    await write(db, 'main', sql, [path]);
+  }
+  const errors: string[] = [];
+  await using other = await start({ directory: copy, archive: url(path) }, errors);
+  await other.execute('INSERT INTO t VALUES (3)');
+  assert.match(await until('an error', () => errors.pop() ?? null), /directories are a copy/);
   assert.deepEqual(await restored(path), [1, 2]);
 });
 

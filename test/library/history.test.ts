@@ -111,6 +111,7 @@ test('a node that lacks the history, or has it damaged, lets another one restore
     else await writeFile(path, (await readFile(path)).fill(7, 100, 110));
     cluster.nodes[at] = await cluster.open(at);
   }
+  assert.equal((await cluster.node(0).databases.history('main')).at(-1)?.index, index);
   await cluster.node(0).databases.restore('main', { at: index });
   assert.deepEqual(await values(cluster.node(0)), [1]);
 });
@@ -137,6 +138,8 @@ test('a moment that cannot be restored gets an error that says what can', async 
   await assert.rejects(databases.fork('main', 'main', { at: index }), { code: 'name-taken' });
   await assert.rejects(databases.history('main', { limit: 0 }), /from 1 to 10000/);
 
+  // The setting also holds for the content that a restore has replaced.
+  await databases.restore('main', { at: index });
   await databases.configure('main', { historyMs: 0 });
   await assert.rejects(databases.restore('main', { at: index }), /Switch it on with/);
   const files = (): Promise<string[]> => readdir(join(cluster.root, 'n1', 'history'));
@@ -145,7 +148,7 @@ test('a moment that cannot be restored gets an error that says what can', async 
   await databases.configure('main', { historyMs: 60_000 });
   await until('a window', async () => (await databases.list())[0]?.history ?? null);
   await db.execute('DELETE FROM t');
-  await assert.rejects(databases.restore('main', { at: index }), /the history begins at/);
+  await assert.rejects(databases.restore('main', { at: first - 1 }), /the history begins at/);
   await databases.restore('main', { at: first });
   assert.deepEqual(await values(db), [1]);
 });

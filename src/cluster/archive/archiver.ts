@@ -81,12 +81,14 @@ export class Archiver {
     this.#parts = parts;
     const shared = this.#share(parts);
     let isRefused = false;
-    for (let [failures, writeAt] = [0, 0]; !signal.aborted && !agent.isStopped;) {
+    for (let [failures, writeAt, term] = [0, 0, 0]; !signal.aborted && !agent.isStopped;) {
       let pauseMs = LOOK_MS;
       isRefused = false;
       try {
         const startedAt = clock.now();
         if (node.isLeader && node.isWitness) await catalog.transferLeadership(null, STEP_MS);
+        // Another node may have written the archive in between.
+        if (catalog.status().term !== term) [this.#tenure, term] = [null, catalog.status().term];
         if (!node.isLeader) [this.#tenure, this.#writer, this.#stuckSince] = [null, null, null];
         else {
           const outcome = await this.#turn(shared, startedAt >= writeAt);
@@ -126,13 +128,15 @@ export class Archiver {
   }
 
   async #turn(shared: Shared, mayWrite: boolean): ReturnType<Tenure['turn']> {
-    const { clock, random } = shared.parts;
+    const { clock, random, node } = shared.parts;
     this.#stuckSince ??= clock.now();
     if (this.#tenure === null) {
       const { compress, retentionMs } = this.#options;
       this.#writer = { vault: await Vault.open(this.#options, random), random, compress };
       this.#tenure = await Tenure.begin(shared, this.#writer, retentionMs);
     }
+    // Reading the archive may have taken long.
+    if (!node.isLeader) return 'idle';
     const outcome = await this.#tenure.turn(mayWrite);
     this.#stuckSince = null;
     return outcome;

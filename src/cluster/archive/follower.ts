@@ -1,6 +1,6 @@
 /** Finds out what the archive lacks of one database, and gets it ready for the next log object. */
 
-import { messageOf } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Parts } from '../catalog/parts.ts';
@@ -44,6 +44,8 @@ export class Follower {
   behindSince: number | null = null;
   /** When the base was begun that is not in the manifest yet, in Unix milliseconds. */
   baseSinceMs: number = Infinity;
+  /** Set if the archive has entries that this cluster never had. Nothing may be written then. */
+  refusal: QuorliteError | null = null;
   readonly #shared: Shared;
   readonly #group: GroupId;
   /** The log has no entry up to this index that the archive lacks. Null until that was checked. */
@@ -100,7 +102,7 @@ export class Follower {
     if (recorder === null || span === undefined || endedMs !== null) return { isAll: false };
     recorder.flush();
     const entries = entriesAfter(node.history, this.#group, span.end, recorder.last);
-    if (entries.rest === 'gap') this.#checked = null;
+    if (entries.rest === 'gap' || entries.rest === 'other') this.#checked = null;
     return { entries, isAll: entries.rest === 'none' };
   }
 
@@ -125,6 +127,8 @@ export class Follower {
     if (last === undefined || replica.isOutside || this.#checked === null) return 'unknown';
     // Another node may have supplied entries that this one has not applied yet.
     if (last.index > end.index) return 'ahead';
+    // The other nodes may be writing without this one.
+    if (replica.leadership.leader === null || replica.damaged) return 'unknown';
     if (last.digest === end.digest) this.#checked = machine?.applied ?? 0;
     return 'same';
   }
@@ -179,7 +183,8 @@ export class Follower {
       running[kind]--;
     };
     task().then(end, (error: unknown) => {
-      onFailure(messageOf(error));
+      if (error instanceof QuorliteError && error.code === 'wrong-cluster') this.refusal = error;
+      else onFailure(messageOf(error));
       end(kind === 'base' ? 5 * AGAIN_MS : AGAIN_MS);
     });
   }

@@ -82,10 +82,21 @@ export class LogWriter {
   }
 
   /**
-   * Deletes the objects that the manifest does not need. A base that was begun after `beforeMs`
-   * stays, because it may be added later. Call it right after a summary.
+   * A writer that was away for long can create a log object whose predecessor has expired.
+   *
+   * @throws {Overtaken} if the log has a later object than this writer's last
    */
-  async clean(beforeMs: number): Promise<void> {
+  async checkNewest(): Promise<void> {
+    const after = numbered('log', this.manifest.number);
+    if ((await this.writer.vault.numbers('log', { after })).length > 0)
+      throw new Overtaken('moved', `another writer has continued after ${after}`);
+  }
+
+  /**
+   * Deletes the objects that the manifest does not need, and returns whether that were all. A base
+   * that was begun after `beforeMs` stays, because it may be added later.
+   */
+  async clean(beforeMs: number): Promise<boolean> {
     const { vault } = this.writer;
     const spans = Object.values(this.manifest.databases).flatMap((one) => one.spans);
     const needed = spans.reduce(
@@ -93,15 +104,17 @@ export class LogWriter {
       this.#summarized,
     );
     const bases = new Set(spans.map(({ id }) => id));
-    const names = (await vault.list('base')).filter((name) => {
+    const unused = (await vault.list('base')).flatMap((name) => {
       const [, id, ms] = /^base\/((\d+)-\w+)-\d+$/.exec(name) ?? [];
-      return id !== undefined && !bases.has(id) && Number(ms) < beforeMs;
+      return id === undefined || bases.has(id) ? [] : { name, isOld: Number(ms) < beforeMs };
     });
+    const names = unused.filter(({ isOld }) => isOld).map(({ name }) => name);
     const numbers = async (folder: string): Promise<string[]> =>
       (await vault.numbers(folder, { before: numbered(folder, needed) })).map((one) =>
         numbered(folder, one),
       );
     const all = [names, await numbers('index'), await numbers('log')].flat();
     for await (const _ of ahead(all, (name) => vault.remove(name)));
+    return names.length === unused.length;
   }
 }

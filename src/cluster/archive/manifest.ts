@@ -4,7 +4,7 @@
  */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { ClusterId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Point } from '../../database/history/block.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { Holder } from '../history/lineage.ts';
@@ -102,6 +102,21 @@ export interface Summary {
 /** Returns the manifest of an archive without objects. */
 export function emptyManifest(): Manifest {
   return { number: 0, timeMs: 0, cluster: null, takenMs: 0, users: [], databases: {} };
+}
+
+/** Returns the key of a group in `Manifest.databases`. */
+export function keyOf(cluster: ClusterId, group: GroupId): string {
+  return `${clusterOf(cluster)}-${group}`;
+}
+
+/** Returns the part of a key, or of a cluster's id, that tells the clusters of an archive apart. */
+export function clusterOf(key: string): string {
+  return key.slice(0, 12);
+}
+
+/** Returns the group of a key. */
+export function groupOf(key: string): GroupId {
+  return Number(key.slice(key.indexOf('-') + 1));
 }
 
 /** Returns what a part is sealed with. */

@@ -7,7 +7,7 @@
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { sleep } from '../../base/system/waiting.ts';
-import { type Moment, momentText } from '../../database/history/moment.ts';
+import { type Moment, momentText, timeText } from '../../database/history/moment.ts';
 import { moved } from '../../database/state/moved.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -18,6 +18,7 @@ import type { DatabaseRecord } from '../catalog/records.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
 import { USERS_TABLE } from '../users/catalog-users.ts';
+import { clusterOf } from './manifest.ts';
 import { ahead } from './objects.ts';
 import { noted, readNotes } from './owner.ts';
 import type { Reader } from './reader.ts';
@@ -29,6 +30,7 @@ import {
   groupsIn,
   type Keyed,
   openArchive,
+  periodsText,
   rebuildFrom,
 } from './restore.ts';
 import type { Access } from './vault.ts';
@@ -71,38 +73,51 @@ export async function restoreCluster(
 }
 
 /** Finds the state of every database at a time, or the newest. @throws {QuorliteError} */
-export function chooseAll({ manifest }: Reader, moment: Moment): ClusterChoice {
-  const [databases, warnings] = [new Map<string, Choice>(), [] as string[]];
+export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment): ClusterChoice {
+  const [groups, warnings] = [groupsIn(manifest), [] as string[]];
   const { clockMs } = moment;
-  for (const lineage of Map.groupBy(groupsIn(manifest), (one) => one.lineage).values()) {
+  const chosen: { readonly names: readonly string[]; readonly choice: Choice }[] = [];
+  for (const lineage of Map.groupBy(groups, (one) => one.lineage).values()) {
     const holder = lineage.find(({ endedMs }) => endedMs === null || clockMs < endedMs);
-    const { sinceMs, spans, begins } = lineage[0] as Keyed;
-    // The first state of a database that began empty tells when it was created.
-    const isInherited = sinceMs === manifest.takenMs;
-    const createdMs = begins === 0 && !isInherited ? (spans[0]?.point.clockMs ?? sinceMs) : sinceMs;
-    if (holder === undefined || clockMs < Math.min(sinceMs, createdMs)) continue;
-    const { name } = holder.renames.find(({ untilMs }) => clockMs < untilMs) ?? holder;
+    const { key, sinceMs, spans, begins } = lineage[0] as Keyed;
+    const { index = -1, clockMs: firstMs = Infinity } = spans[0]?.point ?? {};
+    // At a takeover, the groups of one cluster end, and those of the next begin.
+    const isInherited =
+      sinceMs === manifest.takenMs ||
+      groups.some((one) => one.endedMs === sinceMs && clusterOf(one.key) !== clusterOf(key));
+    if (holder === undefined || (isInherited && clockMs < sinceMs)) continue;
+    const names = [...holder.renames.filter(({ untilMs }) => clockMs < untilMs), holder].map(
+      (one) => one.name,
+    );
+    const [name] = names;
     if (lineage.every((one) => one.spans.length === 0) && !isInherited) {
       warnings.push(`The database ${name} is left out: no copy of it has reached the archive`);
       continue;
     }
+    if (clockMs < Math.min(sinceMs, firstMs)) {
+      // Otherwise, the first state proves that the database is younger.
+      if (index !== begins || begins > 1)
+        warnings.push(`The database ${name} is left out: the archive has ${periodsText(lineage)}`);
+      continue;
+    }
     try {
-      const choice = choose([lineage], moment);
-      databases.set(name, choice);
-      if (choice.warning !== null) warnings.push(choice.warning);
+      chosen.push({ names, choice: choose([lineage], moment) });
     } catch (cause) {
-      const before = isInherited
-        ? `. Its earlier cluster ended at ${momentText({ index: Infinity, clockMs: sinceMs })}`
-        : '';
+      const before = isInherited ? `. Its earlier cluster ended at ${timeText(sinceMs)}` : '';
       throw new QuorliteError('not-kept', `for ${name}, ${messageOf(cause)}${before}`, { cause });
     }
   }
+  const databases = new Map<string, Choice>();
+  // The archive learns of a rename late, so another database may seem to have the same name.
+  for (const { names, choice } of chosen.sort((a, b) => a.names.length - b.names.length)) {
+    const name = names.find((one) => !databases.has(one)) ?? `${names[0]}-${choice.archived.key}`;
+    if (name !== names[0]) warnings.push(`A second database ${names[0]} is restored as ${name}`);
+    if (choice.warning !== null) warnings.push(choice.warning);
+    databases.set(name, choice);
+  }
   if (databases.size > 0) return { databases, warnings };
-  const firstMs = groupsIn(manifest).find(({ spans }) => spans.length > 0)?.sinceMs;
-  const begin =
-    firstMs === undefined
-      ? ''
-      : `. It begins at ${momentText({ index: Infinity, clockMs: firstMs })}`;
+  const firstMs = groups.find(({ spans }) => spans.length > 0)?.sinceMs;
+  const begin = firstMs === undefined ? '' : `. It begins at ${timeText(firstMs)}`;
   throw new QuorliteError('not-kept', `the archive has no database at that time${begin}`);
 }
 
@@ -137,8 +152,15 @@ async function fill(parts: ClusterParts, access: Access, moment: Moment): Promis
     explained(`Cannot restore ${name} from ${access.store.place}`, () =>
       add(parts, reader, name, choice),
     );
-  for await (const _ of ahead(databases, one));
+  try {
+    for await (const _ of ahead(databases, one));
+  } catch (error) {
+    logger.warn?.('The cluster lacks databases until a start with --restore-from has succeeded');
+    throw error;
+  }
   for (const warning of warnings) logger.warn?.(warning);
+  if (moment.clockMs < Infinity)
+    logger.warn?.('The data is of the given time, but the users and settings are the newest ones');
   await table.change(noted({ restore: 'done' }), STEP_MS);
   await agent.catchUp(STEP_MS);
 }

@@ -141,7 +141,8 @@ export async function rebuildFrom(
     if (!(cause instanceof QuorliteError) || cause.code !== 'corrupt') throw cause;
     const left = hasBase ? [{ ...span, end: replay.point }] : [];
     const spans = archived.spans.flatMap((one) => (one === span ? left : one));
-    const text = `${cause.message}. The archive still has ${periodsText([{ ...archived, spans }])}`;
-    throw new QuorliteError('corrupt', text, { cause });
+    const rest = `still has ${periodsText([{ ...archived, spans }])}`;
+    const text = `The archive ${spans.length > 0 ? rest : 'has no other copy of this content'}`;
+    throw new QuorliteError('corrupt', `${cause.message}. ${text}`, { cause });
   }
 }

@@ -8,7 +8,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { decodeHead, entriesOf } from '../../database/history/block.ts';
 import { LATEST } from '../../database/history/moment.ts';
-import { type Source, startsOf } from '../../database/history/past.ts';
+import type { Source } from '../../database/history/past.ts';
 import type { HistoryStore } from '../../database/history/store.ts';
 import { digestOf } from '../../database/state/entry.ts';
 import { moved } from '../../database/state/moved.ts';
@@ -32,9 +32,9 @@ const BASE_MS = 86_400_000;
 
 /**
  * What follows some blocks. `more`: further ones. `none`: nothing so far. `ended`: nothing ever.
- * `gap`: entries that the node lacks, or a log that differs from the archive's.
+ * `gap`: entries that the node lacks. `other`: the node's log differs from the archive's.
  */
-const RESTS = ['more', 'none', 'ended', 'gap'] as const;
+const RESTS = ['more', 'none', 'ended', 'gap', 'other'] as const;
 
 /** The entries that follow the end of the archive. */
 export interface Entries {
@@ -69,11 +69,20 @@ export function entriesAfter(
       from.index < end.index
         ? entriesOf(block).find(({ index }) => index === end.index)
         : undefined;
-    if ((shared === undefined ? from.digest : digestOf(shared.data)) !== end.digest) continue;
+    if ((shared === undefined ? from.digest : digestOf(shared.data)) !== end.digest)
+      return { blocks, end, rest: 'other' };
     blocks.push(block);
     [end, bytes] = [to, bytes + block.length];
   }
-  return { blocks, end, rest: end.digest === last?.digest ? 'none' : 'gap' };
+  if (last === null || end.index < last.index) return { blocks, end, rest: 'gap' };
+  return { blocks, end, rest: end.digest === last.digest ? 'none' : 'other' };
+}
+
+/** The error for an archive that has this cluster's id, but content that the cluster never had. */
+export function copied(): QuorliteError {
+  const text =
+    'it has writes that this cluster lacks, so the data directories are a copy, or were set back';
+  return new QuorliteError('wrong-cluster', `${text}. Give this cluster a URL of its own`);
 }
 
 /** Serves the node that writes the archive, on that node and on all others. */
@@ -108,8 +117,8 @@ export class Supply {
   base(group: GroupId, at: End | 'first' | 'latest'): Promise<Base | null> {
     const read = (answer: Uint8Array): Base => JSON.parse(decodeText(answer)) as Base;
     return this.#anywhere({ kind: 'base', group, at }, BASE_MS, read).catch((error: unknown) => {
-      if (isLacking(error)) return null;
-      throw error;
+      if (!isLacking(error)) throw error;
+      return at === 'first' ? this.base(group, 'latest') : null;
     });
   }
 
@@ -118,7 +127,7 @@ export class Supply {
     timeoutMs: number,
     read: (answer: Uint8Array) => T,
   ): Promise<T> {
-    let failure: unknown = null;
+    let [failure, delay] = [null as unknown, null as QuorliteError | null];
     for (const id of [null, ...this.#peers.others]) {
       try {
         return read(
@@ -127,11 +136,13 @@ export class Supply {
       } catch (error) {
         // A node that is down must not hold the archive up. One that is only busy is asked again.
         const isAway = error instanceof QuorliteError && /^(unavailable|no-data)$/.test(error.code);
-        if (!isAway && !isLacking(error)) throw error;
-        if (!isLacking(failure)) failure = error;
+        if (error instanceof QuorliteError && /^(timeout|disk-full)$/.test(error.code))
+          delay ??= error;
+        else if (!isAway && !isLacking(error)) throw error;
+        else if (!isLacking(failure)) failure = error;
       }
     }
-    throw failure;
+    throw delay ?? failure;
   }
 
   async #answer(question: Question): Promise<Uint8Array> {
@@ -141,18 +152,23 @@ export class Supply {
     if (question.kind === 'base') {
       return encodeText(JSON.stringify(await this.#upload(record, question.at)));
     }
-    const { blocks, rest } = await withSource(this.#parts, record, ({ store, group, end }) =>
-      Promise.resolve(entriesAfter(store, group, question.after, end)),
-    );
-    const told = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
+    const { after } = question;
+    const { blocks, rest } = await withSource(this.#parts, record, ({ store, group, end }) => {
+      // Entries that change nothing may follow a seal, and not every node has them.
+      const isPast = record.endedMs !== null && end !== null && after.index > end.index;
+      return Promise.resolve(entriesAfter(store, group, after, isPast ? after : end));
+    });
+    // A chain that an operator has restarted may have lost entries.
+    if (rest === 'other' && !record.settings.chain.restartEpoch) throw copied();
+    const ended = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
+    const told = rest === 'other' ? 'gap' : ended;
     return Buffer.concat([Uint8Array.of(RESTS.indexOf(told)), ...blocks]);
   }
 
   async #upload(record: DatabaseRecord, at: End | 'first' | 'latest'): Promise<Base> {
     const [{ clock, random }, { begins }] = [this.#parts, record];
     const rebuilt = await withSource(this.#parts, record, async (source) => {
-      const [first] = startsOf(source);
-      const isYoung = first?.index === begins && (source.end?.index ?? 0) < begins + YOUNG_ENTRIES;
+      const isYoung = (source.end?.index ?? 0) < begins + YOUNG_ENTRIES;
       const early = at === 'first' && isYoung ? begins : Infinity;
       const moment = { ...LATEST, index: typeof at === 'string' ? early : at.index };
       return rebuildIn(this.#parts, source, moment);

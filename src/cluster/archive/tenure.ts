@@ -8,11 +8,11 @@ import { holdersIn } from '../history/local-history.ts';
 import { settingsAnew } from '../history/publish.ts';
 import { Follower, type Progress, type Shared } from './follower.ts';
 import { LogWriter } from './log-writer.ts';
-import { type Archived, expired, type Step } from './manifest.ts';
+import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts';
 import type { Writer } from './objects.ts';
 import { noted, readNotes } from './owner.ts';
 import { Reader } from './reader.ts';
-import type { Entries } from './supply.ts';
+import { copied, type Entries } from './supply.ts';
 
 /** A log object is closed at this size, and the next one follows at once. */
 const OBJECT_BYTES = 16_777_216;
@@ -35,6 +35,13 @@ export class Tenure {
   readonly #followers = new Map<string, Follower>();
   /** The catalog that the manifest is known to match. */
   #matched: Catalog | null = null;
+  /**
+   * Whether an upload that has failed, here or on an earlier writer, may still arrive. The next log
+   * object takes its name, so it is written even without news.
+   */
+  #isOpen = true;
+  /** Whether the archive may have objects that the manifest does not need. */
+  #hasGarbage = true;
   #isNoted: boolean;
   #cleanAt: number;
 
@@ -48,7 +55,9 @@ export class Tenure {
   /** Reads the archive. @throws {QuorliteError} `wrong-cluster` if it is not this cluster's */
   static async begin(shared: Shared, writer: Writer, retentionMs: number): Promise<Tenure> {
     const { agent, table, node } = shared.parts;
-    const [reader] = await Promise.all([Reader.open(writer.vault), agent.catchUp(STEP_MS)]);
+    const reader = await Reader.open(writer.vault);
+    // In this order, so that the catalog has all that an earlier writer has put into the archive.
+    await agent.catchUp(STEP_MS);
     const [notes, { cluster, number }] = [await readNotes(table), reader.manifest];
     const own = node.opened.storage.directory.cluster;
     const remedy = 'Give this cluster a URL of its own';
@@ -59,6 +68,10 @@ export class Tenure {
     if (cluster !== null && cluster !== own && Number(notes.number || number) !== number) {
       const text = `the cluster ${cluster}, from which this one was restored, still writes to it`;
       throw new QuorliteError('wrong-cluster', `${text}. ${remedy}`);
+    }
+    if (cluster !== null && cluster !== own && notes.restore === 'begun') {
+      const text = 'this cluster has only a part of it. Finish the restore with --restore-from';
+      throw new QuorliteError('wrong-cluster', text);
     }
     const isNoted = notes.cluster === own;
     return new Tenure(shared, new LogWriter(writer, reader), { retentionMs, isNoted });
@@ -80,6 +93,7 @@ export class Tenure {
     const { clock, agent, table } = this.#parts;
     const [{ manifest }, { catalog }, takenAt] = [this.#log, agent, clock.now()];
     const timeMs = Math.max(Math.floor(clock.calendar()), manifest.timeMs);
+    for (const { refusal } of this.#followers.values()) if (refusal !== null) throw refusal;
     const ready = [...this.#followers].filter(([key, follower]) => {
       const archived = manifest.databases[key];
       return archived !== undefined && follower.look(archived, manifest.number);
@@ -88,9 +102,9 @@ export class Tenure {
     const change = catalog === this.#matched ? { databases: {} } : this.#changeTo(catalog, timeMs);
     const { databases, entries, taken, isFull } = this.#take(ready, change);
     const hasEntries = [...entries.values()].some(({ blocks }) => blocks.length > 0);
-    const isNew = hasEntries || Object.keys(databases).length > 0 || change.users !== undefined;
-    const step = { ...change, databases, timeMs, cluster: this.#cluster };
-    if (isNew) await this.#log.append(step, entries);
+    const isChanged = Object.keys(databases).length > 0 || change.users !== undefined;
+    const isNew = hasEntries || isChanged || this.#isOpen;
+    if (isNew) await this.#append({ ...change, databases, timeMs }, entries);
     for (const [follower, progress] of taken) follower.confirm(progress, takenAt);
     this.#follow(catalog);
     if (!this.#isNoted) await table.change(noted({ cluster: this.#cluster, number: '' }), STEP_MS);
@@ -98,6 +112,12 @@ export class Tenure {
     await this.#log.summarize();
     if (clock.now() >= this.#cleanAt) await this.#expire(timeMs);
     return isFull ? 'full' : isNew ? 'written' : 'idle';
+  }
+
+  async #append(step: Change & Pick<Step, 'timeMs'>, entries: Map<string, Entries>): Promise<void> {
+    this.#isOpen = true;
+    await this.#log.append({ ...step, cluster: this.#cluster }, entries);
+    this.#isOpen = false;
   }
 
   /** Collects what is ready, beginning with the database that has waited longest. */
@@ -128,6 +148,7 @@ export class Tenure {
     for (const [key, known] of Object.entries(manifest.databases))
       if (!records.has(key) && known.ending === null) {
         const isOwn = manifest.cluster === this.#cluster;
+        if (isOwn && groupOf(key) > catalog.newestId) throw copied();
         databases[key] = {
           ...known,
           endedMs: known.endedMs ?? timeMs,
@@ -182,17 +203,30 @@ export class Tenure {
     const oldestMs = timeMs - this.#retentionMs;
     const databases = expired(this.#log.manifest, oldestMs);
     if (Object.keys(databases).length > 0) {
-      await this.#log.append({ databases, timeMs, cluster: this.#cluster }, new Map());
+      this.#hasGarbage = true;
+      await this.#append({ databases, timeMs }, new Map());
+    }
+    // A young archive has nothing to delete, except the bases of failed attempts.
+    const { sinceMs = timeMs } = Object.values(this.#log.manifest.databases)[0] ?? {};
+    if (this.#hasGarbage && (sinceMs <= oldestMs || Object.keys(databases).length > 0)) {
       await this.#log.summarize(1);
+      await this.#log.checkNewest();
       // A base that is being uploaded, or waits for its log object, is not in the manifest yet.
       const begun = [...this.#followers.values()].map(({ baseSinceMs }) => baseSinceMs - CLEAN_MS);
-      const cleaning = this.#log.clean(begun.reduce((a, b) => Math.min(a, b), oldestMs));
-      cleaning.catch((error: unknown) => this.#shared.onFailure(messageOf(error)));
+      const beforeMs = begun.reduce((a, b) => Math.min(a, b), oldestMs);
+      this.#hasGarbage = false;
+      this.#log.clean(beforeMs).then(
+        (isAll) => (this.#hasGarbage ||= !isAll),
+        (error: unknown) => {
+          this.#hasGarbage = true;
+          this.#shared.onFailure(messageOf(error));
+        },
+      );
     }
     this.#cleanAt = clock.now() + Math.min(CLEAN_MS, this.#retentionMs / 8);
   }
 
   #keyOf(group: GroupId): string {
-    return `${this.#cluster.slice(0, 12)}-${group}`;
+    return keyOf(this.#cluster, group);
   }
 }

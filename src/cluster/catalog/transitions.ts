@@ -116,7 +116,13 @@ export function configure(record: DatabaseRecord, patch: object, isInHeader: boo
   const isSame = 'id = ?1 AND name = ?2 AND settings = ?3';
   const values = [BigInt(record.id), record.name, record.stored, JSON.stringify(patch)];
   const successor = `replaces IN (SELECT id FROM databases WHERE ${isSame})`;
+  // The history of a database includes the groups that it has replaced.
+  const earlier = `UPDATE retired
+    SET settings = json_patch(settings, json_object('historyMs', ?4 ->> 'historyMs'))
+    WHERE ifnull(generation, id) = ?5 AND EXISTS (SELECT 1 FROM databases WHERE ${isSame})`;
+  const window: Change[] = [[RETIRED], [earlier, ...values, BigInt(record.lineage)]];
   return [
+    ...('historyMs' in patch ? window : []),
     [`UPDATE databases SET ${set} WHERE ${successor}`, ...values],
     [`UPDATE databases SET ${set} WHERE ${isSame} RETURNING *`, ...values],
   ];

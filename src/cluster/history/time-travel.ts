@@ -43,6 +43,12 @@ type Question =
   | { readonly kind: 'fork'; readonly name: string; readonly at: string; readonly to: string }
   | ({ readonly kind: 'commits'; readonly name: string } & CommitsRequest);
 
+/** The commits that one node has, and whether it is sure to lack none. */
+interface Commits {
+  readonly commits: readonly Commit[];
+  readonly isAll: boolean;
+}
+
 /** Lists, forks and restores earlier states. A node that lacks one passes the request on. */
 export class TimeTravel {
   readonly #parts: LoadParts;
@@ -67,12 +73,19 @@ export class TimeTravel {
     return made;
   }
 
-  commits(name: string, request: CommitsRequest): Promise<readonly Commit[]> {
+  /** A node that joined late or was down lacks some commits, so the others add theirs. */
+  async commits(name: string, request: CommitsRequest): Promise<readonly Commit[]> {
     const { limit } = request;
-    if (Number.isInteger(limit) && limit >= 1 && limit <= COMMITS_MAX)
-      return this.#anywhere({ kind: 'commits', name, ...request });
-    const text = `Cannot list commits: the limit must be from 1 to ${COMMITS_MAX}`;
-    return Promise.reject(new QuorliteError('invalid-request', text));
+    if (!Number.isInteger(limit) || limit < 1 || limit > COMMITS_MAX) {
+      const text = `Cannot list commits: the limit must be from 1 to ${COMMITS_MAX}`;
+      throw new QuorliteError('invalid-request', text);
+    }
+    const found = new Map<number, Commit>();
+    await this.#anywhere<Commits>({ kind: 'commits', name, ...request }, ({ commits, isAll }) => {
+      for (const commit of commits) found.set(commit.index, commit);
+      return isAll;
+    });
+    return [...found.values()].sort((a, b) => b.index - a.index).slice(0, limit);
   }
 
   /** Returns the window of each database that has one on this node. */
@@ -104,18 +117,25 @@ export class TimeTravel {
     return [...Map.groupBy(holdersIn(this.#parts.agent.catalog), (one) => one.lineage).values()];
   }
 
-  async #anywhere<T>(question: Question): Promise<T> {
+  /** Asks one node after another until an answer is enough, and returns the last answer. */
+  async #anywhere<T>(question: Question, isEnough = (_: T): boolean => true): Promise<T> {
+    let answer: T | null = null;
     const failures = new Map<string, QuorliteError>();
     const { id: self } = this.#parts.node;
     for (const id of [self, ...this.#peers.others]) {
       try {
-        if (id === self) return (await this.#answer(question)) as T;
-        return JSON.parse(decodeText(await this.#peers.ask(id, question, FORWARDED_MS))) as T;
+        answer = (
+          id === self
+            ? await this.#answer(question)
+            : JSON.parse(decodeText(await this.#peers.ask(id, question, FORWARDED_MS)))
+        ) as T;
+        if (isEnough(answer)) break;
       } catch (error) {
         if (!(error instanceof QuorliteError) || !LACKING.has(error.code)) throw error;
         failures.set(id, error);
       }
     }
+    if (answer !== null) return answer;
     const reasons = [...Map.groupBy(failures, ([, { message }]) => message)].map(
       ([message, nodes]) =>
         failures.size === nodes.length
@@ -223,23 +243,26 @@ export class TimeTravel {
   async #commits(
     lineage: readonly DatabaseRecord[],
     { limit, isSchemaOnly, until }: CommitsRequest & { readonly until: Moment },
-  ): Promise<Commit[]> {
+  ): Promise<Commits> {
     const commits: Commit[] = [];
-    const historyMs = lineage.at(-1)?.settings.historyMs ?? 0;
+    const oldestMs = this.#parts.clock.calendar() - (lineage.at(-1)?.settings.historyMs ?? 0);
+    let isAll = true;
     for (const [at, holder] of [...lineage.entries()].toReversed()) {
-      if (commits.length >= limit) break;
+      if (commits.length >= limit || (holder.endedMs ?? Infinity) < oldestMs) break;
+      const began = { index: holder.begins, clockMs: lineage[at - 1]?.endedMs ?? 0 };
+      if (!isWithin(began, until)) continue;
       const selection = { until, limit: limit - commits.length, isSchemaOnly };
-      const own = await withSource(this.#parts, holder, (source) =>
+      const { commits: own, since } = await withSource(this.#parts, holder, (source) =>
         commitsOf(source, selection, () => makePages(this.#parts, 0)),
       );
       commits.push(...own);
-      const began = { index: holder.begins, clockMs: lineage[at - 1]?.endedMs ?? Infinity };
-      if (began.clockMs === Infinity || !isWithin(began, until)) continue;
+      const lastNeeded = commits.length >= limit ? (own.at(-1)?.index ?? 0) : holder.begins;
+      isAll &&= since !== null && (since.index <= lastNeeded || since.clockMs <= oldestMs);
+      if (at === 0) continue;
       const nothing = { bytes: 0, usedBytes: 0, schema: [], isReplacement: true } as const;
       commits.push({ index: began.index, time: timeText(began.clockMs), ...nothing });
     }
-    const oldestMs = this.#parts.clock.calendar() - historyMs;
-    return commits.filter(({ time }) => Date.parse(time) >= oldestMs).slice(0, limit);
+    return { commits: commits.filter(({ time }) => Date.parse(time) >= oldestMs), isAll };
   }
 }
 

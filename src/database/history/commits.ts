@@ -20,12 +20,19 @@ export interface Selection {
   readonly isSchemaOnly: boolean;
 }
 
-/** Returns the newest selected commits of a group, newest first. */
+/** The commits that one node has, newest first. */
+export interface Listing {
+  readonly commits: Commit[];
+  /** The state after which it lacks none, or null if it lacks the newest. */
+  readonly since: Moment | null;
+}
+
+/** Returns the newest selected commits of a group. */
 export async function commitsOf(
   source: Source,
   selection: Selection,
   makePages: () => PageFile,
-): Promise<Commit[]> {
+): Promise<Listing> {
   // A list needs few pages, so it first reads them from `main.db` on demand. That is right only if
   // no checkpoint changes the file meanwhile.
   const { store, group, saved } = source;
@@ -49,12 +56,13 @@ async function list(
   selection: Selection,
   makePages: () => PageFile,
   goBack: Rewind,
-): Promise<Commit[]> {
+): Promise<Listing> {
   const starts = startsOf(source).filter((one) => isWithin(one, selection.until));
   const first = firstIndex(source, selection);
   const commits: Commit[] = [];
   // Each round goes on until a gap, and the next one begins after it.
   let start = starts.findLast(({ index }) => index <= first) ?? starts[0];
+  let since: Moment | null = null;
   while (start !== undefined) {
     using pages = makePages();
     await goBack(source, start, pages);
@@ -70,9 +78,10 @@ async function list(
         throw error;
       },
     );
+    since = hasGap ? null : start;
     start = hasGap ? starts.find(({ index }) => index > replay.read.index) : undefined;
   }
-  return commits.slice(-selection.limit).toReversed();
+  return { commits: commits.slice(-selection.limit).toReversed(), since };
 }
 
 /** Returns a log index after which there are enough commits. */

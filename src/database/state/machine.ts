@@ -331,7 +331,7 @@ export class DatabaseMachine implements Machine {
 
   /** Writes a snapshot without header and seal, from which another group starts `gap` higher. */
   copy(path: string, gap: number, done: (outcome: SnapshotOutcome) => void): void {
-    const facts = this.#facts({ header: null, settings: this.pragmas });
+    const facts = this.#facts({ header: null, settings: this.pragmas, clockMs: this.#calendar() });
     this.#copies.snapshot(path, { facts, gap }, done);
   }
 

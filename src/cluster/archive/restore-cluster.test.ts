@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { LATEST } from '../../database/history/moment.ts';
+import { type Archived, emptyManifest } from './manifest.ts';
+import { chooseAll } from './restore-cluster.ts';
+
+/** A group whose only span has `index` as its first state, at `clockMs`. */
+function group(key: string, [index, clockMs]: number[], more: Partial<Archived>): [string, Archived] {
+  const point = { index: index ?? 0, clockMs: clockMs ?? 0, digest: '', settings: 0 };
+  const span = { id: key, point, pageCount: 0, addedMs: 0, end: point, log: null, bytes: 0 };
+  const rest = { begins: 0, endedMs: null, sinceMs: 100, renames: [], settings: {}, ending: null };
+  return [key, { name: 'a', lineage: key, spans: [span], ...rest, ...more }];
+}
+
+function choose(clockMs: number, ...groups: [string, Archived][]): [string[], readonly string[]] {
+  const manifest = { ...emptyManifest(), databases: Object.fromEntries(groups) };
+  const { databases, warnings } = chooseAll({ manifest }, { ...LATEST, clockMs });
+  return [[...databases].map(([name, { archived }]) => `${name} ${archived.key}`).sort(), warnings];
+}
+
+test('chooseAll() keeps both databases when the archive has learnt of a rename late', () => {
+  const renamed = group('c-1', [0, 10], { name: 'b', renames: [{ name: 'a', untilMs: 100 }] });
+  assert.deepEqual(choose(60, renamed, group('c-2', [0, 50], {})), [
+    ['a c-2', 'b c-1'],
+    ['A second database a is restored as b'],
+  ]);
+});
+
+test('chooseAll() warns of a database that may be older than its first copy', () => {
+  const [old, young] = [group('c-2', [7, 90], { name: 'b' }), group('c-3', [0, 90], { name: 'y' })];
+  const [names, warnings] = choose(60, group('c-1', [0, 10], {}), old, young);
+  assert.deepEqual(names, ['a c-1']);
+  assert.match(warnings.join('\n'), /^The database b is left out: the archive has it from .*$/);
+});
+
+test('chooseAll() takes the databases of one cluster after several takeovers', () => {
+  const first = group('first-1', [0, 10], { endedMs: 200, ending: 'whole' });
+  const second = group('second-1', [0, 10], { sinceMs: 200 });
+  assert.deepEqual(choose(150, first, second), [['a first-1'], []]);
+});
