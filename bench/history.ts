@@ -1,7 +1,7 @@
 // node bench/history.ts inserts|restore|requests: measures the cost of history and of an archive.
 // `requests` needs SeaweedFS's `weed`, and compares with `litestream` if that is on the PATH.
 
-import { spawn, spawnSync } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 import { openStore } from '../src/cluster/archive/open-store.ts';
 import { chooseByName, openArchive } from '../src/cluster/archive/restore.ts';
@@ -21,12 +22,12 @@ import { median } from './statistics.ts';
 const SCHEMA = 'CREATE TABLE t (id INTEGER PRIMARY KEY, k INTEGER, v); CREATE INDEX t_k ON t (k)';
 const INSERT = 'INSERT INTO t (k, v) VALUES (random(), hex(randomblob(32)))';
 const ROUNDS = 3;
-const INSERTS = 20_000;
+const INSERTS = 45_000;
 const PHASE_MS = 60_000;
 
 const folder = mkdtempSync(join(tmpdir(), 'quorlite-history-'));
 try {
-  const part = { inserts, restore, requests }[process.argv[2] ?? ''];
+  const part = { inserts, one, restore, requests }[process.argv[2] ?? ''];
   if (part === undefined) console.error('Usage: node bench/history.ts inserts|restore|requests');
   await part?.();
 } finally {
@@ -34,39 +35,45 @@ try {
 }
 
 /** Runs `count` writes from `writers` callers. */
-async function write(count: number, writers: number, one: () => Promise<unknown>): Promise<void> {
+async function write(count: number, writers: number, run: () => Promise<unknown>): Promise<void> {
   let left = count;
   const caller = async (): Promise<void> => {
-    while (left-- > 0) await one();
+    while (left-- > 0) await run();
   };
   await Promise.all(Array.from({ length: writers }, caller));
 }
 
-/** Single nodes in this process take turns, so no protocol and no replication hide the cost. */
+/** Three single nodes run at the same time, so that the machine disturbs them equally. */
 async function inserts(): Promise<void> {
-  const variants = {
-    neither: { historyBytesMax: 0 },
-    history: {},
-    'history and archive': { archive: `file://${folder}`, archiveKey: 'k'.repeat(32) },
-  };
-  const costs = Object.keys(variants).map((): number[] => []);
-  for (let round = 0; round <= ROUNDS; round++)
-    for (const [at, options] of Object.values(variants).entries()) {
-      const db = await open({ directory: join(folder, `node${at}`), ...options });
-      if (round === 0) await db.execute(SCHEMA);
-      const before = process.cpuUsage();
-      await write(INSERTS / (round === 0 ? 4 : 1), 64, () => db.execute(INSERT));
-      // Closing includes a checkpoint and the last upload.
-      await db.close();
-      const { user, system } = process.cpuUsage(before);
-      if (round > 0) costs[at]?.push((user + system) / INSERTS);
-    }
-  for (const [at, name] of Object.keys(variants).entries()) {
-    const own = costs[at] ?? [];
-    const share = median(own.map((cost, round) => (costs[0]?.[round] ?? NaN) / cost));
-    const each = own.map((cost) => cost.toFixed(1)).join(', ');
+  const names = Object.keys(variants());
+  const run = async (name: string): Promise<number> =>
+    Number(
+      (await promisify(execFile)(process.execPath, [import.meta.filename, 'one', name])).stdout,
+    );
+  const rounds: number[][] = [];
+  while (rounds.length < ROUNDS) rounds.push(await Promise.all(names.map(run)));
+  for (const [at, name] of names.entries()) {
+    const share = median(rounds.map((costs) => (costs[0] ?? NaN) / (costs[at] ?? NaN)));
+    const each = rounds.map((costs) => costs[at]?.toFixed(1)).join(', ');
     console.log(`${name}: ${each} us of CPU per insert; ${share?.toFixed(2)} of the rate`);
   }
+}
+
+function variants(): Record<string, object> {
+  const archived = { archive: `file://${folder}`, archiveKey: 'k'.repeat(32) };
+  return { neither: { historyBytesMax: 0 }, history: {}, 'history and archive': archived };
+}
+
+/** Prints the microseconds of CPU per insert, with the last checkpoint and the last upload. */
+async function one(): Promise<void> {
+  const db = await open({ directory: join(folder, 'node'), ...variants()[process.argv[3] ?? ''] });
+  await db.execute(SCHEMA);
+  await write(INSERTS / 3, 64, () => db.execute(INSERT));
+  const before = process.cpuUsage();
+  await write(INSERTS, 64, () => db.execute(INSERT));
+  await db.close();
+  const { user, system } = process.cpuUsage(before);
+  console.log((user + system) / INSERTS);
 }
 
 /** A database of 1 GB gets a million updates of random rows, and is restored from a directory. */

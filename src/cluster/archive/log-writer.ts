@@ -43,25 +43,28 @@ export class LogWriter {
     entries: ReadonlyMap<string, Entries>,
   ): Promise<void> {
     const { vault, random } = this.writer;
-    const [parts, bodies] = [[] as Part[], [] as Uint8Array[]];
+    const [parts, bodies] = [[] as Part[], [] as Uint8Array[][]];
     let offset = 0;
     for (const [key, { blocks, end }] of entries) {
       if (blocks.length === 0) continue;
       const after = this.manifest.databases[key]?.spans.at(-1)?.end.index ?? 0;
-      const sealed = vault.seal(Buffer.concat(blocks), labelOf({ key, after, end }), random);
-      parts.push({ key, after, end, offset, bytes: sealed.length });
+      const sealed = vault.seal(blocks, labelOf({ key, after, end }), random);
+      const bytes = sealed.reduce((sum, { length }) => sum + length, 0);
+      parts.push({ key, after, end, offset, bytes });
       bodies.push(sealed);
-      offset += sealed.length;
+      offset += bytes;
     }
     const step: Step = { ...change, number: this.manifest.number + 1, parts };
     const name = numbered('log', step.number);
-    const object = encodeObject(this.writer, name, step, bodies);
+    const object = encodeObject(this.writer, name, step, bodies.flat());
     if (!(await vault.create(name, object))) throw new Overtaken('moved', `${name} already exists`);
     advance(this.manifest, step);
     this.#copiedBytes += offset;
     const isCopied = this.#copiedBytes <= COPIED_BYTES_MAX;
-    for (const [at, part] of placed(step, 4 + new ByteReader(object).u32()).entries())
-      this.#recent.push({ part, sealed: isCopied ? (bodies[at] ?? null) : null });
+    for (const part of placed(step, 4 + new ByteReader(object).u32())) {
+      const sealed = isCopied ? object.subarray(part.offset, part.offset + part.bytes) : null;
+      this.#recent.push({ part, sealed });
+    }
   }
 
   /** Writes a summary, if at least `least` log objects have none. */

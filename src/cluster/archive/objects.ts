@@ -42,11 +42,8 @@ export function encodeObject(
   header: object,
   parts: readonly Uint8Array[],
 ): Uint8Array {
-  const sealed = vault.seal(
-    zlib.zstdCompressSync(encodeText(JSON.stringify(header))),
-    name,
-    random,
-  );
+  const packed = zlib.zstdCompressSync(encodeText(JSON.stringify(header)));
+  const sealed = Buffer.concat(vault.seal([packed], name, random));
   return Buffer.concat([new ByteWriter(4).u32(sealed.length).view(), sealed, ...parts]);
 }
 
@@ -66,9 +63,9 @@ export async function writeBase(writer: Writer, id: string, pages: BaseFile): Pr
     async ({ name, first, count }) => {
       const bytes = new Uint8Array(count * PAGE_BYTES);
       for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
-      const sealed = writer.vault.seal(await writer.compress(bytes), name, writer.random);
+      const sealed = writer.vault.seal([await writer.compress(bytes)], name, writer.random);
       // The name is random, so only an earlier attempt of this request can have taken it.
-      await writer.vault.create(name, sealed);
+      await writer.vault.create(name, Buffer.concat(sealed));
     },
   );
   for await (const _ of uploads);

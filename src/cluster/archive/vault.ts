@@ -89,18 +89,21 @@ export class Vault {
       if (random === null) throw new QuorliteError('configuration', 'there is no archive');
       const id = found?.id ?? hexadecimal(random, 32);
       const all = Buffer.concat([...dataKeys, Buffer.from(hexadecimal(random, 64), 'hex')]);
-      const sealed = keys[0] && encrypt(derive(keys[0], id), all, id, random).toString('base64');
+      const sealed =
+        keys[0] &&
+        Buffer.concat(encrypt(derive(keys[0], id), [all], id, random)).toString('base64');
       const object: KeysObject = { format: FORMAT, id, keys: sealed ?? null };
       await plain.create(numbered('keys', (newest ?? 0) + 1), encodeText(JSON.stringify(object)));
     }
   }
 
-  seal(bytes: Uint8Array, label: string, random: Random): Uint8Array {
+  /** Seals the concatenation of `pieces`. The result has pieces too, which saves copies. */
+  seal(pieces: readonly Uint8Array[], label: string, random: Random): Uint8Array[] {
     const key = this.#dataKeys.at(-1);
-    if (key === undefined) return Buffer.concat([this.#hash(bytes, label), bytes]);
+    if (key === undefined) return [this.#hash(pieces, label), ...pieces];
     const number = Buffer.alloc(2);
     number.writeUInt16LE(this.#dataKeys.length - 1);
-    return Buffer.concat([number, encrypt(key, bytes, `${this.#id} ${label}`, random)]);
+    return [number, ...encrypt(key, pieces, `${this.#id} ${label}`, random)];
   }
 
   /** Reverses `seal` for a part of the object `name`. @throws {QuorliteError} `corrupt` */
@@ -109,7 +112,7 @@ export class Vault {
     const opened = key && decrypt(key, sealed.subarray(2), `${this.#id} ${label}`);
     if (opened) return opened;
     const [hash, bytes] = [sealed.subarray(0, TAG_BYTES), sealed.subarray(TAG_BYTES)];
-    if (this.#dataKeys.length === 0 && equalBytes(hash, this.#hash(bytes, label))) return bytes;
+    if (this.#dataKeys.length === 0 && equalBytes(hash, this.#hash([bytes], label))) return bytes;
     throw new QuorliteError('corrupt', `the object ${name} is truncated or altered`);
   }
 
@@ -139,8 +142,9 @@ export class Vault {
     return this.#store.remove(name).catch(failed);
   }
 
-  #hash(bytes: Uint8Array, label: string): Uint8Array {
-    const hash = createHash('sha256').update(`${this.#id} ${label}\n`).update(bytes);
+  #hash(pieces: readonly Uint8Array[], label: string): Uint8Array {
+    const hash = createHash('sha256').update(`${this.#id} ${label}\n`);
+    for (const piece of pieces) hash.update(piece);
     return hash.digest().subarray(0, TAG_BYTES);
   }
 }
@@ -181,10 +185,15 @@ function derive(key: string, id: string): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', key, id, 'quorlite archive', 32));
 }
 
-function encrypt(key: Uint8Array, bytes: Uint8Array, label: string, random: Random): Buffer {
+function encrypt(
+  key: Uint8Array,
+  pieces: readonly Uint8Array[],
+  label: string,
+  random: Random,
+): Buffer[] {
   const nonce = Buffer.from(hexadecimal(random, 2 * NONCE_BYTES), 'hex');
   const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(encodeText(label));
-  return Buffer.concat([nonce, cipher.update(bytes), cipher.final(), cipher.getAuthTag()]);
+  return [nonce, ...pieces.map((one) => cipher.update(one)), cipher.final(), cipher.getAuthTag()];
 }
 
 function decrypt(key: Uint8Array, sealed: Uint8Array, label: string): Uint8Array | null {
