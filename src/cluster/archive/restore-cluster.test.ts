@@ -6,7 +6,11 @@ import { type Archived, emptyManifest } from './manifest.ts';
 import { chooseAll } from './restore-cluster.ts';
 
 /** A group whose only span has `index` as its first state, at `clockMs`. */
-function group(key: string, [index, clockMs]: number[], more: Partial<Archived>): [string, Archived] {
+function group(
+  key: string,
+  [index, clockMs]: number[],
+  more: Partial<Archived>,
+): [string, Archived] {
   const point = { index: index ?? 0, clockMs: clockMs ?? 0, digest: '', settings: 0 };
   const span = { id: key, point, pageCount: 0, addedMs: 0, end: point, log: null, bytes: 0 };
   const rest = { begins: 0, endedMs: null, sinceMs: 100, renames: [], settings: {}, ending: null };

@@ -166,7 +166,10 @@ export class Supply {
   }
 
   async #upload(record: DatabaseRecord, at: End | 'first' | 'latest'): Promise<Base> {
-    const [{ clock, random }, { begins }] = [this.#parts, record];
+    const [{ clock, random, node }, { begins }] = [this.#parts, record];
+    // A node that has lost some history can only start from a new checkpoint.
+    const machine = at === 'latest' ? node.machines.get(record.id) : undefined;
+    if (machine !== undefined) await new Promise((resolve) => machine.persist(resolve));
     const rebuilt = await withSource(this.#parts, record, async (source) => {
       const isYoung = (source.end?.index ?? 0) < begins + YOUNG_ENTRIES;
       const early = at === 'first' && isYoung ? begins : Infinity;

@@ -118,7 +118,10 @@ export class TimeTravel {
   }
 
   /** Asks one node after another until an answer is enough, and returns the last answer. */
-  async #anywhere<T>(question: Question, isEnough = (_: T): boolean => true): Promise<T> {
+  async #anywhere<T>(
+    question: Question,
+    isEnough: (answer: T) => boolean = () => true,
+  ): Promise<T> {
     let answer: T | null = null;
     const failures = new Map<string, QuorliteError>();
     const { id: self } = this.#parts.node;

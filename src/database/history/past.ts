@@ -36,9 +36,11 @@ export interface Source {
 export function startsOf({ store, group, saved, end }: Source): Checkpoint[] {
   const present = checkpointOf(saved);
   const earlier = [...store.checkpoints(group)].filter(({ index }) => index < present.index);
-  const next = [...store.blocks(group, present.index)].find(({ kind }) => kind === 'entries');
-  const isFollowed = (next?.from.index ?? Infinity) <= present.index;
-  if (!isFollowed && end?.index !== present.index) return earlier;
+  // After a restart, the entries that follow may come after later ones.
+  const next = [...store.blocks(group, present.index)].find(
+    ({ kind, from }) => kind === 'entries' && from.index <= present.index,
+  );
+  if (next === undefined && end?.index !== present.index) return earlier;
   const clockMs = present.clockMs || (next?.to.clockMs ?? 0);
   return [...earlier, { ...present, clockMs }];
 }
@@ -48,7 +50,11 @@ export function startOf(source: Source, moment: Moment): Checkpoint {
   const starts = startsOf(source);
   const start = starts.findLast((one) => isWithin(one, moment));
   if (start !== undefined) return start;
-  if (starts[0] === undefined) throw new QuorliteError('not-kept', 'no history is kept');
+  if (starts[0] === undefined)
+    throw new QuorliteError(
+      'not-kept',
+      'its history is missing, or was deleted to free disk space',
+    );
   const text = `the history begins at ${momentText(starts[0])}`;
   // Only a moment before the first state can belong to an earlier database with the same name.
   throw new QuorliteError('not-kept', text, starts[0].index <= 1 ? { reason: 'expired' } : {});

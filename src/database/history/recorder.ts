@@ -63,6 +63,8 @@ export class Recorder {
     this.#bytes += entry.data.length;
     this.last = state;
     if (this.#bytes >= BLOCK_BYTES || isUrgent || isFirst) this.flush();
+    // The log is deleted next, and no checkpoint comes before that.
+    if (isUrgent && state.header?.isSealed === true) this.#store.syncNow(this.group);
   }
 
   /** Continues after a snapshot has replaced the database. */

@@ -47,6 +47,15 @@ test('HistoryStore gives up everything before the disk is full', () => {
   assert.deepEqual(disk.list('/data/history'), []);
 });
 
+test('HistoryStore makes no room for a file that cannot fit anyway', () => {
+  const { space, store, append, indexes } = setUp(2 ** 30);
+  append(1, 1);
+  store.makeRoom(2 * space.free);
+  assert.deepEqual(indexes(1), [1]);
+  store.makeRoom(space.free);
+  assert.deepEqual(indexes(1), []);
+});
+
 test('HistoryStore keeps the whole window, and little more, also after a restart', () => {
   const { disk, clock, store, options, append, indexes } = setUp(2 ** 30);
   for (let minute = 1; minute <= 60; minute++) {

@@ -27,6 +27,9 @@ const CHECKPOINT_MS = 180_000;
 
 const SWEEP_MS = 2000;
 
+/** A lack of space is logged at most this often. */
+const WARN_MS = 3_600_000;
+
 /** How many files of an earlier process one sweep reads. */
 const READ_PER_SWEEP = 128;
 
@@ -72,6 +75,7 @@ export class HistoryStore {
   readonly #groups = new Map<GroupId, Kept>();
   #serial = 0;
   #timer: Timer | null = null;
+  #warnAt = 0;
   #isClosed = false;
 
   /** @throws {QuorliteError} `disk` */
@@ -136,6 +140,25 @@ export class HistoryStore {
     if (this.#groups.has(group)) yield (resume) => disk.syncDirectorySoon(path, resume);
   }
 
+  /** The same, but it blocks, and gives the history up after an error. */
+  syncNow(group: GroupId): void {
+    const { disk, path } = this.options;
+    const unsynced = this.#groups.get(group)?.unsynced ?? new Set();
+    try {
+      for (const kept of unsynced) {
+        const file = disk.open(kept.path, 'existing');
+        try {
+          file.sync();
+        } finally {
+          file.close();
+        }
+      }
+      if (unsynced.size > 0) disk.syncDirectory(path);
+    } catch (error) {
+      this.giveUp(group, error);
+    }
+  }
+
   /** Lists the blocks of a database that go beyond log index `after`, as they were written. */
   *blocks(group: GroupId, after: Index = -1): Generator<StoredBlock> {
     const files = this.#groups.get(group)?.files ?? [];
@@ -190,9 +213,17 @@ export class HistoryStore {
 
   /** Deletes old history until the limit holds, and `bytes` more fit on the disk. */
   makeRoom(bytes: number): void {
-    const { disk, path, bytesMax } = this.options;
+    const { disk, clock, logger, path, bytesMax } = this.options;
     if (this.#groups.size === 0 || !disk.exists(path)) return;
-    let excess = Math.max(this.bytes - bytesMax, bytes + RESERVE_BYTES - disk.freeBytes(path));
+    const [used, free] = [this.bytes, disk.freeBytes(path)];
+    // What cannot fit anyway is refused, and must not cost the history.
+    const wanted = bytes > used + free ? 0 : bytes;
+    let excess = Math.max(used - bytesMax, wanted + RESERVE_BYTES - free);
+    if (excess > 0 && clock.now() >= this.#warnAt) {
+      this.#warnAt = clock.now() + WARN_MS;
+      const fields = { usedBytes: used, bytesMax, freeBytes: free };
+      logger.warn?.('This node deletes history early, for its limit or for free space', fields);
+    }
     while (excess > 0 && this.#groups.size > 0) {
       // A busy database must not push out the history of the quiet ones.
       const [group, kept] = [...this.#groups].reduce((a, b) =>
