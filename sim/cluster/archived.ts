@@ -1,111 +1,123 @@
 /** Checks the archive after the faults, after `quorlite recover`, and by a new cluster from it. */
 
-import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
+import { isDeepStrictEqual } from 'node:util';
+
 import { messageOf } from '../../src/base/pure/errors.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
-import type { Reader } from '../../src/cluster/archive/reader.ts';
-import {
-  chooseByName,
-  groupsIn,
-  openArchive,
-  rebuildFrom,
-} from '../../src/cluster/archive/restore.ts';
-import { parseKeys } from '../../src/cluster/archive/vault.ts';
+import { chooseByName, groupsIn } from '../../src/cluster/archive/restore.ts';
+import { numberOf } from '../../src/cluster/archive/vault.ts';
+import type { DatabaseRecord } from '../../src/cluster/catalog/records.ts';
 import type { DatabaseInfo } from '../../src/cluster/catalog/registry.ts';
+import { settingsAnew } from '../../src/cluster/history/publish.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
-import { PageFile } from '../../src/database/history/page-file.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';
 import { examineGroup, makeClusterAlone } from '../../src/replication/host/recover.ts';
 import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
 import { MainFile } from '../../src/sqlite/pages/main-file.ts';
 import { SimulatedClock } from '../clock.ts';
+import type { Audit } from './audit.ts';
 import type { Cluster } from './cluster.ts';
 import { DATA, Machine, type Running } from './machine.ts';
 import { append } from './rows.ts';
-import { type States, sumOf } from './states.ts';
+import type { States } from './states.ts';
 
 /** The archive may need this long after the faults. */
 const CATCH_UP_MS = 30_000;
 
+/** The longest retention, the age at which a base is renewed, and some time to delete. */
+const EXPIRY_MS = 70_000;
+
 /** Runs all checks of the archive, if the run has one. It ends the cluster. */
-export async function checkArchive(cluster: Cluster, states: States): Promise<void> {
+export async function checkArchive(cluster: Cluster, states: States, audit: Audit): Promise<void> {
   const { world, bucket } = cluster;
-  if (bucket.settings.archive === undefined) return;
+  if (!world.plan.hasArchive) return;
   const draw = world.drawFor('archive');
   let machine = cluster.machines[0] as Machine;
-  await checkContent(cluster, machine, states);
-  if (bucket.settings.archiveRetentionMs === undefined) {
+  const check = async (): Promise<void> => {
+    const write = {
+      client: 'archive',
+      what: 'write',
+      run: ({ db }: Running) => append(db, 0, false),
+    };
+    world.violate('available', await cluster.insist(machine, write));
+    const lacking = () => lackOf(cluster, machine, states).catch(messageOf);
+    world.violate('archive', await world.eventually(CATCH_UP_MS, lacking));
+    await audit.check();
+  };
+  const end = async (keepsGroups: boolean): Promise<void> =>
+    states.end((await bucket.read()).manifest.cluster ?? '', keepsGroups);
+  await check();
+  if (bucket.settings.archiveRetentionMs !== undefined)
+    world.violate('archive', await world.eventually(EXPIRY_MS, () => leftOver(cluster)));
+  else {
     const before = bucket.requests;
     await world.sleep(5000);
     if (bucket.requests > before) world.violate('archive', 'an idle cluster sends requests');
   }
   if (draw.percent(40) && !world.plan.hasChains) {
+    await end(true);
     await recover(cluster, machine);
-    await checkContent(cluster, machine, states);
+    await check();
   }
   if (draw.percent(50)) return;
-  machine = await restoreAll(cluster, machine, states);
-  await checkContent(cluster, machine, states);
-}
-
-async function checkContent(cluster: Cluster, machine: Machine, states: States): Promise<void> {
-  const { world } = cluster;
-  const write = ({ db }: Running): Promise<void> => append(db, 0, false);
-  world.violate(
-    'available',
-    await cluster.insist(machine, { client: 'archive', what: 'write', run: write }),
-  );
-  const lacking = (): Promise<string | null> => lackOf(cluster, machine, states).catch(messageOf);
-  world.violate('archive', await world.eventually(CATCH_UP_MS, lacking));
-  const [reader, draw] = [await read(cluster), world.drawFor('archive states')];
-  const own = groupsIn(reader.manifest).filter(({ key }) =>
-    reader.manifest.cluster?.startsWith(key.slice(0, 12)),
-  );
-  for (const archived of draw.shuffle(own).slice(0, 12))
-    for (const span of archived.spans) {
-      const all = states.of(Number(archived.key.slice(13)));
-      const kept = all.filter(({ index }) => span.point.index <= index && index <= span.end.index);
-      for (const { index, digest, sum } of draw.shuffle(kept).slice(0, 2)) {
-        using pages = new PageFile(new MemoryDisk(), '/pages');
-        const point = await rebuildFrom(
-          reader,
-          { archived, span, moment: { ...LATEST, index } },
-          pages,
-        );
-        world.count('archived states compared');
-        if (point.digest !== digest || sumOf(pages) !== sum)
-          world.violate('archive', `${archived.name} has another state at index ${index}`);
-      }
-      if (span !== archived.spans[0]) world.count('archive bases renewed');
-    }
+  const before = contentOf(machine, states, -1);
+  await end(false);
+  machine = await restoreAll(cluster);
+  const after = contentOf(machine, states, 0);
+  if (after !== before)
+    world.violate('archive', `a restored cluster has ${after} instead of ${before}`);
+  await check();
 }
 
 /** Returns what the archive lacks of the present state, or null. */
 async function lackOf(cluster: Cluster, machine: Machine, states: States): Promise<string | null> {
-  const reader = await read(cluster);
-  if (reader.damage !== null) return reader.damage;
-  const users = await machine.ask(({ db }) => db.users.list());
-  const names = users.kind === 'done' ? users.value.map(({ username }) => username).join() : '?';
-  if (
-    reader.manifest.users
-      .map(([name]) => name)
-      .sort()
-      .join() !== names
-  )
+  const reader = await cluster.bucket.read();
+  const { catalog } = states.partsOf(machine.running as Running).agent;
+  if (!isDeepStrictEqual(new Map(reader.manifest.users), catalog.users))
     return 'it has other users';
-  const live = groupsIn(reader.manifest).filter(({ endedMs }) => endedMs === null);
+  const groups = groupsIn(reader.manifest);
+  const live = groups.filter(({ endedMs }) => endedMs === null);
   if (live.length !== databasesOf(machine).length) return `it has ${live.length} databases`;
   for (const { name, id } of databasesOf(machine)) {
     const { archived, span } = chooseByName(reader, name, LATEST);
     const { index = 0 } = states.of(id).at(-1) ?? {};
     if (!archived.key.endsWith(`-${id}`) || archived.endedMs !== null || span.end.index !== index)
       return `it has ${name} as ${archived.key} up to ${span.end.index}, not ${id} up to ${index}`;
+    const record = catalog.databases.get(id) as DatabaseRecord;
+    if (!isDeepStrictEqual(archived.settings, settingsAnew(record)))
+      return `it has other settings for ${name}`;
   }
-  const unfinished = groupsIn(reader.manifest).find(
-    (one) => one.endedMs !== null && one.ending === null,
-  );
+  const unfinished = groups.find((one) => one.endedMs !== null && one.ending === null);
   return unfinished === undefined ? null : `the end of ${unfinished.key} is missing`;
+}
+
+/** Returns something that an idle archive must delete when its retention has passed, or null. */
+async function leftOver({ bucket, world }: Cluster): Promise<string | null> {
+  // A clock that was ahead delays the deletion.
+  if (world.counts['fault clock'] !== undefined) return null;
+  const { manifest, summarized } = await bucket.read();
+  const groups = groupsIn(manifest);
+  const old = groups.find(({ endedMs, spans }) => endedMs !== null || spans.some(({ log }) => log));
+  if (old !== undefined) return `it still has the past of ${old.key}`;
+  const bases = groups.flatMap(({ spans }) => spans.map(({ id }) => `base/${id}-`));
+  const stray = bucket.names.find((name) =>
+    name.startsWith('base/')
+      ? !bases.some((base) => name.startsWith(base))
+      : !name.startsWith('keys/') && numberOf(name) < summarized,
+  );
+  return stray === undefined ? null : `it still has ${stray}`;
+}
+
+/** Describes the users, and each database with its settings and its first or last state. */
+function contentOf(machine: Machine, states: States, at: 0 | -1): string {
+  const { users = [] } =
+    machine.running === null ? {} : states.partsOf(machine.running).agent.catalog;
+  const databases = databasesOf(machine).map(
+    ({ name, id, settings }) =>
+      `${name} ${settings.maxBytes} ${settings.changes} ${states.of(id).at(at)?.sum ?? 0}`,
+  );
+  return [...users, ...databases].join();
 }
 
 /** Loses all other machines, and does with `machine` what `quorlite recover` does. */
@@ -137,18 +149,9 @@ async function recover({ world, machines }: Cluster, machine: Machine): Promise<
 }
 
 /** Loses all machines. A new one restores the cluster, and loses power while it does. */
-async function restoreAll(cluster: Cluster, old: Machine, states: States): Promise<Machine> {
+async function restoreAll(cluster: Cluster): Promise<Machine> {
   const { world, machines, bucket } = cluster;
-  const content = (machine: Machine, at: 0 | -1): string =>
-    databasesOf(machine)
-      .map(
-        ({ name, id, settings }) =>
-          `${name} ${settings.maxBytes} ${settings.changes} ${states.of(id).at(at)?.sum ?? 0}`,
-      )
-      .join();
-  const before = content(old, -1);
   for (const one of machines) one.retire();
-  states.clear();
   const alone = {
     number: 9,
     role: 'voter',
@@ -164,14 +167,7 @@ async function restoreAll(cluster: Cluster, old: Machine, states: States): Promi
   const list = { client: 'archive', what: 'list', run: ({ db }: Running) => db.databases.list() };
   world.violate('available', await cluster.insist(machine, list));
   world.count('clusters restored');
-  if (content(machine, 0) !== before)
-    world.violate('archive', `a restored cluster has ${content(machine, 0)} instead of ${before}`);
   return machine;
-}
-
-function read({ bucket }: Cluster): Promise<Reader> {
-  const keys = parseKeys(bucket.settings.archiveKey ?? null);
-  return openArchive({ store: bucket.storeFor(null), keys });
 }
 
 function databasesOf({ running }: Machine): readonly DatabaseInfo[] {

@@ -1,41 +1,75 @@
 import zlib from 'node:zlib';
 
+import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
+import type { Reader } from '../../src/cluster/archive/reader.ts';
+import { openArchive } from '../../src/cluster/archive/restore.ts';
 import { ArchiveService, type ArchiveSettings } from '../../src/cluster/archive/service.ts';
 import type { Store } from '../../src/cluster/archive/store.ts';
 import type { Lifetime } from '../lifetime.ts';
 import type { Draw } from '../random.ts';
 import type { World } from './world.ts';
 
+const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
+
 /**
  * The store of a run's archive. While faults last, it is down at times, and a request may fail
- * before or after its effect. A failed upload may also arrive seconds later.
+ * before or after its effect, or take seconds. A failed upload may also arrive seconds later. Each
+ * process has the two keys in an order of its own, so a new writer may change the key.
  */
 export class Bucket {
   /** The archive options of the nodes. Some runs have no archive. */
   readonly settings: ArchiveSettings;
   /** How many requests the nodes have sent. */
   requests = 0;
+  /** How many gaps they have reported. */
+  gaps = 0;
   readonly #world: World;
   readonly #draw: Draw;
   readonly #objects = new Map<string, Uint8Array>();
+  readonly #services = new Map<Lifetime | null, ArchiveService>();
+  readonly #slowPercent: number;
   #downUntil = 0;
 
   constructor(world: World) {
     const draw = world.drawFor('bucket');
     [this.#world, this.#draw] = [world, draw];
-    const archiveKey = draw.percent(50) ? 'k'.repeat(32) : null;
-    const retention = draw.percent(30) ? { archiveRetentionMs: 30_000 } : {};
+    this.#slowPercent = draw.pick([0, 2, 20]);
+    const archiveKey = draw.percent(50) ? KEYS.join() : null;
+    const retention = draw.percent(40) ? { archiveRetentionMs: draw.pick([10_000, 30_000]) } : {};
     this.settings = world.plan.hasArchive ? { archive: 'sim:', archiveKey, ...retention } : {};
   }
 
   /** Returns the archive service of a process. */
   serviceFor(lifetime: Lifetime, settings: ArchiveSettings): ArchiveService {
     const compress = (bytes: Uint8Array) => Promise.resolve(zlib.zstdCompressSync(bytes));
-    return new ArchiveService(settings, { openStore: () => this.storeFor(lifetime), compress });
+    const archiveKey = settings.archiveKey && this.#draw.shuffle(KEYS).join();
+    const ports = { openStore: () => this.#storeFor(lifetime), compress };
+    const service = new ArchiveService({ ...settings, archiveKey: archiveKey ?? null }, ports);
+    this.#services.set(lifetime, service);
+    return service;
+  }
+
+  /** Whether the archive has no log object yet. */
+  get isEmpty(): boolean {
+    return !this.names.some((name) => name.startsWith('log/'));
+  }
+
+  get names(): string[] {
+    return [...this.#objects.keys()];
+  }
+
+  /** Returns what a process says about the archive. */
+  statusOf(lifetime: Lifetime | null): ArchiveStatus | null {
+    return this.#services.get(lifetime)?.status ?? null;
+  }
+
+  /** Opens the archive from outside. No time passes while it is read. */
+  read(): Promise<Reader> {
+    return openArchive({ store: this.#storeFor(null), keys: this.settings.archiveKey ? KEYS : [] });
   }
 
   /** Without a process, the store answers at once and never fails. */
-  storeFor(lifetime: Lifetime | null): Store {
+  #storeFor(lifetime: Lifetime | null): Store {
     const objects = this.#objects;
     const ask = <T>(effect: () => T): Promise<T> =>
       lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect);
@@ -62,7 +96,8 @@ export class Bucket {
     const [world, draw] = [this.#world, this.#draw];
     this.requests++;
     return new Promise((resolve, reject) => {
-      world.events.at(lifetime.time + draw.exponential(20), lifetime, () => {
+      const meanMs = world.isWorking && draw.percent(this.#slowPercent) ? 4000 : 20;
+      world.events.at(lifetime.time + draw.exponential(meanMs), lifetime, () => {
         if (world.isWorking && draw.below(300) === 0)
           this.#downUntil = world.now + draw.pick([1000, 15_000]);
         if (!world.isWorking || (world.now >= this.#downUntil && draw.percent(97)))

@@ -1,5 +1,7 @@
 /** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
 
+import { HISTORY_BUGS } from './history-bugs.ts';
+
 /** A replacement of text that occurs once in a file under `src`. */
 export type Edit = readonly [file: string, right: string, wrong: string];
 
@@ -25,24 +27,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
       "phase === 'decided' && (made !== null || old === null) &&",
     ],
   ],
-  'history: the undo blocks are not synced': [
-    ['database/history/recorder.ts', 'yield* this.#store.sync(this.group);', ''],
-  ],
-  'history: a replay goes one commit too far': [
-    ['database/history/replay.ts', 'this.isDone = index === this.#moment.index;', ''],
-    [
-      'database/history/replay.ts',
-      '{ index, clockMs }, this.#moment',
-      '{ index: index - 1, clockMs }, this.#moment',
-    ],
-  ],
-  'archive: a writer ignores that another was first': [
-    [
-      'cluster/archive/log-writer.ts',
-      '!(await vault.create(name, object))',
-      '(await vault.create(name, object)) === null',
-    ],
-  ],
+  ...HISTORY_BUGS,
   'reconciler: every node judges the maker': [
     [
       RECONCILER,

@@ -25,6 +25,9 @@ export const DATA = '/data';
 /** How long a service manager waits before it starts a process again that has exited. */
 const RESTART_MS = 500;
 
+/** A busy run has several times as much history. */
+const LITTLE_HISTORY_BYTES = 150_000;
+
 /** How a request ended. With `lost`, its process died meanwhile; with `down`, none ran. */
 export type Outcome<T> =
   | { readonly kind: 'done'; readonly value: T }
@@ -197,6 +200,7 @@ export class Machine {
     return {
       ...NODE_DEFAULTS,
       ...bucket.settings,
+      ...(this.#world.plan.hasLittleHistory ? { historyBytesMax: LITTLE_HISTORY_BYTES } : {}),
       restoreFrom: restores === true ? 'sim:' : null,
       directory: DATA,
       id: this.id,
@@ -227,6 +231,7 @@ export class Machine {
     const line: Logger['warn'] = (message, fields) => {
       const text = `${message} ${JSON.stringify(fields ?? {})}`;
       this.#world.note(this.id, text);
+      if (message.startsWith('The archive has a gap')) this.#options.bucket.gaps++;
       if (message === WRONG_HEADER) this.#world.violate('header', `${this.id}: ${text}`);
     };
     return { ...silentLogger, warn: line, error: line };

@@ -1,11 +1,14 @@
 /** A client that goes back in time, and the check that any recorded state can be forked. */
 
+import { lineagesOf } from '../../src/cluster/history/lineage.ts';
+import { holdersIn } from '../../src/cluster/history/local-history.ts';
 import type { Databases } from '../../src/sdk/api/databases.ts';
 import type { Draw } from '../random.ts';
 import type { Answer, Cluster } from './cluster.ts';
+import { mayHaveLost } from './histories.ts';
 import type { Machine, Running } from './machine.ts';
-import { appendAndRead, fileWith, idsIn, upload } from './rows.ts';
-import type { States } from './states.ts';
+import { appendAndRead, fileWith, idsIn, TO_WORKER, upload } from './rows.ts';
+import type { Seen, States } from './states.ts';
 import type { Workload } from './workload.ts';
 
 const STEPS = [
@@ -13,6 +16,8 @@ const STEPS = [
   'write',
   'write',
   'write',
+  'resize',
+  'resize',
   'restore',
   'restore',
   'load',
@@ -20,8 +25,11 @@ const STEPS = [
   'drop',
 ] as const;
 
-/** After these faults, no node may have an entry any more. */
-const LOSSES = /^(full-disk|disk-error|bad-journal|bad-page|remove)$/;
+const GROW = [
+  'CREATE TABLE IF NOT EXISTS bulk (b)',
+  TO_WORKER,
+  'INSERT INTO bulk VALUES (randomblob(14000))',
+];
 
 /** Writes, restores, loads, renames and drops one database, and knows its rows at each index. */
 export class Past implements Workload {
@@ -47,26 +55,56 @@ export class Past implements Workload {
     }
   }
 
+  /** Lists and forks the databases that were replaced most often, by their names. */
   async check(): Promise<void> {
-    const { world, members } = this.#cluster;
-    const faults = [...world.plan.faults, ...world.plan.ambushes];
-    const mayLose = faults.some(({ kind }) => LOSSES.test(kind));
-    const known = () => (members[0] as Machine).running?.node.databases.known() ?? [];
-    for (const [number, { name, id }] of this.#draw.shuffle(known()).slice(0, 2).entries()) {
-      const states = this.#states.of(id);
-      if (states.length === 0) continue;
-      const [{ index: at, sum }, to] = [this.#draw.pick(states), `past-fork${number}`];
-      const answer = await this.#ask(`fork ${name} at ${at}`, (all) => all.fork(name, to, { at }));
-      world.count(`past fork ${answer.kind}`);
-      if (answer.kind !== 'done' && !mayLose)
-        world.violate('past', `cannot fork ${name} at ${at}: ${JSON.stringify(answer)}`);
-      if (answer.kind !== 'done') continue;
-      await world.eventually(10_000, () =>
-        known().some((one) => one.name === to) ? null : 'unknown',
-      );
-      const [first] = this.#states.of(known().find((one) => one.name === to)?.id ?? 0);
-      if (first?.sum !== sum) world.violate('past', `the fork of ${name} at ${at} has other pages`);
+    const { running } = this.#cluster.members[0] as Machine;
+    if (running === null) return;
+    const { agent } = this.#states.partsOf(running);
+    const lineages = [...agent.named.keys()].flatMap((name) =>
+      lineagesOf(holdersIn(agent.catalog), name).slice(0, 1),
+    );
+    const longest = this.#draw.shuffle(lineages).sort((a, b) => b.length - a.length);
+    for (const lineage of [...longest.slice(0, 2), this.#draw.pick(lineages)]) {
+      const name = lineage.at(-1)?.name ?? '';
+      const states = lineage.map(({ id }) => this.#states.of(id));
+      await this.#checkList(name, states);
+      if (states.flat().length === 0) continue;
+      const [{ index: at, sum }, to] = [this.#draw.pick(states.flat()), `past${++this.#newestId}`];
+      const what = `fork ${name} at ${at}`;
+      const made = await this.#demand(what, ({ node }) => node.databases.fork(name, to, `${at}`));
+      if (made !== null && this.#states.of(made.id)[0]?.sum !== sum)
+        this.#cluster.world.violate('past', `the ${what} has other pages`);
     }
+  }
+
+  async #checkList(name: string, groups: readonly Seen[][]): Promise<void> {
+    const commits = await this.#demand(`list ${name}`, ({ db }) =>
+      db.databases.history(name, { limit: 10_000 }),
+    );
+    if (commits === null || mayHaveLost(this.#cluster)) return;
+    const listed = new Set(commits.map(({ index }) => index));
+    const changes = groups.flatMap((all) =>
+      all.filter(({ sum }, at) => at > 0 && sum !== all[at - 1]?.sum),
+    );
+    const missing = changes.find(({ index }) => !listed.has(index));
+    if (missing !== undefined)
+      this.#cluster.world.violate('past', `the history of ${name} lacks commit ${missing.index}`);
+  }
+
+  /** Sends a request that may only fail if the nodes have lost history. */
+  async #demand<T>(what: string, run: (running: Running) => Promise<T>): Promise<T | null> {
+    const { world, members } = this.#cluster;
+    // The newest member is the likeliest to lack history.
+    const answer = await this.#cluster.ask(members.at(-1) as Machine, {
+      client: 'past',
+      what,
+      run,
+    });
+    world.count(`past ${what.slice(0, 4)} ${answer.kind}`);
+    if (answer.kind === 'done') return answer.value;
+    if (!mayHaveLost(this.#cluster))
+      world.violate('past', `cannot ${what}: ${JSON.stringify(answer)}`);
+    return null;
   }
 
   async write(): Promise<Answer<unknown>> {
@@ -77,6 +115,16 @@ export class Past implements Workload {
     if (answer.kind === 'unknown') this.#doubtful.add(id);
     if (answer.kind === 'done') this.#known.set(answer.value.index, answer.value.ids);
     return answer;
+  }
+
+  /** Grows the database by a transaction of several entries, or makes its file shorter. */
+  resize(): Promise<Answer<unknown>> {
+    const [name, grows] = [this.#name, this.#draw.percent(70)];
+    return this.#send('resize', async ({ db }) => {
+      const own = db.database(name);
+      if (grows) await own.batch(GROW);
+      else for (const sql of ['DROP TABLE IF EXISTS bulk', 'VACUUM']) await own.execute(sql);
+    });
   }
 
   async restore(): Promise<Answer<unknown>> {

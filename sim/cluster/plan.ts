@@ -65,6 +65,8 @@ export interface Plan {
   readonly hasChains: boolean;
   /** Whether the cluster writes an archive. */
   readonly hasArchive: boolean;
+  /** Whether the nodes have so little space for history that they delete some. */
+  readonly hasLittleHistory: boolean;
   /** Whether no fault touches a voter, so that every operation on a database must succeed. */
   readonly isCalm: boolean;
   readonly faults: readonly Fault[];
@@ -105,6 +107,7 @@ export function drawPlan(seed: number): Plan {
     thinkMs: draw.pick([500, 1500, 4000]),
     hasChains: !isCalm && !roles.includes('witness') && draw.percent(30),
     hasArchive: seed % 3 === 2,
+    hasLittleHistory: seed % 7 === 6,
     isCalm,
     faults: faultsUntil(draw.between(1, 10), workMs).sort((a, b) => a.atMs - b.atMs),
     ambushes: faultsUntil(draw.below(8), draw.pick([1, 5, 50, 500])),

@@ -3,8 +3,10 @@
 import { banNondeterminism } from '../globals.ts';
 import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
+import { Audit } from './audit.ts';
 import { Cluster } from './cluster.ts';
 import { Faults } from './faults.ts';
+import { checkHistories } from './histories.ts';
 import { Ledger, LEDGER_TABLE } from './ledger.ts';
 import { LIMITED, Limits } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
@@ -48,7 +50,7 @@ export async function run(
   const ban = banNondeterminism();
   const cluster = new Cluster(world);
   const states = new States();
-  const patches = [watchPhases(world), delayCatalogs(cluster), states.watch()];
+  const patches = [watchPhases(world), delayCatalogs(cluster), states.watch(world)];
   try {
     await world.run(story(cluster, states));
   } catch (error) {
@@ -66,6 +68,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   const { world } = cluster;
   await setUp(cluster);
   const faults = new Faults(cluster);
+  const audit = new Audit(cluster, states);
   const workloads = [
     new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
     new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
@@ -80,6 +83,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
     new UserChanges(cluster),
     new Past(cluster, states),
     new ClientReplicas(cluster, states),
+    audit,
   ];
   const working = Promise.all(workloads.map((workload) => workload.run()));
   await world.sleep(world.plan.workMs);
@@ -90,7 +94,8 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   if (world.phases.length > 0)
     world.violate('available', `still under way: ${world.phases.join()}`);
   for (const workload of workloads) await workload.check();
-  await checkArchive(cluster, states);
+  await checkHistories(cluster, states);
+  await checkArchive(cluster, states, audit);
 }
 
 /** Waits for the cluster to form, and creates what the workloads need. */

@@ -1,20 +1,47 @@
 /** Records every state that a database has had, to judge restores by. */
 
 import { checksum } from '../../src/base/disk/crc.ts';
+import { clusterOf } from '../../src/cluster/archive/manifest.ts';
+import type { ClusterParts } from '../../src/cluster/catalog/cluster-parts.ts';
+import { NodeDatabases } from '../../src/cluster/catalog/databases.ts';
+import { isWithin, LATEST, type Moment } from '../../src/database/history/moment.ts';
 import { Recorder } from '../../src/database/history/recorder.ts';
 import type { State } from '../../src/database/state/sequence.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from '../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../src/sqlite/pages/first-page.ts';
 import { PinnedPages } from '../../src/sqlite/pages/versioned-pages.ts';
 import { PageVersions } from '../../src/sqlite/pages/versions.ts';
+import type { Draw } from '../random.ts';
+import type { Running } from './machine.ts';
+import type { World } from './world.ts';
 
 /** A committed state: the digest of its log, and a checksum of all its pages. */
 export interface Seen {
   readonly index: number;
   readonly digest: string;
+  readonly clockMs: number;
+  readonly isSealed: boolean;
+  /** When a node first had it, in the time of the run. */
+  readonly seenMs: number;
   readonly sum: number;
   /** The checksum of the file that a replica in a client has. */
   readonly plainSum: number;
+}
+
+/** Draws moments among `states`: the index of one, an index between two, and two times. */
+export function momentsOf(states: readonly Seen[], draw: Draw): Moment[] {
+  const later = states.slice(1);
+  if (later.length === 0) return states.map(({ index }) => ({ ...LATEST, index }));
+  const times = [0, 1].map((less) => draw.pick(later).clockMs - less);
+  // The state with which a group begins has no exact time.
+  const known = times.filter((clockMs) => clockMs >= (later[0] as Seen).clockMs);
+  // The entry before such a state may be a part of its transaction.
+  const distant = later.filter(({ index }, at) => index > (states[at] as Seen).index + 1);
+  return [
+    { ...LATEST, index: draw.pick(states).index },
+    { ...LATEST, index: draw.pick(distant.length > 0 ? distant : later).index - 1 },
+    ...known.map((clockMs) => ({ ...LATEST, clockMs })),
+  ];
 }
 
 /** Returns a checksum of all pages. */
@@ -34,6 +61,9 @@ function sumsOf(pages: BaseFile): Pick<Seen, 'sum' | 'plainSum'> {
 /** The states of all groups, as the first node that reached each one had it. */
 export class States {
   #groups = new Map<number, Map<number, Seen>>();
+  /** The states of the clusters that have ended, by the beginning of their ids. */
+  readonly #past = new Map<string, States>();
+  readonly #parts = new WeakMap<object, ClusterParts>();
 
   /** Returns the states of a group, oldest first. */
   of(group: number): Seen[] {
@@ -51,18 +81,67 @@ export class States {
       );
   }
 
-  /** Forgets all states, because a new cluster uses the same group ids. */
-  clear(): void {
-    this.#groups = new Map();
+  /** Says how `found` differs from the state of a group at `moment`, or returns null. */
+  differenceOf(
+    group: number,
+    moment: Moment,
+    found: Pick<Seen, 'index' | 'digest' | 'sum'>,
+  ): string | null {
+    const within = this.of(group).filter((one) => isWithin(one, moment));
+    const [last, own] = [within.at(-1), within.find(({ index }) => index === found.index)];
+    if (last === undefined && found.index === 0 && found.sum === 0) return null;
+    // Entries that change no page may follow a seal, and not every node gets them.
+    if (own === undefined || (own !== last && !own.isSealed))
+      return `as entry ${found.index} instead of ${last?.index}`;
+    return found.sum === last?.sum && found.digest === own.digest ? null : 'with other pages';
+  }
+
+  /** Returns the states of the cluster to which a key of the archive belongs. */
+  ofCluster(key: string): States {
+    return this.#past.get(clusterOf(key)) ?? this;
+  }
+
+  /** Whether a key of the archive belongs to a cluster that has ended. */
+  isPast(key: string): boolean {
+    return this.ofCluster(key) !== this;
+  }
+
+  /** Whether it belongs to a cluster that took over from another. */
+  isInherited(key: string): boolean {
+    return this.#past.size > 0 && !key.startsWith([...this.#past.keys()][0] as string);
+  }
+
+  /** Returns the inner parts of a node that has entered its cluster. */
+  partsOf({ node }: Running): ClusterParts {
+    return this.#parts.get(node.databases) as ClusterParts;
+  }
+
+  /** Notes the end of a cluster. The next one uses the same group ids, and may keep the groups. */
+  end(cluster: string, keepsGroups: boolean): void {
+    const past = new States();
+    past.#groups = new Map([...this.#groups].map(([group, states]) => [group, new Map(states)]));
+    this.#past.set(clusterOf(cluster), past);
+    if (!keepsGroups) this.#groups = new Map();
   }
 
   /** Starts recording. Returns a function that ends it. */
-  watch(): () => void {
+  watch(world: World): () => void {
     const [recorder, versions] = [Recorder.prototype, PageVersions.prototype];
     const [take, begin] = [Reflect.get(recorder, 'take'), Reflect.get(recorder, 'begin')];
     const commit = Reflect.get(versions, 'commit');
     const committed: PageVersions[] = [];
-    const note = this.#note.bind(this);
+    const note = (group: number, state: State, pages: BaseFile): void =>
+      this.#note(
+        group,
+        { ...state, seenMs: world.now, isSealed: state.header?.isSealed === true },
+        pages,
+      );
+    const [databases, parts] = [NodeDatabases.prototype, this.#parts];
+    const enter = Reflect.get(databases, 'enter');
+    databases.enter = function (this: NodeDatabases, node, catalog): ClusterParts {
+      parts.set(this, enter.call(this, node, catalog));
+      return parts.get(this) as ClusterParts;
+    };
     versions.commit = function (this: PageVersions, version: number): void {
       committed[0] = this;
       commit.call(this, version);
@@ -81,14 +160,17 @@ export class States {
     return () => {
       Object.assign(recorder, { take, begin });
       Object.assign(versions, { commit });
+      Object.assign(databases, { enter });
     };
   }
 
-  #note(group: number, { index, digest }: State, pages: BaseFile): void {
+  #note(group: number, state: Omit<Seen, 'sum' | 'plainSum'>, pages: BaseFile): void {
+    const { index, digest, clockMs, seenMs, isSealed } = state;
     const states = this.#groups.get(group) ?? new Map<number, Seen>();
     this.#groups.set(group, states);
     try {
-      if (!states.has(index)) states.set(index, { index, digest, ...sumsOf(pages) });
+      if (!states.has(index))
+        states.set(index, { index, digest, clockMs, seenMs, isSealed, ...sumsOf(pages) });
     } catch (error) {
       // Another node records the state.
       if (!(error instanceof DamagedPage)) throw error;

@@ -11,7 +11,8 @@ const hasStaleCatalogs: Trigger = (plan) =>
 const hasConversions: Trigger = (plan) => isBusy(plan) && plan.hasChains && plan.roles.length > 1;
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
-  'archive: a writer ignores that another was first': ({ hasArchive }) => hasArchive,
+  'history: a node lists only its own commits': (plan) => hasOnly(plan, 'add'),
+  'history: the last entries before a drop are not synced': (plan) => hasOnly(plan, 'blackout'),
   'reconciler: every node judges the maker': ({ isCalm }) => isCalm,
   'reconciler: an abort leaves the seal': (plan) =>
     plan.hasChains && plan.aim === 'convert staging',
@@ -37,7 +38,15 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
 export function mayShow(bug: string, plan: Plan): boolean {
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
+  if (bug.startsWith('archive:') && !plan.hasArchive) return false;
   return TRIGGERS[bug]?.(plan) ?? true;
+}
+
+/** Whether a plan has this fault, and none after which all nodes may lack some history. */
+function hasOnly({ faults, ambushes, hasLittleHistory }: Plan, wanted: FaultKind): boolean {
+  const kinds = [...faults, ...ambushes].map(({ kind }) => kind);
+  const isLoss = (kind: FaultKind): boolean => /^(full-disk|disk-error|bad-|remove)/.test(kind);
+  return kinds.includes(wanted) && !kinds.some(isLoss) && !hasLittleHistory;
 }
 
 /** How many faults of these kinds last for seconds. */

@@ -1,0 +1,81 @@
+/** The deliberate bugs in history and in the archive. */
+
+import type { Edit } from './bugs.ts';
+
+const FOLLOWER = 'cluster/archive/follower.ts';
+const LOG = 'cluster/archive/log-writer.ts';
+const PAST = 'database/history/past.ts';
+const RECORDER = 'database/history/recorder.ts';
+const REPLAY = 'database/history/replay.ts';
+const RESTORE = 'cluster/archive/restore-cluster.ts';
+const TENURE = 'cluster/archive/tenure.ts';
+
+/** The edits of each bug, by its name. */
+export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
+  'history: the undo blocks are not synced': [
+    [RECORDER, 'yield* this.#store.sync(this.group);', ''],
+  ],
+  'history: a replay goes one commit too far': [
+    [REPLAY, 'this.isDone = index === this.#moment.index;', ''],
+    [REPLAY, '{ index, clockMs }, this.#moment', '{ index: index - 1, clockMs }, this.#moment'],
+  ],
+  'history: a replay ends within a transaction': [[REPLAY, 'if (entry.ends)', 'if (true)']],
+  'history: a gap ends a replay without an error': [
+    [PAST, '  if (isAtEnd()) return;\n  throw', '  return;\n  throw'],
+  ],
+  'history: checkpoints are undone oldest first': [
+    [PAST, 'blocks.toReversed()) {\n    // A crash', 'blocks) {\n    // A crash'],
+  ],
+  'history: an index before a load means the load': [
+    ['cluster/history/lineage.ts', 'begins <= index) ?? newest[0]', 'true) ?? newest[0]'],
+  ],
+  'history: a node lists only its own commits': [
+    ['cluster/history/time-travel.ts', 'return isAll;', 'return true;'],
+  ],
+  'history: the last entries before a drop are not synced': [
+    [RECORDER, 'this.#store.syncNow(this.group)', '{}'],
+  ],
+  'history: a replaced database leaves no file': [
+    ['cluster/catalog/database-node.ts', 'opened().history.retire(group, directory)', '{}'],
+  ],
+  'archive: a writer ignores that another was first': [
+    [LOG, '!(await vault.create(name, object))', '(await vault.create(name, object)) === null'],
+  ],
+  'archive: a writer has an outdated catalog': [
+    [TENURE, '    await agent.catchUp(STEP_MS);\n', ''],
+    ['cluster/archive/archiver.ts', "if (!node.isLeader) return 'idle';", ''],
+  ],
+  'archive: misses a rename': [[TENURE, '...before, name, lineage', 'name, ...before, lineage']],
+  'archive: misses the last entries before a load': [
+    [
+      TENURE,
+      'lineage, begins, endedMs, renames',
+      "...(endedMs && { ending: 'whole' }), lineage, begins, endedMs, renames",
+    ],
+  ],
+  'archive: a new base skips the entries of its upload': [
+    [FOLLOWER, 'first: before.number + 1', 'first: last + 1'],
+  ],
+  'archive: deletes entries that it needs': [[LOG, 'log?.first ?? least', 'log?.last ?? least']],
+  'archive: deletes the base of an idle database': [[LOG, ' || bases.has(id)', '']],
+  'archive: a span expires too early': [
+    ['cluster/archive/manifest.ts', 'addedMs <= oldestMs', 'addedMs > 0'],
+  ],
+  'archive: a failed deletion is not repeated': [
+    [TENURE, '          this.#hasGarbage = true;\n', ''],
+    [TENURE, '  #hasGarbage = true;', '  #hasGarbage = false;'],
+  ],
+  'archive: a new key loses the earlier data keys': [
+    ['cluster/archive/vault.ts', '[...dataKeys, Buffer', '[Buffer'],
+  ],
+  'archive: a takeover does not end the earlier databases': [
+    [TENURE, '!records.has(key) &&', 'manifest.cluster === this.#cluster && !records.has(key) &&'],
+  ],
+  'archive: a restore leaves out the users': [[RESTORE, '...added, ', '']],
+  'archive: an interrupted restore counts as done': [
+    [RESTORE, "restore: 'begun'", "restore: 'done'"],
+  ],
+  'archive: a restore to a time misses a new fork': [
+    [RESTORE, 'Math.min(sinceMs, firstMs)', 'sinceMs'],
+  ],
+};
