@@ -113,7 +113,11 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'replica: may be older than the marks': [[PAGES, 'index < this.#marks.since', 'false']],
   'replica: keeps the marks across a snapshot': [[MACHINE, 'this.#pageSource?.restart();', '']],
   'replica: takes the marks of another checkpoint': [
-    ['database/replicas/page-marks.ts', 'digest)) return null;', 'digest));'],
+    [
+      'database/replicas/page-marks.ts',
+      '!== index || !equalBytes(reader.blob(), digest)',
+      '< 0 || !reader.blob()',
+    ],
   ],
   'replica: reads the newest pages': [
     [PAGES, 'readPage(page, state.version,', 'readPage(page, this.#options.versions.committed,'],

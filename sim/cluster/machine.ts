@@ -17,6 +17,7 @@ import type { Lifetime } from '../lifetime.ts';
 import { STREAM } from '../random.ts';
 import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
+import { hasReplicas } from './replicas.ts';
 import type { World } from './world.ts';
 
 /** The data directory of every node. */
@@ -212,6 +213,8 @@ export class Machine {
       sleepAfterMs,
       transactionLimits: { idleMs: 1000, totalMs: 10_000 },
       journal: { segmentBytes: 65_536, sync },
+      // A node that was away must often take a snapshot of the database that replicas follow.
+      ...(hasReplicas(this.#world.plan) ? { trailingBytes: 512 } : {}),
       logger: this.#logger(),
       http: null,
       auth: null,

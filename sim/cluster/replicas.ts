@@ -1,7 +1,7 @@
 import { POSITIONS } from '../../src/server/replicas/positions.ts';
 import type { Draw } from '../random.ts';
 import type { Cluster } from './cluster.ts';
-import type { Running } from './machine.ts';
+import type { Machine, Running } from './machine.ts';
 import type { Plan } from './plan.ts';
 import { Client, type Setting } from './replica-clients.ts';
 import type { States } from './states.ts';
@@ -10,13 +10,21 @@ import type { Workload } from './workload.ts';
 /** A database whose writes change few of its pages, so that a missed page stays wrong. */
 const PAGED = 'paged';
 
+/** Gets writes of the same kind, so that its log has the same indexes. */
+const TWIN = 'paged-twin';
+
 const FILL = `CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, n, filler);
-  WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 24)
+  WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 28)
   INSERT OR IGNORE INTO t SELECT i, 0, zeroblob(3000) FROM n`;
 
 /** Replicas keep their databases awake, so only a third of the seeds have them. */
 export function hasReplicas({ seed }: Plan): boolean {
-  return seed % 6 >= 4;
+  return seed % 6 === 0 || seed % 6 === 4;
+}
+
+/** Whether all replicas use one node after another. Otherwise each mostly stays with its own. */
+export function movesReplicas({ seed }: Plan): boolean {
+  return seed % 6 === 4;
 }
 
 /** Whether an operator replaces the positions of libSQL's replicas. */
@@ -26,7 +34,7 @@ export function replacesPositions({ seed }: Plan): boolean {
 
 /** Whether the positions have room for so few rows that replicas displace each other. */
 export function displacesPositions({ seed }: Plan): boolean {
-  return seed % 12 === 11;
+  return seed % 12 === 6;
 }
 
 /**
@@ -41,6 +49,7 @@ export class ClientReplicas implements Workload {
   readonly #copies: readonly Client[];
   /** Log indexes of the positions, to which they can be restored. */
   readonly #moments: number[] = [];
+  readonly #sent: Promise<unknown>[] = [];
   #newest = 0;
 
   constructor(cluster: Cluster, states: States) {
@@ -51,7 +60,7 @@ export class ClientReplicas implements Workload {
     this.#setting = { cluster, states, limits };
     const clients = (kind: string, names: readonly string[]): Client[] =>
       names.map((name, at) => new Client(this.#setting, name, `${kind}${at}`));
-    this.#turso = clients('turso', [PAGED, PAGED, PAGED, PAGED, 'a1', 'c1', 'blue', 'past0']);
+    this.#turso = clients('turso', [TWIN, 'a1', 'c1', 'past0', ...Array<string>(12).fill(PAGED)]);
     this.#copies = clients('copy', [PAGED, PAGED, PAGED]);
     this.#libsql = [...this.#copies, ...clients('libsql', ['c1'])];
   }
@@ -59,14 +68,17 @@ export class ClientReplicas implements Workload {
   async run(): Promise<void> {
     const { world } = this.#setting.cluster;
     if (!hasReplicas(world.plan)) return;
-    await this.#send('create', ({ db }) => db.databases.create(PAGED));
+    for (const name of [PAGED, TWIN])
+      await this.#send(`create ${name}`, ({ db }) => db.databases.create(name));
     await Promise.all([
-      this.#repeat(200, () => this.#write()),
-      this.#repeat(4000, () => this.#operate()),
+      this.#repeat(200, () => this.#write(PAGED)),
+      this.#repeat(500, () => this.#write(TWIN)),
+      this.#repeat(700, () => this.#operate()),
       // Slow replicas fall behind checkpoints, restarts and snapshots.
-      ...this.#turso.map((one, at) => this.#repeat(700 * 2 ** (at % 4), () => this.#sync(one))),
+      ...this.#turso.map((one, at) => this.#repeat(at < 7 ? 1500 : 12_000, () => this.#sync(one))),
       ...this.#libsql.map((one) => this.#repeat(2000, () => this.#sync(one))),
     ]);
+    await Promise.all(this.#sent);
   }
 
   async check(): Promise<void> {
@@ -78,15 +90,17 @@ export class ClientReplicas implements Workload {
   async #repeat(meanMs: number, act: () => Promise<unknown>): Promise<void> {
     const { world } = this.#setting.cluster;
     while (world.isWorking) {
-      if (world.now % 20_000 < 15_000) await act();
-      await world.sleep(this.#draw.exponential(meanMs) % 10_000);
+      const pauseMs = Math.min(meanMs, 2000);
+      if (world.now % 20_000 < 15_000 && this.#draw.below(meanMs) < pauseMs) await act();
+      await world.sleep(this.#draw.exponential(pauseMs));
     }
   }
 
   async #sync(client: Client): Promise<void> {
-    const { cluster } = this.#setting;
-    const { world } = cluster;
-    const machine = cluster.any(this.#draw);
+    const { world } = this.#setting.cluster;
+    const machine = this.#machineOf(client);
+    // Somebody points a replica at the wrong database.
+    if (client === this.#turso[0]) client.files = this.#draw.pick(this.#turso).files;
     if (this.#turso.includes(client)) return client.syncAsTurso(machine);
     if (this.#copies.includes(client) && this.#draw.percent(30))
       client.files = this.#draw.pick(this.#copies).files;
@@ -95,25 +109,34 @@ export class ClientReplicas implements Workload {
       world.violate('replica', 'the position of a replica is lost');
   }
 
-  #write(): Promise<unknown> {
-    const [n, id] = [++this.#newest, this.#draw.between(1, 24)];
+  #machineOf(client: Client): Machine {
+    const { world, members } = this.#setting.cluster;
+    const own = this.#draw.percent(80) ? this.#turso.indexOf(client) : -1;
+    const place = movesReplicas(world.plan) ? Math.floor(world.now / 5000) : own;
+    return members[place % members.length] ?? this.#draw.pick(members);
+  }
+
+  #write(name: string): Promise<unknown> {
+    // Each row is written for only two seconds, so that no later write hides a missed one.
+    const id = 1 + (Math.floor(this.#setting.cluster.world.now / 2000) % 24);
+    const n = ++this.#newest;
     const rare = [
       FILL,
-      `DELETE FROM t WHERE id > ${Math.max(id, 16)}`,
+      `DELETE FROM t WHERE id > ${this.#draw.between(24, 27)}`,
       'VACUUM',
       // SQLite does not write the pages that this adds and frees.
       'BEGIN; INSERT INTO t VALUES (99, 0, zeroblob(20000)); DELETE FROM t WHERE id = 99; COMMIT',
     ];
     const update = `UPDATE t SET n = ${n} WHERE id = ${id}`;
-    const sql = n < 4 ? FILL : this.#draw.percent(12) ? this.#draw.pick(rare) : update;
-    return this.#send(sql.slice(0, 40), ({ db }) => db.database(PAGED).execute(sql));
+    const sql = n < 10 ? FILL : this.#draw.percent(12) ? this.#draw.pick(rare) : update;
+    return this.#send(sql.slice(0, 40), ({ db }) => db.database(name).execute(sql));
   }
 
   async #operate(): Promise<void> {
     await this.#send('checkpoint', async ({ node }) =>
       (await node.databases.find(PAGED)).compact(),
     );
-    if (!replacesPositions(this.#setting.cluster.world.plan)) return;
+    if (!replacesPositions(this.#setting.cluster.world.plan) || this.#draw.percent(80)) return;
     const at = this.#moments.pop();
     await this.#send(`restore the positions to ${at}`, async ({ node, db }) => {
       if (at !== undefined) await db.databases.restore(POSITIONS, { at });
@@ -121,8 +144,11 @@ export class ClientReplicas implements Workload {
     });
   }
 
+  /** Waits only briefly for the answer, so that work goes on while a node is cut off. */
   #send(what: string, run: (running: Running) => Promise<unknown>): Promise<unknown> {
     const { cluster } = this.#setting;
-    return cluster.ask(cluster.any(this.#draw), { client: 'replicas', what, run });
+    const answer = cluster.ask(cluster.any(this.#draw), { client: 'replicas', what, run });
+    this.#sent.push(answer);
+    return Promise.race([answer, cluster.world.sleep(300)]);
   }
 }

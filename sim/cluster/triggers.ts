@@ -1,7 +1,7 @@
 /** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
 
 import type { Fault, FaultKind, Plan } from './plan.ts';
-import { hasReplicas, replacesPositions } from './replicas.ts';
+import { hasReplicas, movesReplicas, replacesPositions } from './replicas.ts';
 
 type Trigger = (plan: Plan) => boolean;
 
@@ -31,6 +31,11 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     plan.roles.length > 3 && lasting(plan, ['remove']) >= 2,
   'header: its log entry has no seal': (plan) =>
     plan.hasChains && plan.aim?.startsWith('convert') === true,
+  'replica: may be older than the marks': (plan) => movesReplicas(plan) && plan.roles.length > 1,
+  'replica: keeps the marks across a snapshot': (plan) =>
+    plan.roles.length > 1 && lasting(plan, ['isolate', 'pause']) > 0,
+  'replica: takes the marks of another checkpoint': (plan) =>
+    !movesReplicas(plan) && plan.sleepAfterMs === 2000 && crashesAfterSleep(plan),
   'replica: trusts restored positions': replacesPositions,
   'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
 };
@@ -52,6 +57,11 @@ function hasOnly({ faults, ambushes, hasLittleHistory }: Plan, wanted: FaultKind
 /** How many faults of these kinds last for seconds. */
 function lasting({ faults }: Plan, kinds: readonly FaultKind[]): number {
   return faults.filter(({ kind, forMs }) => kinds.includes(kind) && forMs >= 3000).length;
+}
+
+/** Whether all nodes lose power some seconds after the replicas have rested for the first time. */
+function crashesAfterSleep({ faults }: Plan): boolean {
+  return faults.some(({ kind, atMs }) => kind === 'blackout' && atMs > 24_000 && atMs < 36_000);
 }
 
 /** Whether one node is away until all lose power, and nobody uses the databases afterwards. */
