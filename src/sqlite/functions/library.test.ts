@@ -85,6 +85,7 @@ test('REGEXP refuses what it cannot match, and stops at the time limit', () => {
     );
   const sql = String.raw`SELECT 'a-b c' REGEXP 'a\-b\ c', NULL REGEXP 'a', 1.0 REGEXP '^1\.0$'`;
   assert.deepEqual(client.rows(sql), [[1, null, 1]]);
+  assert(new Pattern('(?ii)A', free).test('a', free));
   const slow = new Client();
   slow.tickMs = 1;
   const endless = "SELECT format('%.9999999c', 'a') REGEXP '.{4000}b'";

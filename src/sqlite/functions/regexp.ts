@@ -63,7 +63,7 @@ export class Pattern {
     if (pattern.length > PATTERN_LENGTH_MAX)
       throw refused(`the pattern has more than ${PATTERN_LENGTH_MAX} characters`);
     const [prefix = '', flags = ''] = /^\(\?([ims]+)\)/.exec(pattern) ?? [];
-    this.#flags = `${flags}u`;
+    this.#flags = `${[...new Set(flags)].join('')}u`;
     // Other dialects may escape any punctuation, which JavaScript refuses with the flag `u`.
     const source = pattern
       .slice(prefix.length)

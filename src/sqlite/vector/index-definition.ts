@@ -84,7 +84,8 @@ export function parseIndex(sql: string): IndexDefinition | null {
   const close = words.indexOf(')', open);
   const [column = '', ...rest] = tokens.slice(open + 3, close).map(({ text }) => text);
   const isList = rest.every((text, at) => (at % 2 === 0 ? text === ',' : text.startsWith("'")));
-  if (!isMarker(open + 1) || words[close + 1] !== ')' || !isList || words[1] === 'unique')
+  const end = close + (/^(?:asc|desc)$/.test(words[close + 1] ?? '') ? 2 : 1);
+  if (!isMarker(open + 1) || words[end] !== ')' || !isList || words[1] === 'unique')
     throw refused(`write CREATE INDEX name ON table (${MARKER}(column, 'option=value', …))`);
   const span = (from: number, to: number): string =>
     sql.slice(tokens.at(from)?.start, tokens.at(to)?.end);
@@ -94,7 +95,7 @@ export function parseIndex(sql: string): IndexDefinition | null {
     options: optionsOf(rest.filter((text) => text !== ',').map(unquote)),
     expression: span(open + 1, close),
     closing: tokens[close]?.start ?? 0,
-    condition: words[close + 2] === 'where' ? span(close + 3, -1) : null,
+    condition: words[end + 1] === 'where' ? span(end + 2, -1) : null,
   };
 }
 
@@ -150,7 +151,7 @@ function optionsOf(given: readonly Value[]): IndexOptions {
   for (const value of given) {
     const option = typeof value === 'string' ? foldName(value) : '';
     const setting = option.slice(option.indexOf('=') + 1);
-    if (/^metric=(?:cosine|l2)$/.test(option)) metric = setting === 'l2' ? 'l2' : 'cosine';
+    if (/^metric=(?:cos|cosine|l2)$/.test(option)) metric = setting === 'l2' ? 'l2' : 'cosine';
     else if (option === 'prefilter=1bit') hasPrefilter = true;
     else if (/^oversample=[1-9]\d{0,3}$/.test(option)) oversample = Number(setting);
     else if (option.startsWith('column=')) shape = shapeOf(setting);

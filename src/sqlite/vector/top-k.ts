@@ -65,12 +65,13 @@ function searchOf(
   const partial = condition === null ? '' : `AND (${condition})`;
   const distance = `vector_distance_${options.metric === 'l2' ? 'l2' : 'cos'}`;
   const nearest = `ORDER BY ${distance}(${quoted(column)}, ?1) NULLS LAST LIMIT ${count}`;
-  if (options.oversample === null)
-    return `${from} NOT INDEXED WHERE ${quoted(column)} NOT NULL ${partial} ${nearest}`;
+  const indexed = `${quoted(column)} NOT NULL ${partial}`;
+  if (options.oversample === null) return `${from} NOT INDEXED WHERE ${indexed} ${nearest}`;
   // SQLite takes the value of `expression` from the index, and does not read the table.
   const candidates = `${from} INDEXED BY ${quoted(name)} WHERE ${expression} >= x'' ${partial}
     ORDER BY vector_distance_cos(${expression}, ?2) LIMIT ${count * options.oversample}`;
-  return `${from} WHERE ${key} IN (${candidates}) ${nearest}`;
+  // IN uses the collation of the column, and so may find more rows than that of the key would.
+  return `${from} WHERE ${key} IN (${candidates}) AND ${indexed} ${nearest}`;
 }
 
 /** Returns the SQL for the rowid of `table`, or for its primary key if it has no rowid. */

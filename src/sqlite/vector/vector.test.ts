@@ -151,7 +151,7 @@ test('vector_top_k() returns what ORDER BY does, for every kind of table and ind
     ],
     [
       '(id INTEGER PRIMARY KEY, rowid, e F32_BLOB(3))',
-      "(libsql_vector_idx(e, 'max_neighbors=9')) WHERE id > 99 OR id = 2 -- x",
+      "(libsql_vector_idx(e, 'max_neighbors=9', 'metric=cos') ASC) WHERE id > 99 OR id = 2 -- x",
       'cos',
       'id > 99 OR id = 2',
     ],
@@ -180,6 +180,19 @@ test('vector_top_k() returns what ORDER BY does, for every kind of table and ind
     assert.deepEqual(ask(joined, [blob(1, 2, 2)], client), expected);
     assert.deepEqual(ask('PRAGMA integrity_check', [], client), ['ok']);
   }
+});
+
+test('vector_top_k() returns only rows of its index, and equal distances by key', () => {
+  const client = new Client();
+  client.run([
+    'CREATE TABLE t (k COLLATE NOCASE, e FLOAT32(1), PRIMARY KEY(k COLLATE BINARY)) WITHOUT ROWID',
+    'CREATE INDEX exact ON t (libsql_vector_idx(e))',
+    "CREATE INDEX quick ON t (libsql_vector_idx(e, 'prefilter=1bit'))",
+    "INSERT INTO t VALUES ('c', '[1]'), ('a', '[2]'), ('A', NULL), ('b', '[4]'), ('0', '[0]')",
+  ]);
+  const search = "SELECT id FROM vector_top_k(?, '[1]', 9)";
+  for (const index of ['exact', 'quick'])
+    assert.deepEqual(ask(search, [index], client), ['a', 'b', 'c', '0']);
 });
 
 test('a vector index refuses what does not fit, also after a rename', () => {
