@@ -7,21 +7,10 @@ import { after, before, test } from 'node:test';
 
 import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { FaultCluster } from '../fault/cluster.ts';
-import { importClient, skip } from './clients.ts';
+import { skip } from './clients.ts';
+import { fill, KINDS, type Replica, SUMMARY, syncClients, TABLE } from './sync-clients.ts';
 
-interface Replica {
-  sync(): Promise<unknown>;
-  rows(sql: string): Promise<unknown[][]>;
-  write(sql: string): Promise<unknown>;
-  close(): unknown;
-}
-
-type Kind = 'turso' | 'libsql';
-type Open = (path: string, url: string, options?: object) => Promise<Replica>;
-
-const KINDS = ['turso', 'libsql'] as const;
-const TABLE = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v)';
-const SUMMARY = 'SELECT count(*), total(id), total(length(v)), max(v) FROM t';
+type Kind = (typeof KINDS)[number];
 
 let cluster: FaultCluster;
 let root: Quorlite;
@@ -130,24 +119,43 @@ test('replicas have a committed, current state while leaders are killed', { skip
   }
 });
 
-test('copies of a libSQL replica follow on their own', { skip }, async () => {
-  await root.databases.create('copied');
-  const db = root.database('copied');
-  await db.execute(`${TABLE}; ${fill(100)}`);
-  const url = `${cluster.url(0)}/dev/copied`;
-  await (await open('libsql', 'first', url)).close();
-  const { directory } = cluster;
-  for (const name of readdirSync(directory).filter((one) => one.startsWith('libsql-first')))
-    cpSync(join(directory, name), join(directory, name.replace('first', 'second')));
-  const replicas = [await open('libsql', 'first', url), await open('libsql', 'second', url)];
-  for (let id = 1; id < 100; id += 9) {
-    await db.execute("UPDATE t SET v = 'x' WHERE id = ?", [id]);
-    const replica = replicas[id % 2] as Replica;
-    await replica.sync();
-    assert.deepEqual(await replica.rows(SUMMARY), (await db.query(SUMMARY)).map(Object.values));
-  }
-  for (const replica of replicas) await replica.close();
-});
+test(
+  'copies of a libSQL replica follow on their own, until positions are restored',
+  { skip },
+  async () => {
+    await root.databases.create('copied');
+    const db = root.database('copied');
+    await db.execute(`${TABLE}; ${fill(100)}`);
+    const url = `${cluster.url(0)}/dev/copied`;
+    await (await open('libsql', 'first', url)).close();
+    const { directory } = cluster;
+    for (const name of readdirSync(directory).filter((one) => one.startsWith('libsql-first')))
+      cpSync(join(directory, name), join(directory, name.replace('first', 'second')));
+    const replicas = [await open('libsql', 'first', url), await open('libsql', 'second', url)];
+    for (let id = 1; id < 100; id += 9) {
+      await db.execute("UPDATE t SET v = 'x' WHERE id = ?", [id]);
+      const replica = replicas[id % 2] as Replica;
+      await replica.sync();
+      assert.deepEqual(await replica.rows(SUMMARY), (await db.query(SUMMARY)).map(Object.values));
+    }
+
+    // Restored positions lack the frame number of the first copy, which the second would get next.
+    const [first, second] = replicas as [Replica, Replica];
+    await first.sync();
+    const [{ index: at } = { index: 0 }] = await root.databases.history('quorlite-replicas');
+    await db.execute("UPDATE t SET v = 'y' WHERE id = 2");
+    await first.sync();
+    await root.databases.restore('quorlite-replicas', { at });
+    await db.execute("UPDATE t SET v = 'z' WHERE id = 99");
+    for (const replica of [second, first]) {
+      await assert.rejects(replica.sync(), /was dropped or restored\. Delete the files/);
+      await replica.close();
+    }
+    const fresh = await open('libsql', 'fresh', url);
+    assert.deepEqual(await fresh.rows(SUMMARY), (await db.query(SUMMARY)).map(Object.values));
+    await fresh.close();
+  },
+);
 
 test('a long poll of Turso ends with the next write', { skip }, async () => {
   await root.databases.create('polled');
@@ -205,13 +213,8 @@ test('a replica needs the permission to back up', { skip }, async () => {
 });
 
 async function open(kind: Kind, name: string, url: string, options?: object): Promise<Replica> {
-  const clients = (await importClient('replicas')) as Record<Kind, Open>;
+  const clients = await syncClients();
   return clients[kind](join(cluster.directory, `${kind}-${name}.db`), url, options);
-}
-
-function fill(rows: number): string {
-  return `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
-    INSERT INTO t (v) SELECT hex(randomblob(450)) FROM n`;
 }
 
 async function load(name: string, file: string): Promise<void> {

@@ -11,6 +11,8 @@ export async function turso(path, url, options = {}) {
       await db.exec(sql);
       await db.push();
     },
+    writeLocally: (sql) => db.exec(sql),
+    push: () => db.push(),
     close: () => db.close(),
   };
 }
