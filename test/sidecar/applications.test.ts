@@ -176,6 +176,32 @@ test("with several shards, a node's transactions arrive whole and in order", asy
   await world.converge();
 });
 
+test('a seal that arrives late releases no part of a later transaction', async () => {
+  await using world = await World.start(3);
+  const [a, b] = await world.pair(`${TABLE} INSERT INTO t ${series(30, '0')}`);
+  const { execute } = a.shards;
+  const late: Parameters<typeof execute>[0][] = [];
+  const timesOut = async (sql: string): Promise<void> => {
+    a.shards.execute = (request) => {
+      if (!/\[\d+,\d+,\d+]/.test(String(Buffer.from(request.work)))) return execute(request);
+      late.push(request);
+      return Promise.reject(new Error('timed out'));
+    };
+    world.write(a, sql);
+    await assert.rejects(a.step('collect', 'send'), /timed out/);
+    a.shards.execute = execute;
+  };
+  for (const id of [31, 32, 33]) {
+    await timesOut(`INSERT INTO t VALUES (${id}, 0)`);
+    await world.converge();
+  }
+  await timesOut('UPDATE t SET v = 1');
+  for (const request of late.slice(0, -1)) await execute(request);
+  await world.settle(b);
+  assert.deepEqual(b.rows('SELECT sum(v) FROM t'), [[0]]);
+  await world.converge();
+});
+
 test('deletions that all have seen are pruned, and still reach an old backup', async (t) => {
   await using world = await World.start(2);
   const [a, b] = await world.pair(`${TABLE} INSERT INTO t ${series(9, '0')}`);

@@ -3,6 +3,10 @@
 // The sender writes the parts of a transaction to their shards, and the last part only after the
 // others are committed. That part carries a seal: for each shard, the log index of the sender's
 // last write to it. A receiver holds a sender's parts until it has read that far in all shards.
+//
+// A request that has timed out can arrive after later ones. So a seal is void if rows of its sender
+// lie between the write that it names and itself. An attempt after a failure may have such rows
+// before it, and therefore seals with an empty part, after it has written all others.
 
 import type { Row } from '../rows/row.ts';
 
@@ -41,8 +45,15 @@ export interface Released {
 /** Splits parts into those to apply now and those to hold. `read` is each shard's read index. */
 export function release(parts: readonly Held[], read: readonly number[], nowMs: number): Released {
   const reached = new Map<string | null, number[]>();
+  const unsealed = parts.filter(({ seal, rows }) => seal === null && rows.length > 0);
   for (const { node, seal, shard, index } of parts) {
     if (seal === null || seal.some((needed, at) => needed > (read[at] ?? Infinity))) continue;
+    const isBetween = (one: Held): boolean =>
+      one.node === node &&
+      one.shard === shard &&
+      one.index > (seal[shard] ?? 0) &&
+      one.index < index;
+    if (unsealed.some(isBetween)) continue;
     const before = reached.get(node) ?? [];
     reached.set(
       node,

@@ -55,6 +55,8 @@ export class Store {
   readonly #ahead = new Map<number, HistoryPart & { readonly after: number }>();
   /** For each shard, the log index of this sidecar's last write to it. */
   readonly #written: number[] = [];
+  /** Whether the last write is known to have succeeded. */
+  #isConfirmed = false;
 
   constructor(shards: Shards) {
     this.#shards = shards;
@@ -107,10 +109,13 @@ export class Store {
       this.#written[shard] = (await this.commit(shard, requestsOf(some, marks))).index;
     };
     const parts = [...Map.groupBy(rows, (row) => shardOf(row, count))];
-    const last = parts.pop();
+    if (parts[0] === undefined) return;
+    const last = (this.#isConfirmed ? parts.pop() : undefined) ?? [parts[0][0], []];
+    this.#isConfirmed = false;
     for (const outcome of await Promise.allSettled(parts.map((part) => write(part, null))))
       if (outcome.status === 'rejected') throw QuorliteError.from(outcome.reason, 'sql');
-    if (last !== undefined) await write(last, JSON.stringify(this.#written.slice(0, count)));
+    await write(last, JSON.stringify(this.#written.slice(0, count)));
+    this.#isConfirmed = true;
   }
 
   /** Returns the next page of a table's rows in a shard, in key order; empty at the end. */
