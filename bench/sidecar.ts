@@ -34,14 +34,15 @@ export async function measureSidecar(
   quick: boolean,
   signal: AbortSignal,
 ): Promise<readonly SidecarFigure[]> {
-  const figures = await measureTriggers(directory);
   await using machines = await Machines.start(SCHEMA, []);
+  const settledAt = performance.now() + SETTLE_MS;
+  const figures = await measureTriggers(directory);
   const cpu = (): number =>
     machines.cluster.nodes.reduce(
       (sum, { pid }) => sum + (readCpuMicroseconds(pid ?? 0) ?? NaN),
       0,
     );
-  await delay(SETTLE_MS, null, { signal });
+  await delay(Math.max(0, settledAt - performance.now()), null, { signal });
   const before = cpu();
   await delay(IDLE_MS, null, { signal });
   figures.push([
@@ -73,7 +74,7 @@ export async function measureSidecar(
 
 /**
  * Measures how much the sidecar's triggers slow down writes, by alternating between a SQLite file
- * that has them and one that does not. No sidecar runs during this measurement.
+ * that has them and one that does not. No sidecar runs on these files.
  */
 async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
   using plain = openApp(join(directory, 'plain.db'));
