@@ -12,6 +12,7 @@ import { FileReplica, type ReplicaOptions } from './replica.ts';
 import { BATCH } from './rows/outbox.ts';
 import type { Key, Row } from './rows/row.ts';
 import { scan } from './rows/scan.ts';
+import type { Table } from './rows/table.ts';
 import { calendarOf } from './rows/version.ts';
 import { hasData, listsMigrations } from './schema/objects.ts';
 import { latestOf, type Revision } from './schema/revision.ts';
@@ -292,9 +293,12 @@ export class Replicator {
    */
   async scan(): Promise<boolean> {
     const { scans, tables, outbox } = this.replica;
-    if (scans.size === 0) return false;
-    const bySlot = new Map([...tables.values()].map((one) => [one.tracked.slot, one]));
-    const table = bySlot.get([...scans.keys()].find((slot) => bySlot.has(slot)) ?? 0);
+    // Other nodes may be waiting for the rows of the table that was migrated last.
+    const rankOf = ({ revision: { number, object } }: Table): number =>
+      number > object ? number : 0;
+    const [table] = [...tables.values()]
+      .filter(({ tracked }) => scans.has(tracked.slot))
+      .sort((a, b) => rankOf(b) - rankOf(a));
     const position = scans.get(table?.tracked.slot ?? 0);
     if (table === undefined || position === undefined || !this.isReady) return false;
     if (this.incomplete.length > 0 || outbox.backlog.rows > BATCH.rows) return false;
