@@ -26,6 +26,8 @@ import { formatTransactions } from './transactions/comparison.ts';
 
 /** A run is assumed to hang if it takes longer than this for each round. */
 const ROUND_MINUTES_MAX = 12;
+/** ReSqlite's files are sent one statement at a time, which makes a round this much longer. */
+const RESQLITE_FACTOR = 3;
 const INTERRUPTED = 130;
 const USAGE = 2;
 
@@ -49,7 +51,9 @@ async function main(args: readonly string[]): Promise<number> {
   const minutes =
     'parts' in options
       ? ROUND_MINUTES_MAX
-      : ROUND_MINUTES_MAX * (options.timing.rounds + Math.ceil(options.memoryLoadMs / 120_000));
+      : ROUND_MINUTES_MAX *
+        (options.resqlite === null ? 1 : RESQLITE_FACTOR) *
+        (options.timing.rounds + Math.ceil(options.memoryLoadMs / 120_000));
   const limit = AbortSignal.timeout(minutes * 60_000);
   const startedMs = performance.now();
   try {
