@@ -56,7 +56,15 @@ export class Audit implements Workload {
       world.violate('archive', reader.damage ?? reader.warnings[0] ?? null);
       for (const group of groups) this.#checkEnds(group);
       for (const group of this.#before) this.#checkKept(group, groups);
+      const known = new Set(this.#before.flatMap(({ spans }) => spans.map(({ id }) => id)));
       this.#before = groups;
+      // A new base takes over the entries that arrived during its upload.
+      for (const archived of groups)
+        for (const span of archived.spans.slice(1).filter(({ id, log }) => log && !known.has(id))) {
+          using pages = new PageFile(new MemoryDisk(), '/pages');
+          await rebuildFrom(reader, { archived, span, moment: LATEST }, pages);
+          world.count('archive bases renewed');
+        }
       for (const group of this.#draw.shuffle(groups).slice(0, count))
         await this.#compare(reader, group);
       this.#checkAll(reader, groups);

@@ -61,15 +61,16 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'archive: a span expires too early': [
     ['cluster/archive/manifest.ts', 'addedMs <= oldestMs', 'addedMs > 0'],
   ],
-  'archive: a failed deletion is not repeated': [
-    [TENURE, '          this.#hasGarbage = true;\n', ''],
-    [TENURE, '  #hasGarbage = true;', '  #hasGarbage = false;'],
-  ],
+  'archive: deletes no log objects': [[LOG, ", await numbers('log')]", ']']],
   'archive: a new key loses the earlier data keys': [
     ['cluster/archive/vault.ts', '[...dataKeys, Buffer', '[Buffer'],
   ],
   'archive: a takeover does not end the earlier databases': [
-    [TENURE, '!records.has(key) &&', 'manifest.cluster === this.#cluster && !records.has(key) &&'],
+    [
+      TENURE,
+      '!records.has(key) &&',
+      'key.startsWith(this.#cluster.slice(0, 12)) && !records.has(key) &&',
+    ],
   ],
   'archive: a restore leaves out the users': [[RESTORE, '...added, ', '']],
   'archive: an interrupted restore counts as done': [
