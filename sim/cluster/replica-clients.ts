@@ -16,6 +16,8 @@ export interface Setting {
   readonly cluster: Cluster;
   readonly states: States;
   readonly limits: SyncLimits;
+  /** The positions that nodes have sent pages for. None may be given out twice. */
+  readonly given: Set<string>;
 }
 
 /** Everything that a client stores. */
@@ -66,14 +68,14 @@ export class Client {
     this.#judge(isCurrent);
   }
 
-  /** Returns false if the replica was told to start anew. */
-  async syncAsLibsql(machine: Machine): Promise<boolean> {
+  /** Sends each request to the machine that `pick` returns. Returns false if it must start anew. */
+  async syncAsLibsql(pick: () => Machine): Promise<boolean> {
     const { cluster, states } = this.#setting;
     // A sync that continues a broken one may end at once.
     const owed = this.files.owed ?? states.fromNow();
     for (this.files = { ...this.files, owed }; ;) {
       const { position } = this.files;
-      const answer = await this.#ask(machine, `sync ${JSON.stringify(position)}`, (running) =>
+      const answer = await this.#ask(pick(), `sync ${JSON.stringify(position)}`, (running) =>
         this.#step(running),
       );
       if (answer.kind === 'refused' && answer.message.includes('Delete the files')) {
@@ -86,17 +88,19 @@ export class Client {
       this.files = { ...answer.value, owed: isOver ? null : owed };
       if (isOver || answer.value.position?.frame !== 0) this.#judge(owed);
       if (isOver) return true;
-      // A load balancer may send each request to another node.
-      if (this.#draw.percent(20)) machine = cluster.any(this.#draw);
     }
   }
 
   async #step(running: Running): Promise<Files> {
-    const sync = new LibsqlSync(running.node.databases, this.#setting.limits);
+    const { cluster, limits, given } = this.#setting;
+    const sync = new LibsqlSync(running.node.databases, limits);
     let { files } = this;
     const request = {
       pull: (revision: string) => this.#pull(running, revision, 0),
       send: async (update: PageUpdate, position: Position): Promise<void> => {
+        const key = JSON.stringify(position);
+        if (given.has(key)) cluster.world.violate('replica', `${key} was given out twice`);
+        given.add(key);
         files = { ...(await this.#received(running, update, files)), position };
       },
     };
@@ -104,7 +108,7 @@ export class Client {
     if (at === null) await sync.file(this.#draw.between(2 ** 20, 2 ** 30), request);
     const generation = at === null ? null : await sync.frames(at, request);
     if (generation === null || generation === at?.generation) return files;
-    this.#setting.cluster.world.count('replica changed generation');
+    cluster.world.count('replica changed generation');
     return { ...files, position: { generation, frame: 0 } };
   }
 

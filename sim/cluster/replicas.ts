@@ -47,8 +47,6 @@ export class ClientReplicas implements Workload {
   readonly #turso: readonly Client[];
   readonly #libsql: readonly Client[];
   readonly #copies: readonly Client[];
-  /** Log indexes of the positions, to which they can be restored. */
-  readonly #moments: number[] = [];
   readonly #sent: Promise<unknown>[] = [];
   #newest = 0;
 
@@ -57,7 +55,7 @@ export class ClientReplicas implements Workload {
     this.#draw = cluster.world.drawFor('replicas');
     const generationFrames = this.#draw.pick([4, 30, 1000]);
     const limits = { generationFrames, rowsMax: displacesPositions(plan) ? 12 : 1_000_000 };
-    this.#setting = { cluster, states, limits };
+    this.#setting = { cluster, states, limits, given: new Set() };
     const clients = (kind: string, names: readonly string[]): Client[] =>
       names.map((name, at) => new Client(this.#setting, name, `${kind}${at}`));
     this.#turso = clients('turso', [TWIN, 'a1', 'c1', 'past0', ...Array<string>(12).fill(PAGED)]);
@@ -70,13 +68,18 @@ export class ClientReplicas implements Workload {
     if (!hasReplicas(world.plan)) return;
     for (const name of [PAGED, TWIN])
       await this.#send(`create ${name}`, ({ db }) => db.databases.create(name));
+    const first = new Client(this.#setting, PAGED, 'restored0');
+    const second = new Client(this.#setting, PAGED, 'restored1');
     await Promise.all([
       this.#repeat(200, () => this.#write(PAGED)),
       this.#repeat(500, () => this.#write(TWIN)),
-      this.#repeat(700, () => this.#operate()),
+      this.#repeat(700, () => this.#checkpoint()),
       // Slow replicas fall behind checkpoints, restarts and snapshots.
       ...this.#turso.map((one, at) => this.#repeat(at < 7 ? 1500 : 12_000, () => this.#sync(one))),
       ...this.#libsql.map((one) => this.#repeat(2000, () => this.#sync(one))),
+      ...(replacesPositions(world.plan)
+        ? [this.#repeat(6000, () => this.#restorePositions(first, second))]
+        : []),
     ]);
     await Promise.all(this.#sent);
   }
@@ -98,13 +101,13 @@ export class ClientReplicas implements Workload {
 
   async #sync(client: Client): Promise<void> {
     const { world } = this.#setting.cluster;
-    const machine = this.#machineOf(client);
+    const pick = (): Machine => this.#machineOf(client);
     // Somebody points a replica at the wrong database.
     if (client === this.#turso[0]) client.files = this.#draw.pick(this.#turso).files;
-    if (this.#turso.includes(client)) return client.syncAsTurso(machine);
+    if (this.#turso.includes(client)) return client.syncAsTurso(pick());
     if (this.#copies.includes(client) && this.#draw.percent(30))
       client.files = this.#draw.pick(this.#copies).files;
-    const isKnown = await client.syncAsLibsql(machine);
+    const isKnown = await client.syncAsLibsql(pick);
     if (!isKnown && !replacesPositions(world.plan) && !displacesPositions(world.plan))
       world.violate('replica', 'the position of a replica is lost');
   }
@@ -132,16 +135,24 @@ export class ClientReplicas implements Workload {
     return this.#send(sql.slice(0, 40), ({ db }) => db.database(name).execute(sql));
   }
 
-  async #operate(): Promise<void> {
-    await this.#send('checkpoint', async ({ node }) =>
+  #checkpoint(): Promise<unknown> {
+    return this.#send('checkpoint', async ({ node }) =>
       (await node.databases.find(PAGED)).compact(),
     );
-    if (!replacesPositions(this.#setting.cluster.world.plan) || this.#draw.percent(80)) return;
-    const at = this.#moments.pop();
-    await this.#send(`restore the positions to ${at}`, async ({ node, db }) => {
-      if (at !== undefined) await db.databases.restore(POSITIONS, { at });
-      else this.#moments.push((await node.databases.find(POSITIONS)).status().changedIndex);
+  }
+
+  /** Makes the positions forget the last sync of a replica, and then syncs its older copy. */
+  async #restorePositions(replica: Client, copy: Client): Promise<void> {
+    await this.#sync(replica);
+    copy.files = replica.files;
+    let at = 0;
+    await this.#send('note the positions', async ({ db }) => {
+      at = (await db.databases.history(POSITIONS, { limit: 1 }))[0]?.index ?? 0;
     });
+    await this.#write(PAGED);
+    await this.#sync(replica);
+    await this.#send('restore the positions', ({ db }) => db.databases.restore(POSITIONS, { at }));
+    await this.#sync(copy);
   }
 
   /** Waits only briefly for the answer, so that work goes on while a node is cut off. */
