@@ -91,6 +91,18 @@ test('writes that arrive during a rebuild outside a transaction are not lost', a
   assert.deepEqual([a.rows(saved).join(' '), b.rows(saved).join(' ')], ['2,b', '1,new 3,c']);
 });
 
+test('a value that a scan finds is saved when a concurrent REPLACE removes it', async () => {
+  await using world = await World.start();
+  const columns = 'id INTEGER PRIMARY KEY, v, w';
+  const [a, b] = await world.pair(`CREATE TABLE t (${columns}); INSERT INTO t VALUES (1, 0, 0)`);
+  world.write(a, 'UPDATE t SET v = 1');
+  await world.converge();
+  world.write(a, `${rebuilt(columns, '*')} UPDATE t SET w = 'unlogged'`);
+  world.write(b, 'REPLACE INTO t VALUES (1, 2, 2)');
+  await world.converge();
+  assert.deepEqual(a.rows(`SELECT row ->> 'w' FROM __marmot__conflicts`), [['unlogged']]);
+});
+
 test('adding or renaming a column does not resend rows', async () => {
   await using world = await World.start();
   const [a, b] = await world.pair(START);

@@ -73,6 +73,13 @@ export function stampOf({ birth, updates }: Lineage, column: number): Stamp {
   return updates.get(column) ?? birth;
 }
 
+/** Returns the time of the last write of `writer` that a lineage knows, or 0. */
+export function lastTimeOf({ birth, updates }: Lineage, writer: number): bigint {
+  return [birth, ...updates.values()]
+    .flatMap((stamp) => [stamp, ...stamp.seen])
+    .reduce((last, dot) => (dot.writer === writer && dot.time > last ? dot.time : last), 0n);
+}
+
 /** Returns a positive number if `left` wins, a negative one if `right` does, and 0 if equal. */
 export function compareDots(left: Dot, right: Dot): number {
   return left.time === right.time ? left.writer - right.writer : Number(left.time - right.time);

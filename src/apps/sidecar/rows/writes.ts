@@ -6,7 +6,15 @@ import { WAITING } from '../file/layout.ts';
 import { type Cell, cellToHex } from './cell.ts';
 import type { Logged } from './change-log.ts';
 import { REASONS, ROW_MIB_MAX } from './conflicts.ts';
-import { type Dot, inserted, type Lineage, stampAfter, stampOf, withLineage } from './lineage.ts';
+import {
+  type Dot,
+  inserted,
+  lastTimeOf,
+  type Lineage,
+  stampAfter,
+  stampOf,
+  withLineage,
+} from './lineage.ts';
 import { type Key, type Row, sizeOf } from './row.ts';
 import { lineageOf, type StoredVersion, type Table } from './table.ts';
 import { deletionOf, repetitionOf } from './tombstone.ts';
@@ -121,7 +129,7 @@ export class Writes {
 
   /**
    * Sends values whose write was not logged. Its time is unknown, so it gets the earliest possible
-   * one, and loses against concurrent writes of the same columns.
+   * one: just after the column's last write, and this node's last write to the row.
    */
   found(table: Table, key: Key, cells: readonly Cell[]): Row {
     const { writer } = this.#author;
@@ -138,7 +146,12 @@ export class Writes {
     } else {
       const before = lineageOf(last);
       const changed = table.changed(last, table.codec.encode(cells));
-      const dotOf = (id: number): Dot => ({ time: stampOf(before, id).time + 1n, writer });
+      // Whoever has seen a write of this node counts as having seen all with an earlier time.
+      const own = lastTimeOf(before, writer);
+      const dotOf = (id: number): Dot => {
+        const { time } = stampOf(before, id);
+        return { time: (time > own ? time : own) + 1n, writer };
+      };
       row = table.rowOf(key, cells, last.time + 1n, updated(before, changed, dotOf));
     }
     this.publish(table, row, null);
