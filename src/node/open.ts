@@ -329,6 +329,11 @@ function settingsOf(options: OpenOptions): NodeSettings {
       'Cannot join a cluster without an address that other nodes can reach: set the listen option';
     throw new QuorliteError('configuration', text);
   }
+  for (const [name, server] of Object.entries({ http, grpc })) {
+    if (!server || typeof server.listen === 'string') continue;
+    const text = `Cannot use the option ${name}: write it as ${name}: { listen: 'HOST:PORT' }`;
+    throw new QuorliteError('configuration', text);
+  }
   return {
     ...NODE_DEFAULTS,
     ...options,

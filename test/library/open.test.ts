@@ -75,6 +75,14 @@ test('data in a directory named :memory: still opens, with a warning', async (co
   assert.match(warnings().join(), /^quorlite opens the data that an earlier release stored in/);
 });
 
+test('open() shows the form of a server option that has no address', async () => {
+  for (const name of ['http', 'grpc'])
+    for (const given of ['127.0.0.1:0', true, { port: 4001 }])
+      await assert.rejects(open({ directory: ':memory:', [name]: given }), {
+        message: `Cannot use the option ${name}: write it as ${name}: { listen: 'HOST:PORT' }`,
+      });
+});
+
 test('open() and connect() warn of unknown options, and go on', async (context) => {
   const warnings = warningsOf(context);
   const limits = { idleMs: 5000, totalMs: 9000, idelMs: 1 };

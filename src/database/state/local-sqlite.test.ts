@@ -86,5 +86,8 @@ test('the page caches of 24 connections fit into the heap that they share', () =
   const group = madeGroup();
   const [written] = group.write(['PRAGMA cache_size'], { rows: true }) as { values: number[][] }[];
   for (const size of [group.leader.value('PRAGMA cache_size'), written?.values[0]?.[0]])
-    assert.ok(Number(size) < 0 && -Number(size) * 1024 * 24 < memoryShare('mainHeap'), String(size));
+    assert.ok(
+      Number(size) < 0 && -Number(size) * 1024 * 24 < memoryShare('mainHeap'),
+      String(size),
+    );
 });
