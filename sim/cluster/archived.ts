@@ -63,7 +63,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   if (draw.percent(50)) return;
   const before = contentOf(machine, states, -1);
   await end(false);
-  machine = await restoreAll(cluster);
+  machine = await restoreAll(cluster, states);
   const after = contentOf(machine, states, 0);
   if (after !== before)
     world.violate('archive', `a restored cluster has ${after} instead of ${before}`);
@@ -149,7 +149,7 @@ async function recover({ world, machines }: Cluster, machine: Machine): Promise<
 }
 
 /** Loses all machines. A new one restores the cluster, and loses power while it does. */
-async function restoreAll(cluster: Cluster): Promise<Machine> {
+async function restoreAll(cluster: Cluster, states: States): Promise<Machine> {
   const { world, machines, bucket } = cluster;
   for (const one of machines) one.retire();
   const alone = {
@@ -161,7 +161,9 @@ async function restoreAll(cluster: Cluster): Promise<Machine> {
   } as const;
   const machine = new Machine(world, { ...alone, bucket, restores: true });
   machine.start();
-  await world.sleep(world.drawFor('restore').below(1500));
+  const [group, deadline] = [world.drawFor('restore').between(2, 12), world.now + CATCH_UP_MS];
+  do await world.sleep(5);
+  while (states.of(group).length === 0 && world.now < deadline);
   machine.crash('power');
   machine.start();
   const list = { client: 'archive', what: 'list', run: ({ db }: Running) => db.databases.list() };

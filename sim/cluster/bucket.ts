@@ -28,6 +28,7 @@ export class Bucket {
   readonly #objects = new Map<string, Uint8Array>();
   readonly #services = new Map<Lifetime | null, ArchiveService>();
   readonly #slowPercent: number;
+  readonly #workingPercent: number;
   #downUntil = 0;
 
   constructor(world: World) {
@@ -36,6 +37,7 @@ export class Bucket {
     this.#slowPercent = draw.pick([0, 2, 20]);
     const archiveKey = draw.percent(50) ? KEYS.join() : null;
     const retention = draw.percent(40) ? { archiveRetentionMs: draw.pick([10_000, 30_000]) } : {};
+    this.#workingPercent = draw.pick([97, 85]);
     this.settings = world.plan.hasArchive ? { archive: 'sim:', archiveKey, ...retention } : {};
   }
 
@@ -71,14 +73,17 @@ export class Bucket {
   /** Without a process, the store answers at once and never fails. */
   #storeFor(lifetime: Lifetime | null): Store {
     const objects = this.#objects;
-    const ask = <T>(effect: () => T): Promise<T> =>
-      lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect);
+    const ask = <T>(effect: () => T, isLarge = false): Promise<T> =>
+      lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect, isLarge);
     return {
       place: 'sim:',
       get: (name, { offset, bytes } = { offset: 0, bytes: Infinity }) =>
         ask(() => objects.get(name)?.slice(offset, offset + bytes) ?? null),
       create: (name, bytes) =>
-        ask(() => !objects.has(name) && objects.set(name, new Uint8Array(bytes)).has(name)),
+        ask(
+          () => !objects.has(name) && objects.set(name, new Uint8Array(bytes)).has(name),
+          name.startsWith('base/'),
+        ),
       list: (folder, { after = '', before = '~' } = {}) =>
         ask(() =>
           [...objects.keys()]
@@ -92,15 +97,19 @@ export class Bucket {
     };
   }
 
-  #ask<T>(lifetime: Lifetime, effect: () => T): Promise<T> {
+  #ask<T>(lifetime: Lifetime, effect: () => T, isLarge: boolean): Promise<T> {
     const [world, draw] = [this.#world, this.#draw];
     this.requests++;
     return new Promise((resolve, reject) => {
-      const meanMs = world.isWorking && draw.percent(this.#slowPercent) ? 4000 : 20;
+      const isSlow = world.isWorking && draw.percent(isLarge ? 40 : this.#slowPercent);
+      const meanMs = isSlow ? 4000 : 20;
       world.events.at(lifetime.time + draw.exponential(meanMs), lifetime, () => {
         if (world.isWorking && draw.below(300) === 0)
           this.#downUntil = world.now + draw.pick([1000, 15_000]);
-        if (!world.isWorking || (world.now >= this.#downUntil && draw.percent(97)))
+        if (
+          !world.isWorking ||
+          (world.now >= this.#downUntil && draw.percent(this.#workingPercent))
+        )
           return resolve(effect());
         if (draw.percent(40)) world.clock.after(draw.pick([0, 3000]), effect);
         world.count('archive requests failed');

@@ -92,7 +92,8 @@ export class Ledger implements Workload {
     const before = database.status();
     const newest = await tx.get<Entry>('SELECT * FROM ledger ORDER BY id DESC LIMIT 1');
     if (newest === undefined) return;
-    this.#owed.push(newest);
+    // A blocking sync has moved the process ahead in time, and the power may fail before that.
+    node.clock.after(0, () => this.#owed.push(newest));
     if (before.role !== 'leader' || database.status().term !== before.term) return;
     const select = 'SELECT * FROM ledger WHERE id = ?';
     if ((await db.database(SHARED).query(select, [newest.id], { level: 'none' })).length === 0)
