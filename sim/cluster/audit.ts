@@ -31,6 +31,8 @@ export class Audit implements Workload {
   readonly #draw: Draw;
   /** The groups as of the previous look. */
   #before: readonly Keyed[] = [];
+  /** In how many looks in a row the writer has reported no lag. */
+  #calmLooks = 0;
 
   constructor(cluster: Cluster, states: States) {
     [this.#cluster, this.#states, this.#draw] = [cluster, states, cluster.world.drawFor('audit')];
@@ -156,7 +158,10 @@ export class Audit implements Workload {
       return running !== null && status?.isWriter === true ? status : [];
     });
     const [writer] = lags;
-    if (writer === undefined || lags.length > 1 || writer.lagMs > 0 || this.#hasSkew) return;
+    // A new writer needs a moment to find out, so only the second look counts.
+    const isCalm = writer?.lagMs === 0 && lags.length === 1 && !this.#hasSkew;
+    this.#calmLooks = isCalm ? this.#calmLooks + 1 : 0;
+    if (this.#calmLooks < 2) return;
     for (const { key, spans, ending } of groups) {
       const next = this.#statesOf(key).find(({ index }) => index > (spans.at(-1)?.end.index ?? 0));
       const ageMs = world.now - (next?.seenMs ?? Infinity);

@@ -9,6 +9,8 @@ import type { Lifetime } from '../lifetime.ts';
 import type { Draw } from '../random.ts';
 import type { World } from './world.ts';
 
+const DEPOSED_MS = 7000;
+
 const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
 
 /**
@@ -84,17 +86,33 @@ export class Bucket {
           () => !objects.has(name) && objects.set(name, new Uint8Array(bytes)).has(name),
           name.startsWith('base/'),
         ),
-      list: (folder, { after = '', before = '~' } = {}) =>
-        ask(() =>
+      list: async (folder, { after = '', before = '~' } = {}) => {
+        if (lifetime !== null && folder === 'index/' && before === '~')
+          await this.#depose(lifetime);
+        return ask(() =>
           [...objects.keys()]
             .filter((name) => name.startsWith(folder) && name > after && name < before)
             .sort(),
-        ),
+        );
+      },
       remove: (name) =>
         ask(() => {
           if (objects.delete(name)) this.#world.count('archive objects deleted');
         }),
     };
+  }
+
+  /** A new writer may lose its leadership, and reads the archive when another one has written. */
+  async #depose(lifetime: Lifetime): Promise<void> {
+    const [world, id] = [this.#world, `n${lifetime.node}`];
+    const mayFail = world.isWorking && world.now > 2000 && !world.plan.isCalm;
+    if (!mayFail || !this.#draw.percent(15)) return;
+    world.deaf.add(id);
+    world.clock.after(DEPOSED_MS + 2000, () => world.deaf.delete(id));
+    world.count('archive writers deposed');
+    await new Promise<void>((resolve) =>
+      world.events.at(lifetime.time + DEPOSED_MS, lifetime, resolve),
+    );
   }
 
   #ask<T>(lifetime: Lifetime, effect: () => T, isLarge: boolean): Promise<T> {

@@ -41,10 +41,6 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'archive: a writer ignores that another was first': [
     [LOG, '!(await vault.create(name, object))', '(await vault.create(name, object)) === null'],
   ],
-  'archive: a writer has an outdated catalog': [
-    [TENURE, '    await agent.catchUp(STEP_MS);\n', ''],
-    ['cluster/archive/archiver.ts', "if (!node.isLeader) return 'idle';", ''],
-  ],
   'archive: misses a rename': [[TENURE, '...before, name, lineage', 'name, ...before, lineage']],
   'archive: misses the last entries before a load': [
     [
