@@ -100,7 +100,8 @@ export class Archiver {
         // An earlier attempt, or the previous leader, may have written the object after all.
         if (error instanceof Overtaken) this.#tenure = null;
         if (!(error instanceof Overtaken) || failures > 0) this.#fail(messageOf(error));
-        isRefused = needsOperator(error);
+        // An object may also seem to be missing because the previous writer has just deleted it.
+        isRefused = failures > 0 && needsOperator(error);
         pauseMs = isRefused ? REFUSED_MS : pauseAfter(failures++, PAUSES);
       }
       const { isLeader } = node;
