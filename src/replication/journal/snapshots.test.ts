@@ -383,3 +383,22 @@ test('accept() stores a snapshot in the right group if two groups receive equal 
   assert.equal(fixture.accept(store, partial), null);
   assert.deepEqual(store.groups, [2]);
 });
+
+test('forget() leaves no file of a snapshot that is being finished, at any step', () => {
+  for (let calls = 0; calls < 12; calls++) {
+    const fixture = new Fixture();
+    const { disk, clock } = fixture;
+    const store = fixture.open();
+    const local = store.begin(1);
+    fixture.write(local.path, STATE.subarray(0, 100));
+    let [seen, answers] = [0, 0];
+    disk.fault = () => {
+      if (seen++ === calls) clock.defer(() => store.forget(1));
+      return null;
+    };
+    store.finish(local, { position: { index: 5, term: 2 }, config: CONFIG }, () => answers++);
+    clock.drain();
+    if (seen <= calls) store.forget(1);
+    assert.deepEqual([disk.paths(), store.groups, answers], [[], [], 1], `after ${calls} calls`);
+  }
+});

@@ -63,8 +63,8 @@ export class SnapshotStore {
   /** Complete snapshots, keyed by file name without extension. */
   readonly #snapshots = new Map<string, Snapshot>();
   readonly #partials = new Map<string, PartialSnapshot>();
-  /** The ids of fully received snapshots whose files are still being synced and hashed. */
-  readonly #accepting = new Set<string>();
+  /** The group of each file that is becoming a snapshot, by path. `forget` removes entries. */
+  readonly #unfinished = new Map<string, GroupId>();
   #temporaries = 0;
 
   /** Internal. Call `SnapshotStore.open` instead. */
@@ -103,11 +103,13 @@ export class SnapshotStore {
   begin(group: GroupId): LocalSnapshot {
     const path = `${this.#directory}/${group}-${this.#temporaries++}.tmp`;
     if (this.#disk.exists(path)) this.#disk.remove(path);
+    this.#unfinished.set(path, group);
     return { path, group };
   }
 
   /** Deletes the temporary file of an unfinished local snapshot. */
   abandon({ path }: LocalSnapshot): void {
+    this.#unfinished.delete(path);
     if (this.#disk.exists(path)) this.#disk.remove(path);
   }
 
@@ -119,7 +121,11 @@ export class SnapshotStore {
   ): void {
     const { path, group } = local;
     const { position, config } = state;
-    this.#syncAndStore(path, done, ({ hash, size }) => ({
+    const end: SnapshotDone = (error, snapshot) => {
+      this.#unfinished.delete(path);
+      done(error, snapshot);
+    };
+    this.#syncAndStore(path, end, ({ hash, size }) => ({
       id: hash,
       group,
       position,
@@ -176,9 +182,9 @@ export class SnapshotStore {
     const { offer, path } = partial;
     partial.close();
     this.#partials.delete(offer.id);
-    this.#accepting.add(offer.id);
+    this.#unfinished.set(path, offer.group);
     const end: SnapshotDone = (error, snapshot) => {
-      this.#accepting.delete(offer.id);
+      this.#unfinished.delete(path);
       done(error, snapshot);
     };
     const describe = (found: FileHash): SnapshotOffer => {
@@ -254,13 +260,16 @@ export class SnapshotStore {
   discardForeignPartials(): void {
     for (const name of this.#disk.list(this.#directory)) {
       const id = name.slice(0, -'.part'.length);
-      if (!name.endsWith('.part') || this.#partials.has(id) || this.#accepting.has(id)) continue;
-      this.#disk.remove(`${this.#directory}/${name}`);
+      const path = `${this.#directory}/${name}`;
+      if (!name.endsWith('.part') || this.#partials.has(id) || this.#unfinished.has(path)) continue;
+      this.#disk.remove(path);
     }
   }
 
   /** Deletes all snapshots and partial files of a group that was removed from this node. */
   forget(group: GroupId): void {
+    for (const [path, owner] of this.#unfinished)
+      if (owner === group) this.#unfinished.delete(path);
     this.prune(group, 0);
     this.discardPartials(group, Number.POSITIVE_INFINITY);
   }
@@ -330,6 +339,8 @@ export class SnapshotStore {
         return;
       }
       try {
+        if (!this.#unfinished.has(path))
+          throw new QuorliteError('stopping', 'Cannot store the snapshot: its group was removed');
         replaceFile(disk, `${base}.json`, encodeSnapshot(offer));
       } catch (failure) {
         this.#removeIncomplete(snapshot.path);
