@@ -86,7 +86,10 @@ export class Archiver {
       isRefused = false;
       try {
         const startedAt = clock.now();
-        if (node.isLeader && node.isWitness) await catalog.transferLeadership(null, STEP_MS);
+        if (node.isLeader && node.isWitness) {
+          this.#stuckSince ??= startedAt;
+          await catalog.transferLeadership(null, STEP_MS);
+        }
         // Another node may have written the archive in between.
         if (catalog.status().term !== term) [this.#tenure, term] = [null, catalog.status().term];
         if (!node.isLeader) [this.#tenure, this.#writer, this.#stuckSince] = [null, null, null];
