@@ -1,4 +1,4 @@
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Choices } from './cluster/choices.ts';
 import { SCHEMA, SETTINGS } from './cluster/layout.ts';
@@ -449,8 +449,4 @@ export class Replicator {
 
 function termsOf({ choices, lane }: Settings): string {
   return JSON.stringify([choices, lane]);
-}
-
-function hasCode(error: unknown, code: QuorliteError['code']): boolean {
-  return error instanceof QuorliteError && error.code === code;
 }

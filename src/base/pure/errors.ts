@@ -128,3 +128,8 @@ export function libsqlCodeOf({ code }: QuorliteError): string {
 export function messageOf(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }
+
+/** Whether `error` is a `QuorliteError` with this code. */
+export function hasCode(error: unknown, code: ErrorCode): boolean {
+  return error instanceof QuorliteError && error.code === code;
+}

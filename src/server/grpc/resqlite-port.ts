@@ -1,4 +1,4 @@
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode } from '../../base/pure/errors.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
 import { checkPermissions } from '../gate.ts';
@@ -43,8 +43,4 @@ async function run(opened: StreamOptions, { kind, sql }: ResqliteRequest): Promi
   const read = await readOf(opened, statement);
   const { body } = await opened.inFlight.run(() => opened.database.query(read));
   return readTyped(body, true);
-}
-
-function hasCode(error: unknown, code: QuorliteError['code']): boolean {
-  return error instanceof QuorliteError && error.code === code;
 }

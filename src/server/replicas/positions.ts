@@ -12,7 +12,7 @@
  *   cluster or group, so each row names its `origin`, and counts only there.
  */
 
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { type Change, workOf } from '../../cluster/catalog/ask.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -174,8 +174,4 @@ function valuesOf({ body }: Reply): string[] {
 function unusable(reason: string): QuorliteError {
   const text = `Cannot use the database ${POSITIONS}, which records libSQL replicas`;
   return new QuorliteError('not-ready', `${text}: ${reason}`);
-}
-
-function hasCode(error: unknown, code: QuorliteError['code']): boolean {
-  return error instanceof QuorliteError && error.code === code;
 }
