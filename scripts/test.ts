@@ -3,7 +3,8 @@
 //   npm test                          unit and simulator tests, test/{cluster,library,releases}
 //   npm run test:long                 all other tests in test/
 //   npm test -- src/sdk               only the tests in the given folder or file
-//   npm test -- --test-only src/sdk   flags go to `node --test`
+//   npm test -- --jitter test/grpc    with random delays between nodes, to find flaky tests
+//   npm test -- --test-only src/sdk   other flags go to `node --test`
 
 import { spawn } from 'node:child_process';
 import { constants, getPriority, setPriority } from 'node:os';
@@ -41,7 +42,11 @@ process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-t
 process.env['QUORLITE_TEST_BUILT'] ??= '1';
 await bundle();
 
-const plan = planTests(process.argv.slice(2), (path) => listFiles(ROOT, path));
+const given = process.argv.slice(2).filter((arg) => arg !== '--jitter');
+if (process.argv.includes('--jitter'))
+  process.env['NODE_OPTIONS'] = `--import=${import.meta.resolve('./testing/jitter.ts')}`;
+
+const plan = planTests(given, (path) => listFiles(ROOT, path));
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 let ok = true;

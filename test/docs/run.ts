@@ -98,6 +98,7 @@ async function runScript(script: string, directory: string, firstPort: number): 
   // group, so that no example keeps running.
   const watchdog = '( (read -r <&3 || kill -9 0) & )';
   const report = `trap 'tail -n 5 "$HOME"/.out-* >&2' EXIT`;
+  const preload = import.meta.resolve('./preload.ts');
   const shell = spawn('bash', ['-euo', 'pipefail', '-c', `${watchdog}\n${report}\n${script}`], {
     cwd: directory,
     detached: true,
@@ -106,7 +107,7 @@ async function runScript(script: string, directory: string, firstPort: number): 
     env: {
       HOME: directory,
       PATH: [directory, dirname(process.execPath), process.env['PATH']].join(':'),
-      NODE_OPTIONS: `--import ${import.meta.resolve('./preload.ts')}`,
+      NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} --import ${preload}`,
       NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/quorlite-docs'),
       QUORLITE_TEST_BUILT: process.env['QUORLITE_TEST_BUILT'],
       QUORLITE_ELECTION_TIMEOUT: `${ELECTION_MS}ms`,

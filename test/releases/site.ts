@@ -25,7 +25,8 @@ export class Site extends Project {
     const site = new Site(root);
     site.#firstPort = firstPort;
     site.env['SHIFT_PORTS'] = [PORTS.first, PORTS.count, firstPort].join();
-    site.env['NODE_OPTIONS'] = `--import=${import.meta.resolve('./preload.ts')}`;
+    site.env['NODE_OPTIONS'] =
+      `${process.env['NODE_OPTIONS'] ?? ''} --import=${import.meta.resolve('./preload.ts')}`;
     return site;
   }
 
