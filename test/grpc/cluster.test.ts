@@ -253,8 +253,11 @@ test('Changes gets past a transaction that is larger than a gRPC message', async
   const changes = await dialog(follower, METHOD.changes);
   changes.end({ since });
   let count = 0;
-  while (count < 1000)
-    count += (((await changes.next()) ?? assert.fail())['changes'] as unknown[]).length;
+  while (count < 1000) {
+    // A follower that lacks the transaction first sends its position, with no changes.
+    const message = (await changes.next()) ?? assert.fail();
+    count += ((message['changes'] ?? []) as unknown[]).length;
+  }
   assert.equal(count, 1000);
 });
 
