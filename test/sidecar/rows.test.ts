@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { World } from '../../sim/sidecar/world.ts';
 import { createShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
 import { cleanUp } from '../../src/apps/sidecar/file/install.ts';
+import { BATCH } from '../../src/apps/sidecar/rows/outbox.ts';
 import { series, TABLE, UNIQUE } from './sql.ts';
 
 const ODD = [
@@ -108,6 +109,7 @@ test('a row that changes again before its write is logged arrives as it is', asy
   await using world = await World.start();
   const [a, b] = await world.pair(`
     CREATE TABLE t (id PRIMARY KEY, v REFERENCES t ON UPDATE CASCADE);
+    CREATE INDEX i ON t (v);
     INSERT INTO t VALUES ('root', 'root')`);
   world.write(
     a,
@@ -117,6 +119,12 @@ test('a row that changes again before its write is logged arrives as it is', asy
   );
   await world.converge();
   assert.deepEqual(b.rows('SELECT v FROM t').flat(), ['top', 'top']);
+  // Each row is logged twice. After the deletion, every batch ends between the entries of one row.
+  for (const count of [BATCH.rows / 2, BATCH.rows * 1.2]) {
+    world.write(a, `DELETE FROM t WHERE id = (SELECT max(id) FROM t WHERE id != 'top')`);
+    world.write(a, `INSERT INTO t SELECT n + ${count * 10}, NULL FROM (${series(count, '0')})`);
+    await world.converge();
+  }
 });
 
 test('an identical file sends no rows; a differing one saves its conflicting rows', async () => {

@@ -91,6 +91,35 @@ test('writes that arrive during a rebuild outside a transaction are not lost', a
   assert.deepEqual([a.rows(saved).join(' '), b.rows(saved).join(' ')], ['2,b', '1,new 3,c']);
 });
 
+test('writes that arrive during a rebuild are saved when a write precedes the scan', async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`${START} INSERT INTO t VALUES (4, 'd'), (5, 'e')`);
+  world.write(a, 'CREATE TABLE n (id INTEGER PRIMARY KEY, v, w); INSERT INTO n SELECT *, 0 FROM t');
+  world.write(b, "UPDATE t SET v = 'new' WHERE id < 3; INSERT INTO t VALUES (3, 'c')");
+  world.write(b, 'DELETE FROM t WHERE id = 5');
+  await world.converge();
+  world.write(a, 'DROP TABLE t; ALTER TABLE n RENAME TO t');
+  await a.step('agree', 'agree');
+  world.write(a, 'UPDATE t SET w = 1 WHERE id IN (1, 4, 5); DELETE FROM t WHERE id = 2');
+  world.write(a, "INSERT INTO t VALUES (3, 'mine', 1)");
+  await world.converge();
+  assert.deepEqual(b.rows('SELECT * FROM t').join(' '), '1,a,1 3,mine,1 4,d,1 5,e,1');
+  const saved = `SELECT row ->> 'id', row ->> 'v' FROM __marmot__conflicts
+    WHERE table_name = 't' ORDER BY 1`;
+  assert.deepEqual([a.rows(saved).join(' '), b.rows(saved).join(' ')], ['5,e', '1,new 2,new 3,c']);
+});
+
+test("a scan finds changes to rows that are older than another node's migration", async () => {
+  await using world = await World.start();
+  const [a, b] = await world.pair(`${TABLE} INSERT INTO t VALUES (1, 'a')`);
+  world.write(b, 'ALTER TABLE t ADD w');
+  await world.converge();
+  world.write(a, "ALTER TABLE t ADD x; UPDATE t SET x = 'unlogged'");
+  world.write(a, 'ALTER TABLE t DROP w; ALTER TABLE t RENAME x TO w');
+  await world.converge();
+  assert.deepEqual(b.rows('SELECT w FROM t'), [['unlogged']]);
+});
+
 test('a value that a scan finds is saved when a concurrent REPLACE removes it', async () => {
   await using world = await World.start();
   const columns = 'id INTEGER PRIMARY KEY, v, w';

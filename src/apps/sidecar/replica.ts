@@ -11,7 +11,6 @@ import { hasCounter, moveCounter } from './rows/keys.ts';
 import { writerOf } from './rows/lineage.ts';
 import { Merge } from './rows/merge.ts';
 import { BATCH, Outbox } from './rows/outbox.ts';
-import type { Key } from './rows/row.ts';
 import { SCAN_START, type ScanPosition } from './rows/scan.ts';
 import { Table } from './rows/table.ts';
 import { Writes } from './rows/writes.ts';
@@ -98,7 +97,9 @@ export class FileReplica {
   #failed = '';
   #hasHiddenTriggers = false;
   /** The rows to compare with their versions when the change log is empty. */
-  #repeated: (readonly [Table, Key])[] = [];
+  readonly #repeated: Writes['repeated'] = new Map();
+  /** The clock before a transaction of which the change log still has a part; otherwise null. */
+  #partStart: bigint | null = null;
   /** The last `schema_version` at which the sidecar's internal tables were found in the file. */
   #installedVersion: number | undefined;
 
@@ -178,6 +179,18 @@ export class FileReplica {
   /** Starts scanning tables for rows to replicate. `slots` are local table ids (default: all). */
   scan(slots: Iterable<number> = loadTracked(this.file).map(({ slot }) => slot)): void {
     for (const slot of slots) this.scans.set(slot, SCAN_START);
+  }
+
+  /** Scans the rows that were skipped because of these migrations, whose own rows have arrived. */
+  async scanMigrated(revisions: readonly number[]): Promise<void> {
+    await this.merge(() => {
+      for (const { tracked } of this.#tables.values()) {
+        if (!revisions.includes(tracked.scanFrom)) continue;
+        tracked.scanFrom = 0;
+        saveTracked(this.file, tracked);
+        this.scan([tracked.slot]);
+      }
+    });
   }
 
   /**
@@ -271,8 +284,12 @@ export class FileReplica {
       if (!this.#collect(file.clock.now() + COLLECT_MS)) return false;
       const writes = this.#newWrites();
       const merge = new Merge(file, { writes, revisions: this.#revisions, unscanned: this.scans });
-      for (const [table, key] of this.#repeated.splice(0))
-        if (this.#tables.get(table.revision.object) === table) writes.correct(table, key);
+      for (const [table, key] of this.#repeated.values()) {
+        const present = this.#tables.get(table.revision.object);
+        if (present === table) writes.correct(table, key);
+        else if (present !== undefined) this.scan([present.tracked.slot]);
+      }
+      this.#repeated.clear();
       work(merge);
       merge.finish();
       assert(!this.log.observe(), () => 'A row from another node was recorded as a local write');
@@ -298,19 +315,23 @@ export class FileReplica {
       const taken = this.log.take(this.#sending);
       if (taken === null) return true;
       const { entries, isEnd } = taken;
-      const writes = this.#newWrites();
+      const writes = this.#newWrites(this.#partStart);
       for (const entry of entries) writes.logged(entry);
       this.#finish(writes);
-      this.#repeated = [...this.#repeated, ...writes.repeated.values()].slice(-BATCH.rows);
+      this.#partStart = isEnd ? null : writes.start;
+      for (const [id, row] of writes.repeated) {
+        if (this.#repeated.size < BATCH.rows) this.#repeated.set(id, row);
+        else if (!this.#repeated.has(id)) this.scan([row[0].tracked.slot]);
+      }
       const createdMs = entries[0]?.createdMs ?? Math.floor(this.file.clock.calendar());
       this.outbox.add({ rows: writes.outgoing, sender: this.sender, createdMs, isEnd });
     } while (this.file.clock.now() < deadline);
     return !this.log.observe();
   }
 
-  #newWrites(): Writes {
+  #newWrites(start: bigint | null = null): Writes {
     const writer = writerOf(this.#options.node);
-    return new Writes(this.file, { writer, replicatesDrops: this.#replicatesDrops });
+    return new Writes(this.file, { writer, replicatesDrops: this.#replicatesDrops }, start);
   }
 
   #finish({ clock, touched }: Writes): void {

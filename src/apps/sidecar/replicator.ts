@@ -147,7 +147,7 @@ export class Replicator {
     const { proposals, hasFailures, isDueAgain } = await this.replica.reconcile(this.revisions, {
       lane: settings.lane,
       replicatesDrops: settings.choices.drops === 'replicate',
-      isSettled: ({ by = '', number }) => (settings.reported('settled', by) ?? 0) >= number,
+      isSettled: (revision) => settings.isSettled(revision),
     });
     this.#retryAt = hasFailures ? start + RETRY_FACTOR * (clock.now() - start) : Infinity;
     this.#mayLackRevisions = this.replica.mayBeRestored || isDueAgain;

@@ -51,7 +51,10 @@ export class Upkeep {
     if (replica.isScanning) return false;
     const { file } = replica;
     if (this.#pruning === null) {
-      const isDue = file.clock.now() >= this.#pruneAt || file.get('seen') < settings.pruned;
+      const isDue =
+        file.clock.now() >= this.#pruneAt ||
+        file.get('seen') < settings.pruned ||
+        this.#settledMigrations().length > 0;
       if (!isDue || replica.tracked.some(({ stopped }) => stopped !== null)) return false;
     }
     const pruning = this.#pruning ?? this.#prune();
@@ -106,17 +109,28 @@ export class Upkeep {
     return true;
   }
 
+  /** The migrations whose rows scans still skip, although their nodes have sent them all. */
+  #settledMigrations(): readonly number[] {
+    const { replica, revisions, settings } = this.#replicator;
+    return [...replica.tables.values()]
+      .flatMap(({ tracked }) => revisions[tracked.scanFrom - 1] ?? [])
+      .filter((revision) => settings.isSettled(revision))
+      .map(({ number }) => number);
+  }
+
   async *#prune(): AsyncGenerator<void> {
     const replicator = this.#replicator;
     const { replica, store, settings, options, applied } = replicator;
     const { file } = replica;
     const parts: PruningParts = { replica, store, settings, count: applied.length };
     await settings.read();
+    const migrations = this.#settledMigrations();
     const seen = await earliest('sent', parts);
     const ends = await Promise.all(applied.map((_, shard) => store.catchUp(shard)));
     const isBehind = (): boolean => ends.some((end, at) => end > (replicator.applied[at] ?? 0));
     while (isBehind() && (await replicator.receive([...applied.keys()]))) yield;
     if (!replicator.isReady || replicator.incomplete.length > 0) return;
+    if (migrations.length > 0) await replica.scanMigrated(migrations);
     const { pruned } = settings;
     if (file.get('seen') < pruned)
       for (const table of replica.tables.values()) if (!(yield* sweep(parts, table))) return;

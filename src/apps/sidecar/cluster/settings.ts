@@ -3,6 +3,7 @@
 
 import type { Change } from '../../../cluster/catalog/ask.ts';
 import { LANE_ORDER } from '../rows/keys.ts';
+import type { Revision } from '../schema/revision.ts';
 import { type Choices, DEFAULT_CHOICES, EARLIER_CHOICES } from './choices.ts';
 import { SCHEMA, SETTINGS } from './layout.ts';
 import type { Store } from './store.ts';
@@ -53,6 +54,11 @@ export class Settings {
   reported(what: Report, node: string): number | null {
     const value = this.#values.get(`${what} ${node}`);
     return value === undefined ? null : Number(value);
+  }
+
+  /** Whether the cluster has all rows that the migration of a revision has changed. */
+  isSettled({ by = '', number }: Revision): boolean {
+    return (this.reported('settled', by) ?? 0) >= number;
   }
 
   /**

@@ -23,6 +23,7 @@ export const REASONS = {
   check: "overwritten: together with another node's change, the row would violate a CHECK",
   unversioned: "replaced: the cluster's version overwrote this local row",
   copied: 'deleted: the row was deleted while a migration copied its table',
+  revived: 'kept: the row was deleted while a migration copied its table, and updated in the copy',
   pruned: 'deleted: the cluster deleted the row while this file was away',
   keyless: "not replicated: the row's primary key is NULL",
   oversized: `not replicated: the row is larger than ${ROW_MIB_MAX} MiB` as string,

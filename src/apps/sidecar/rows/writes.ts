@@ -35,6 +35,8 @@ export type Need = 'nothing' | 'digests' | 'resending' | 'correction';
 export class Writes {
   /** The highest timestamp of any row written locally or received from the cluster. */
   clock: bigint;
+  /** The clock before the first of the logged writes. */
+  readonly start: bigint;
   /** The row versions created in this transaction. The caller queues them for replication. */
   readonly outgoing: Row[] = [];
   /** The tables with new versions, whether local or received. */
@@ -48,11 +50,11 @@ export class Writes {
   hasWaiting: boolean;
   readonly #file: AppFile;
   readonly #author: Author;
-  readonly #start: bigint;
 
-  constructor(file: AppFile, author: Author) {
+  /** `start` is the clock before the application's transaction, if a part of it is done. */
+  constructor(file: AppFile, author: Author, start: bigint | null = null) {
     this.clock = BigInt(file.get('clock'));
-    this.#start = this.clock;
+    this.start = start ?? this.clock;
     this.hasWaiting = file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 1;
     this.#file = file;
     this.#author = author;
@@ -81,15 +83,19 @@ export class Writes {
     if (key === null) return type === 'delete' ? undefined : table.report(cells, REASONS.keyless);
     const last = table.version(key);
     const live = last?.isDeleted === false ? last : null;
-    if (live !== null && live.time > this.#start)
+    if (live !== null && live.time > this.start)
       this.repeated.set(`${table.tracked.slot} ${cellToHex(key)}`, [table, key]);
     const dot = this.next(createdMs);
     const isUnseen = live !== null && this.#saveUnseen(table, key, live);
+    const isBlind =
+      live !== null && this.#mayBeOutdated(table, live, type === 'update' ? cells : null);
     if (type === 'delete') {
-      const hash = deletionOf(live?.hash ?? 0);
+      const hash = deletionOf(isBlind ? 0 : (live?.hash ?? 0));
       this.publish(table, table.tombstoneOf(key, { time: dot.time, hash }), last);
-    } else if (type === 'insert' || live === null || isUnseen) {
-      const lineage = inserted(dot, last && lineageOf(last));
+    } else if (type === 'insert' || live === null || isUnseen || isBlind) {
+      if (type === 'update' && last?.isDeleted === true && table.tracked.copied !== undefined)
+        table.report(cells, REASONS.revived, { time: last.time });
+      const lineage = inserted(dot, last === null || isBlind ? null : lineageOf(last));
       this.publish(table, table.rowOf(key, cells, dot.time, lineage), null);
     } else {
       const values = table.codec.encode(cells);
@@ -172,11 +178,15 @@ export class Writes {
     }
   }
 
-  /** Whether a row comes from a copy of its table that may be older than another node's write. */
-  #mayBeOutdated(table: Table, last: StoredVersion, cells: readonly Cell[]): boolean {
+  /**
+   * Whether a row comes from a copy of its table that may be older than another node's write.
+   * `cells` are its values, or null if it was deleted or replaced, so that they are unknown.
+   */
+  #mayBeOutdated(table: Table, last: StoredVersion, cells: readonly Cell[] | null): boolean {
     const { copied } = table.tracked;
     if (copied === undefined) return false;
-    return table.changed(last, table.codec.encode(cells)).some((id) => {
+    const ids = cells === null ? table.ids : table.changed(last, table.codec.encode(cells));
+    return ids.some((id) => {
       const { time, writer } = stampOf(lineageOf(last), id);
       return copied.includes(id) && writer !== this.#author.writer && time > UNKNOWN_TIME;
     });

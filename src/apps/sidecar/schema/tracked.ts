@@ -43,7 +43,8 @@ export interface Tracked {
    *
    * The sidecar scans the table for changed rows that it has not sent yet. The scan skips a row
    * whose last recorded write came before this schema change. It assumes that the schema change
-   * modified the row. The node where the schema change originated sends such rows instead.
+   * modified the row. The node where the schema change originated sends such rows instead. When
+   * they have arrived, this is 0 again.
    */
   scanFrom: number;
   /**
