@@ -152,3 +152,19 @@ test('a moment that cannot be restored gets an error that says what can', async 
   await databases.restore('main', { at: first });
   assert.deepEqual(await values(db), [1]);
 });
+
+test('the last drop is the one that comes back, even if the clock was set back', async (t) => {
+  await using cluster = await LibraryCluster.start(1);
+  const { databases } = cluster.node(0);
+  const db = cluster.node(0).database('x');
+  const ahead = t.mock.method(Date, 'now', () => performance.timeOrigin + 3_600_000);
+  await databases.create('other');
+  ahead.mock.restore();
+  for (const value of [1, 2]) {
+    await databases.create('x');
+    await db.execute(`CREATE TABLE t (a); INSERT INTO t VALUES (${value})`);
+    await databases.drop('x');
+  }
+  await databases.restore('x');
+  assert.deepEqual(await values(db), [2]);
+});

@@ -268,8 +268,10 @@ export function finish(token: string): Change[] {
       `DELETE FROM retired
        WHERE ended + max(ifnull(settings ->> 'historyMs', 0), 3600000) < ${NOW}`,
     ],
+    // `ended` orders the holders of a name, but the time stands still while a clock is behind.
     [
-      `INSERT INTO retired SELECT id, name, settings, revision, begins, generation, ${NOW}
+      `INSERT INTO retired SELECT id, name, settings, revision, begins, generation,
+       max(${NOW}, (SELECT ifnull(max(ended), 0) + 1 FROM retired WHERE name = databases.name))
        FROM databases WHERE ${isOld}`,
     ],
     [`DELETE FROM databases WHERE ${isOld}`],
