@@ -26,6 +26,8 @@ export class Events {
   now = 0;
   /** The number of events run so far. */
   count = 0;
+  /** The process whose event is running, or has run last. */
+  process: Lifetime | null = null;
   readonly #heap: Event[] = [];
   #tie = 0;
 
@@ -68,6 +70,7 @@ export class Events {
         continue;
       }
       this.now = event.time;
+      this.process = lifetime;
       this.count++;
       event.run = null;
       run();

@@ -11,6 +11,7 @@ import { type BaseFile, DamagedPage, PAGE_BYTES } from '../../src/sqlite/pages/b
 import { toPlain } from '../../src/sqlite/pages/first-page.ts';
 import { PinnedPages } from '../../src/sqlite/pages/versioned-pages.ts';
 import { PageVersions } from '../../src/sqlite/pages/versions.ts';
+import type { Lifetime } from '../lifetime.ts';
 import type { Draw } from '../random.ts';
 import type { Running } from './machine.ts';
 import type { World } from './world.ts';
@@ -21,6 +22,8 @@ export interface Seen {
   readonly digest: string;
   readonly clockMs: number;
   readonly isSealed: boolean;
+  /** The processes that reached it, each with its own time. */
+  readonly reached: { readonly process: Lifetime | null; readonly time: number }[];
   /** When a node first had it, in the time of the run. */
   readonly seenMs: number;
   readonly sum: number;
@@ -42,6 +45,11 @@ export function momentsOf(states: readonly Seen[], draw: Draw): Moment[] {
     { ...LATEST, index: draw.pick(distant.length > 0 ? distant : later).index - 1 },
     ...known.map((clockMs) => ({ ...LATEST, clockMs })),
   ];
+}
+
+/** A process in a blocking sync is ahead of the world, and can crash before it reaches a state. */
+function hasHappened({ reached }: Seen): boolean {
+  return reached.some(({ process, time }) => time <= (process?.endedAt ?? Infinity));
 }
 
 /** Returns a checksum of all pages. */
@@ -67,7 +75,8 @@ export class States {
 
   /** Returns the states of a group, oldest first. */
   of(group: number): Seen[] {
-    return [...(this.#groups.get(group)?.values() ?? [])].sort((a, b) => a.index - b.index);
+    const all = [...(this.#groups.get(group)?.values() ?? [])];
+    return all.filter(hasHappened).sort((a, b) => a.index - b.index);
   }
 
   /** Returns a test of whether a file with this checksum is a state of now, or of a later time. */
@@ -130,12 +139,12 @@ export class States {
     const [take, begin] = [Reflect.get(recorder, 'take'), Reflect.get(recorder, 'begin')];
     const commit = Reflect.get(versions, 'commit');
     const committed: PageVersions[] = [];
-    const note = (group: number, state: State, pages: BaseFile): void =>
-      this.#note(
-        group,
-        { ...state, seenMs: world.now, isSealed: state.header?.isSealed === true },
-        pages,
-      );
+    const note = (group: number, state: State, pages: BaseFile): void => {
+      const { process } = world.events;
+      const reached = [{ process, time: process?.time ?? 0 }];
+      const isSealed = state.header?.isSealed === true;
+      this.#note(group, { ...state, seenMs: world.now, isSealed, reached }, pages);
+    };
     const [databases, parts] = [NodeDatabases.prototype, this.#parts];
     const enter = Reflect.get(databases, 'enter');
     databases.enter = function (this: NodeDatabases, node, catalog): ClusterParts {
@@ -165,12 +174,14 @@ export class States {
   }
 
   #note(group: number, state: Omit<Seen, 'sum' | 'plainSum'>, pages: BaseFile): void {
-    const { index, digest, clockMs, seenMs, isSealed } = state;
+    const { index, digest, clockMs, seenMs, isSealed, reached } = state;
     const states = this.#groups.get(group) ?? new Map<number, Seen>();
     this.#groups.set(group, states);
     try {
-      if (!states.has(index))
-        states.set(index, { index, digest, clockMs, seenMs, isSealed, ...sumsOf(pages) });
+      const known = states.get(index);
+      if (known !== undefined && hasHappened(known)) known.reached.push(...reached);
+      else
+        states.set(index, { index, digest, clockMs, seenMs, isSealed, reached, ...sumsOf(pages) });
     } catch (error) {
       // Another node records the state.
       if (!(error instanceof DamagedPage)) throw error;
