@@ -42,10 +42,12 @@ process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-t
 process.env['QUORLITE_TEST_BUILT'] ??= '1';
 await bundle();
 
-const given = process.argv.slice(2).filter((arg) => arg !== '--jitter');
-if (process.argv.includes('--jitter'))
-  process.env['NODE_OPTIONS'] = `--import=${import.meta.resolve('./testing/jitter.ts')}`;
+const JITTER = {
+  ...process.env,
+  NODE_OPTIONS: `--import=${import.meta.resolve('./testing/jitter.ts')}`,
+};
 
+const given = process.argv.slice(2).filter((arg) => arg !== '--jitter');
 const plan = planTests(given, (path) => listFiles(ROOT, path));
 const startedMs = performance.now();
 let counts = NO_COUNTS;
@@ -72,6 +74,7 @@ async function runFiles({ kind, files }: Job): Promise<Outcome> {
   const args = ['--test', `--test-reporter=${reporter}`, ...FLAGS[kind], ...plan.flags, ...files];
   const child = spawn(process.execPath, args, {
     cwd: ROOT,
+    env: kind === 'integration' && process.argv.includes('--jitter') ? JITTER : process.env,
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
   if (kind === 'simulated' && child.pid !== undefined)

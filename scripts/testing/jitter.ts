@@ -1,6 +1,6 @@
-// Loaded into every process by `npm test -- --jitter`. It delays some messages between nodes and
-// some syncs, as a busy machine does. A test that assumes that a follower has caught up then fails
-// in most runs, instead of in one of hundreds.
+// `npm test -- --jitter` loads this into the processes of test/. It delays some messages between
+// nodes and some syncs, as a busy machine does. A test that assumes that a follower has caught up
+// then fails in most runs, instead of rarely.
 
 import fs from 'node:fs';
 import { Socket } from 'node:net';
