@@ -96,7 +96,9 @@ export class Audit implements Workload {
     const oldestMs = world.clock.calendar() - retentionMs;
     const kept = groups.find((one) => one.key === key);
     for (const [at, { id, end }] of spans.entries()) {
-      const untilMs = (spans[at + 1] ?? kept?.spans[0])?.addedMs ?? endedMs ?? 0;
+      const next = spans[at + 1] ?? kept?.spans[0];
+      // A base can be added after its group has ended.
+      const untilMs = Math.min(next?.addedMs ?? endedMs ?? 0, endedMs ?? Infinity);
       const now = kept?.spans.find((one) => one.id === id);
       if (now === undefined ? untilMs > oldestMs + 1000 : now.end.index < end.index)
         world.violate('archive', `${key} has lost the span ${id} up to ${end.index}`);
