@@ -184,7 +184,9 @@ export class DatabaseGate implements Database {
           // A part of a streamed result may have been sent already.
           const hasBegun = channel !== undefined && !isUnused(channel);
           if (hasBegun || clock.now() >= deadline) throw moved();
-          await sleep(clock, RETRY_MS);
+          // Each refused write costs a log entry, so the pause grows with the wait.
+          const waitedMs = MOVE_MS - (deadline - clock.now());
+          await sleep(clock, Math.max(RETRY_MS, waitedMs / 10));
           return this.#use(run, channel, deadline);
         });
     const known = this.#names.target(this.#name);
