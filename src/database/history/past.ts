@@ -130,7 +130,8 @@ export async function rebuild(source: Source, moment: Moment, pages: PageFile): 
 /** Returns the last entry of a removed group, if this node has its seal with that `revision`. */
 export function sealOf(store: HistoryStore, group: GroupId, revision: number): Source['end'] {
   const blocks = [...store.blocks(group)].filter(({ kind }) => kind === 'entries');
-  for (const stored of blocks.toReversed()) {
+  // After a restart, earlier entries may have been written again behind the seal.
+  for (const stored of blocks.sort((a, b) => b.to.index - a.to.index)) {
     const block = stored.read();
     for (const { data } of block === null ? [] : entriesOf(block).toReversed()) {
       const entry = decodeEntry(data);
