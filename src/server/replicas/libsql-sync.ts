@@ -75,7 +75,7 @@ export class LibsqlSync {
     const update = known.rounds < ROUNDS_MAX ? await pull(known.revision) : null;
     try {
       if (update === null || countOf(update) === 0) {
-        if (known.rounds > 0) await positions.rest(at);
+        if (!known.isAtRest) await positions.rest(at);
         return at.generation;
       }
       const least = { ...at, frame: at.frame + countOf(update) };

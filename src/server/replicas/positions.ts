@@ -51,6 +51,12 @@ export interface Known {
   readonly rounds: number;
 }
 
+/** What the table says about a position. */
+export interface Found extends Known {
+  /** Whether no sync counts as running. Unlike `rounds`, it depends on no clock. */
+  readonly isAtRest: boolean;
+}
+
 /** The positions of the libSQL replicas of a cluster. */
 export class Positions {
   readonly #databases: DatabaseRegistry;
@@ -62,16 +68,17 @@ export class Positions {
   }
 
   /** Returns null if the generation is unknown. */
-  async find({ generation, frame }: Position): Promise<Known | null> {
-    const sql = `SELECT iif(frame = ?3, revision, ''),
-        iif(frame = ?3 AND time > unixepoch() - ${ROUND_SECONDS}, rounds, 0)
+  async find({ generation, frame }: Position): Promise<Found | null> {
+    const sql = `SELECT iif(frame = ?3, revision, ''), iif(frame = ?3, rounds, 0),
+        time > unixepoch() - ${ROUND_SECONDS}
       FROM positions_2 WHERE ${OWN} ORDER BY frame = ?3 DESC LIMIT 1`;
     const bounds = { ...NO_BOUNDS, timeoutMs: TIMEOUT_MS, forward: true };
-    const [revision, rounds] = await this.#ask((database, origin) => {
+    const [revision, rounds, isRecent] = await this.#ask((database, origin) => {
       const work = workOf([[sql, origin, BigInt(generation), BigInt(frame)]], false);
       return database.query({ ...bounds, level: 'linearizable', work });
     });
-    return revision === undefined ? null : { revision, rounds: Number(rounds) };
+    if (revision === undefined) return null;
+    return { revision, rounds: isRecent === '1' ? Number(rounds) : 0, isAtRest: rounds === '0' };
   }
 
   /** Records that a new replica is about to get frame 0 of `generation`. */
