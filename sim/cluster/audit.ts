@@ -122,8 +122,10 @@ export class Audit implements Workload {
       }
       using pages = new PageFile(new MemoryDisk(), '/pages');
       const found = { ...(await rebuildFrom(reader, choice, pages)), sum: sumOf(pages) };
-      // The newest entries may not be uploaded yet.
-      const last = choice.span === spans.at(-1) ? choice.span.end.index : Infinity;
+      // The newest entries may not be uploaded yet, and a gap may begin within a millisecond.
+      const { end } = choice.span;
+      const isCut = choice.span === spans.at(-1) || moment.clockMs === end.clockMs;
+      const last = isCut ? end.index : Infinity;
       const reached = { ...moment, index: Math.min(moment.index, last) };
       const wrong = this.#states.ofCluster(key).differenceOf(groupOf(key), reached, found);
       world.violate('archive', wrong && `it has ${key} at ${momentText(moment)} ${wrong}`);
