@@ -27,7 +27,7 @@ export class Events {
   /** The number of events run so far. */
   count = 0;
   /** The process whose event is running, or has run last. */
-  process: Lifetime | null = null;
+  #process: Lifetime | null = null;
   readonly #heap: Event[] = [];
   #tie = 0;
 
@@ -56,6 +56,15 @@ export class Events {
     return event;
   }
 
+  /**
+   * Returns a test of whether the running process lives until its present time. In a blocking call
+   * it is ahead of the simulator, and a crash can still undo what it seems to have done.
+   */
+  survival(): () => boolean {
+    const [process, time] = [this.#process, this.#process?.time ?? 0];
+    return () => time <= (process?.endedAt ?? Infinity);
+  }
+
   /** Runs the next event. Returns false if there is none. */
   step(): boolean {
     for (;;) {
@@ -70,7 +79,7 @@ export class Events {
         continue;
       }
       this.now = event.time;
-      this.process = lifetime;
+      this.#process = lifetime;
       this.count++;
       event.run = null;
       run();

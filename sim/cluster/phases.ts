@@ -9,11 +9,12 @@ import type { World } from './world.ts';
 export function watchPhases(world: World): () => void {
   const read = Reflect.get(CatalogTable.prototype, 'read');
   let newest = 0;
+  let hasHappened = (): boolean => true;
   CatalogTable.prototype.read = async function (this: CatalogTable): Promise<Catalog> {
     const [{ index }, before] = [this, world.phases];
     const catalog = await read.call(this);
-    if (index <= newest) return catalog;
-    [newest, world.phases] = [index, phasesOf(catalog)];
+    if (index <= newest && hasHappened()) return catalog;
+    [newest, hasHappened, world.phases] = [index, world.events.survival(), phasesOf(catalog)];
     for (const phase of world.phases) if (!before.includes(phase)) world.onPhase(phase);
     return catalog;
   };

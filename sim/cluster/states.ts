@@ -11,7 +11,6 @@ import { type BaseFile, DamagedPage, PAGE_BYTES } from '../../src/sqlite/pages/b
 import { toPlain } from '../../src/sqlite/pages/first-page.ts';
 import { PinnedPages } from '../../src/sqlite/pages/versioned-pages.ts';
 import { PageVersions } from '../../src/sqlite/pages/versions.ts';
-import type { Lifetime } from '../lifetime.ts';
 import type { Draw } from '../random.ts';
 import type { Running } from './machine.ts';
 import type { World } from './world.ts';
@@ -22,8 +21,8 @@ export interface Seen {
   readonly digest: string;
   readonly clockMs: number;
   readonly isSealed: boolean;
-  /** The processes that reached it, each with its own time. */
-  readonly reached: { readonly process: Lifetime | null; readonly time: number }[];
+  /** The `survival` of each process that reached it. */
+  readonly reached: (() => boolean)[];
   /** When a node first had it, in the time of the run. */
   readonly seenMs: number;
   readonly sum: number;
@@ -47,9 +46,8 @@ export function momentsOf(states: readonly Seen[], draw: Draw): Moment[] {
   ];
 }
 
-/** A process in a blocking sync is ahead of the world, and can crash before it reaches a state. */
 function hasHappened({ reached }: Seen): boolean {
-  return reached.some(({ process, time }) => time <= (process?.endedAt ?? Infinity));
+  return reached.some((survives) => survives());
 }
 
 /** Returns a checksum of all pages. */
@@ -140,8 +138,7 @@ export class States {
     const commit = Reflect.get(versions, 'commit');
     const committed: PageVersions[] = [];
     const note = (group: number, state: State, pages: BaseFile): void => {
-      const { process } = world.events;
-      const reached = [{ process, time: process?.time ?? 0 }];
+      const reached = [world.events.survival()];
       const isSealed = state.header?.isSealed === true;
       this.#note(group, { ...state, seenMs: world.now, isSealed, reached }, pages);
     };
