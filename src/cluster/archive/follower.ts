@@ -54,6 +54,7 @@ export class Follower {
   /** An uploaded base. With `since`, it continues the last span, as of that log object. */
   #base: { readonly base: Base | null; readonly since: Since | null } | null = null;
   #hasGap = false;
+  #renewAt = 0;
   readonly #isBusy = { entries: false, base: false };
   readonly #notBefore = { entries: 0, base: 0 };
 
@@ -73,7 +74,7 @@ export class Follower {
       this.#startBase(span === undefined ? 'first' : 'latest', null);
       return false;
     }
-    if (archived.endedMs === null && this.#isWorn(span))
+    if (archived.endedMs === null && clock.now() >= this.#renewAt && this.#isWorn(span))
       this.#startBase(span.end, { number, bytes: span.bytes });
     const state = archived.endedMs === null ? this.#stateOf(span.end) : 'unknown';
     this.behindSince = state === 'same' ? null : (this.behindSince ?? clock.now());
@@ -164,7 +165,9 @@ export class Follower {
       const hasEnded = !parts.agent.catalog.databases.has(this.#group);
       if (base === null && (since !== null || !hasEnded)) {
         if (since === null) throw new Error('no node can copy the database');
-        return RENEW_AGAIN_MS;
+        // A base that a gap needs must not wait that long.
+        this.#renewAt = parts.clock.now() + RENEW_AGAIN_MS;
+        return 0;
       }
       this.#base = { base, since };
       return 0;
