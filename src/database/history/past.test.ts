@@ -4,10 +4,21 @@ import { test } from 'node:test';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import type { MainFile } from '../../sqlite/pages/main-file.ts';
+import {
+  checkPages,
+  clock as diskClock,
+  DIRECTORY,
+  openState,
+  RecordedVersions,
+  save,
+  someImages,
+  stateDisk,
+} from '../../sqlite/pages/state.suite.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { encodeEntry, packBody } from '../state/entry.ts';
 import { encodeEntries } from './block.ts';
-import { sealOf } from './past.ts';
+import { openRetired, sealOf } from './past.ts';
 import { HistoryStore } from './store.ts';
 
 test('sealOf() finds a seal behind which a restart has written earlier entries again', () => {
@@ -25,4 +36,30 @@ test('sealOf() finds a seal behind which a restart has written earlier entries a
     store.append(7, encodeEntries(from ?? assert.fail(), to ?? assert.fail(), [{ index, data }]));
   }
   assert.deepEqual([sealOf(store, 7, 1)?.index, sealOf(store, 7, 2)], [2, null]);
+});
+
+test('openRetired() gives a whole state wherever a removal interrupts a checkpoint', async () => {
+  const [disk, versions] = [stateDisk(), new RecordedVersions(someImages(1, 5, 300))];
+  const main = openState(disk);
+  const forks: MemoryDisk[] = [];
+  disk.fault = () => {
+    forks.push(disk.fork());
+    return null;
+  };
+  for (const version of [1, 2, 3, 4]) save(main, versions, version);
+  const found = new Set<number>();
+  for (const fork of forks) {
+    const place = { disk: fork, clock: new ManualClock(), path: '/data/history' };
+    const store = new HistoryStore({ ...place, logger: silentLogger, bytesMax: 2 ** 30 });
+    const point = { index: 0, clockMs: 1, digest: '0'.repeat(32), settings: 0 };
+    store.append(7, encodeEntries(point, { ...point, index: 1 }, []));
+    store.retire(7, DIRECTORY);
+    const opened = Promise.all([openRetired(store, 7), openRetired(store, 7)]);
+    for (let turn = 0; turn < 50; turn++) {
+      diskClock.drain();
+      place.clock.advance(0);
+    }
+    for (const saved of await opened) found.add(checkPages(saved as unknown as MainFile, versions));
+  }
+  assert.deepEqual([...found], [0, 1, 2, 3, 4]);
 });

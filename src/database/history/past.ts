@@ -11,7 +11,8 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nextTurn } from '../../base/system/waiting.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import { readState } from '../../sqlite/pages/state-record.ts';
+import { recover } from '../../sqlite/pages/recovery.ts';
+import { StateDirectory } from '../../sqlite/pages/state-directory.ts';
 import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
 import { decodeEntry } from '../state/entry.ts';
 import { type Checkpoint, entriesOf, payloadOf, type Point } from './block.ts';
@@ -149,13 +150,14 @@ export async function openRetired(
   group: GroupId,
 ): Promise<SavedPages & Disposable> {
   const { disk, clock, path } = store.options;
-  const [pagesPath, statePath] = [`${path}/${group}.db`, `${path}/${group}.state`];
-  if (!disk.exists(pagesPath) || !disk.exists(statePath))
+  const isSettled = !disk.exists(`${path}/${group}.state.next`);
+  const files = new StateDirectory({ disk, clock, path, isSettled }, String(group));
+  const found = await finished(store.opening.pass(() => recover(files)));
+  if (found.kind === 'unusable' && files.exists('main.db') && files.exists('main.state'))
+    throw new QuorliteError('corrupt', found.reason);
+  if (found.kind !== 'found')
     return { mark: null, pageCount: 0, sum: 0, read: () => {}, [Symbol.dispose]: () => {} };
-  const state = disk.open(statePath, 'existing');
-  const reading = finished(readState(state, clock, { hasPages: false }));
-  const { mark, sums } = await reading.finally(() => state.close());
-  const file = disk.open(pagesPath, 'existing');
+  const [file, { mark, sums }] = [found.main, found.state];
   const pages = new StoredPages(file, sums);
   const { pageCount, sum } = sums;
   return {

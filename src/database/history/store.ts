@@ -4,7 +4,7 @@
  */
 
 import type { Disk } from '../../base/disk/disk.ts';
-import { synced, type Task } from '../../base/disk/task.ts';
+import { synced, type Task, TaskMutex } from '../../base/disk/task.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -33,7 +33,10 @@ const WARN_MS = 3_600_000;
 /** How many files of an earlier process one sweep reads. */
 const READ_PER_SWEEP = 128;
 
-const NAME = /^(\d+)(?:-(\d+)\.log|\.db|\.state)$/;
+/** The files of a removed database. The last two exist if the removal interrupted a checkpoint. */
+const RETIRED_KINDS = ['db', 'state', 'state.next', 'db-wal'];
+
+const NAME = /^(\d+)(?:-(\d+)\.log|\.db|\.state|\.state\.next|\.db-wal)$/;
 
 /** How long the history of a database is kept. */
 export interface Keeping {
@@ -72,6 +75,8 @@ export class HistoryStore {
   /** How many files were deleted before their time, because of the limit, the disk or an error. */
   givenUp = 0;
   readonly options: HistoryStoreOptions;
+  /** Held while the files of a removed database are opened, which may complete a checkpoint. */
+  readonly opening: TaskMutex;
   readonly #groups = new Map<GroupId, Kept>();
   #serial = 0;
   #timer: Timer | null = null;
@@ -82,6 +87,7 @@ export class HistoryStore {
   constructor(options: HistoryStoreOptions) {
     const { disk, path } = options;
     this.options = options;
+    this.opening = new TaskMutex(options.clock);
     for (const name of disk.exists(path) ? disk.list(path) : []) {
       const [, group, serial] = NAME.exec(name) ?? [];
       if (group === undefined) continue;
@@ -190,12 +196,12 @@ export class HistoryStore {
   retire(group: GroupId, directory: string): void {
     const { disk, path } = this.options;
     const kept = this.#groups.get(group);
-    if (kept === undefined || !disk.exists(`${directory}/main.state`)) return;
+    const kinds = RETIRED_KINDS.filter((kind) => disk.exists(`${directory}/main.${kind}`));
+    if (kept === undefined || kinds.length === 0) return;
     try {
       if (!this.records(group)) return this.#clear(group);
-      for (const kind of ['db', 'state'])
-        if (disk.exists(`${directory}/main.${kind}`))
-          disk.rename(`${directory}/main.${kind}`, `${path}/${group}.${kind}`);
+      for (const kind of kinds)
+        disk.rename(`${directory}/main.${kind}`, `${path}/${group}.${kind}`);
       kept.retiredBytes = this.#sizeOf(`${path}/${group}.db`);
       disk.syncDirectory(path);
     } catch (error) {
@@ -286,7 +292,7 @@ export class HistoryStore {
     if (file !== undefined) kept.unsynced.delete(file);
     if (file !== undefined) this.#remove(file.path);
     if (kept.files.length > 0) return;
-    for (const kind of ['db', 'state']) this.#remove(`${this.options.path}/${group}.${kind}`);
+    for (const kind of RETIRED_KINDS) this.#remove(`${this.options.path}/${group}.${kind}`);
     kept.retiredBytes = null;
     this.#groups.delete(group);
   }

@@ -31,8 +31,11 @@ export class StateDirectory implements StatePlace {
   readonly clock: Clock;
   readonly path: string;
   readonly isSettled: boolean;
+  readonly #stem: string;
 
-  constructor({ disk, clock, path, isSettled = false }: StatePlace) {
+  /** `stem` replaces `main` in the names of the files. */
+  constructor({ disk, clock, path, isSettled = false }: StatePlace, stem = 'main') {
+    this.#stem = stem;
     this.isSettled = isSettled;
     this.disk = disk;
     this.clock = clock;
@@ -40,7 +43,7 @@ export class StateDirectory implements StatePlace {
   }
 
   pathOf(name: StateFileName): string {
-    return `${this.path}/${name}`;
+    return `${this.path}/${name.replace('main', this.#stem)}`;
   }
 
   exists(name: StateFileName): boolean {
