@@ -17,6 +17,7 @@ interface Message<Body> {
 /** The part of the NATS API needed to read a stream. */
 interface StreamReader<Body> {
   readonly streams: {
+    info(name: string): Promise<{ readonly state: { readonly messages: number } }>;
     getMessage(name: string, query: { readonly seq: number }): Promise<Message<Body> | null>;
   };
 }
@@ -70,7 +71,10 @@ export class NatsServer implements AsyncDisposable {
       if ((connection as unknown as { isClosed(): boolean }).isClosed())
         connection = await this.#connect();
       const manager = await (await loadNats()).jetstreamManager(connection);
-      return (manager as unknown as StreamReader<Body>).streams.getMessage(stream, { seq });
+      const { streams } = manager as unknown as StreamReader<Body>;
+      // NATS 2.9 crashes if it is asked for a message of a stream that it is still creating.
+      if (seq === 1 && (await streams.info(stream)).state.messages === 0) return null;
+      return streams.getMessage(stream, { seq });
     };
     try {
       for (let seq = 1; ; seq++)
