@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -56,4 +57,10 @@ test('readUserFile() refuses a database that is changing', async () => {
   await pieces.next();
   live.exec(GROW);
   await assert.rejects(buffer(pieces), /changed while it was read/);
+});
+
+test('readUserFile() lets the process exit if its reader stops early', () => {
+  const program = `const { readUserFile } = await import('${import.meta.resolve('./user-file.ts')}');
+    await readUserFile(process.execPath).next()`;
+  execFileSync(process.execPath, ['--input-type=module', '-e', program], { timeout: 60_000 });
 });

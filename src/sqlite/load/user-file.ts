@@ -2,12 +2,16 @@
  * Reads a file that is to be loaded. A SQLite database includes the commits in its `-wal` file
  * (https://www.sqlite.org/fileformat.html#the_write_ahead_log). Opening it with SQLite would change
  * the `-shm` file, and need a full copy. So the pages are merged here, without locks, and the read
- * fails if an application has checkpointed meanwhile.
+ * fails if an application has checkpointed meanwhile. SQLite locks neither the WAL nor the journal,
+ * so this process can open those.
  */
 
-import { type FileHandle, open, realpath } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { type FileHandle, open, realpath, stat } from 'node:fs/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { Input } from '../../base/system/input.ts';
+import { readKeepingLocks } from '../../base/system/read-keeping-locks.ts';
 import { FILE_HEADER_BYTES, isDatabase } from './file-header.ts';
 
 /** A multiple of every page size. */
@@ -30,19 +34,33 @@ interface Committed {
 }
 
 /**
- * Yields the bytes of the file at `path`, and changes no file.
+ * Yields the bytes of the file at `path`, and changes neither a file nor a lock.
  *
  * @throws {QuorliteError} `invalid-request` if a database is in the middle of a change
  */
 export async function* readUserFile(path: string): AsyncGenerator<Uint8Array> {
-  await using file = await open(path);
-  const isFile = (await file.stat()).isFile();
-  if (!isFile || !isDatabase(await bytesAt(file, 0, FILE_HEADER_BYTES))) {
-    yield* file.createReadStream({ highWaterMark: PIECE_BYTES, autoClose: false });
-    return;
-  }
+  const found = await stat(path);
+  // A pipe has no locks, and a file without a name can be opened only through this process.
+  if (!found.isFile() || found.nlink === 0)
+    return yield* createReadStream(path, { highWaterMark: PIECE_BYTES });
   const real = await realpath(path);
-  const before = await stampOf(file);
+  const before = await stampOf(real);
+  const file = new Input(readKeepingLocks(real));
+  try {
+    if (isDatabase(await file.peek(FILE_HEADER_BYTES))) {
+      yield* withCommits(file, { path, real });
+      if ((await stampOf(real)) !== before) throw changed(path);
+    } else yield* file;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Yields the database `file`. `real` is its `path` without symbolic links. */
+async function* withCommits(
+  file: Input,
+  { path, real }: { readonly path: string; readonly real: string },
+): AsyncGenerator<Uint8Array> {
   await using journal = await openIfPresent(`${real}-journal`);
   if (journal !== null && (await bytesAt(journal, 0, 8)).equals(JOURNAL_MAGIC))
     throw refused(
@@ -53,14 +71,10 @@ export async function* readUserFile(path: string): AsyncGenerator<Uint8Array> {
   const header = wal && (await bytesAt(wal, 0, WAL_HEADER_BYTES));
   const committed = wal && header && (await lastCommit(wal, header));
   if (wal !== null && committed !== null) yield* merged(file, wal, committed);
-  else yield* file.createReadStream({ highWaterMark: PIECE_BYTES, autoClose: false, start: 0 });
+  else yield* file;
   // SQLite writes a new header before it overwrites frames.
   const isReused = wal && header?.length && !header.equals(await bytesAt(wal, 0, header.length));
-  if (isReused === true || (await stampOf(file)) !== before)
-    throw refused(
-      `${path} changed while it was read. Stop the application, or load a copy: ` +
-        `sqlite3 ${path} ".backup copy.db"`,
-    );
+  if (isReused === true) throw changed(path);
 }
 
 /** Returns null if the WAL has no valid commit. */
@@ -89,14 +103,14 @@ async function lastCommit(wal: FileHandle, header: Buffer): Promise<Committed | 
 }
 
 async function* merged(
-  file: FileHandle,
+  file: Input,
   wal: FileHandle,
   { pageBytes, pageCount, places }: Committed,
 ): AsyncGenerator<Uint8Array> {
   const end = pageCount * pageBytes;
   for (let start = 0; start < end; start += PIECE_BYTES) {
     const piece = Buffer.alloc(Math.min(PIECE_BYTES, end - start));
-    await file.read(piece, 0, piece.length, start);
+    piece.set(await file.take(piece.length));
     for (let at = 0; at < piece.length; at += pageBytes) {
       const place = places.get((start + at) / pageBytes + 1);
       if (place !== undefined) await wal.read(piece, at, pageBytes, place);
@@ -134,9 +148,9 @@ async function bytesAt(file: FileHandle, position: number, length: number): Prom
   return buffer.subarray(0, bytesRead);
 }
 
-async function stampOf(file: FileHandle): Promise<string> {
-  const { size, mtimeNs } = await file.stat({ bigint: true });
-  return `${size} ${mtimeNs}`;
+async function stampOf(path: string): Promise<string> {
+  const { ino, size, mtimeNs } = await stat(path, { bigint: true });
+  return `${ino} ${size} ${mtimeNs}`;
 }
 
 function openIfPresent(path: string): Promise<FileHandle | null> {
@@ -144,6 +158,13 @@ function openIfPresent(path: string): Promise<FileHandle | null> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
   });
+}
+
+function changed(path: string): QuorliteError {
+  return refused(
+    `${path} changed while it was read. Stop the application, or load a copy: ` +
+      `sqlite3 ${path} ".backup copy.db"`,
+  );
 }
 
 function refused(reason: string): QuorliteError {
