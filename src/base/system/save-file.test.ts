@@ -38,3 +38,16 @@ test('saveFile() fails on other systems if it cannot sync the directory', async 
   await refuseDirectorySyncs(t, 'linux');
   await assert.rejects(saveFile(join(folder.path, 'saved'), Readable.from([])), EPERM);
 });
+
+test('saveFile() keeps the old file if a program opens it during the write', async () => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'quorlite-save-'));
+  const file = join(folder.path, 'saved');
+  fs.writeFileSync(file, 'old');
+  function* pieces() {
+    yield 'new';
+    fs.writeFileSync(`${file}-wal`, '');
+  }
+  await assert.rejects(saveFile(file, Readable.from(pieces())), /saved-wal already exists/);
+  assert.equal(await readFile(file, 'utf8'), 'old');
+  assert.deepEqual(fs.readdirSync(folder.path), ['saved', 'saved-wal']);
+});

@@ -204,8 +204,8 @@ export class Quorlite extends Queries implements AsyncDisposable {
    * Writes a consistent snapshot to a new SQLite file, or to a SQL dump if `options.format` is
    * `sql`. The backup does not block other requests and uses little memory at any database size.
    *
-   * @throws {QuorliteError} `disk` if the file already exists or cannot be written; no partial file
-   *   remains
+   * @throws {QuorliteError} `disk` if the file or its `-wal` or `-journal` already exists, or if it
+   *   cannot be written; no partial file remains
    *
    * @example
    * const { index, bytes } = await db.backup(`${folder}/monday.db`);

@@ -2,7 +2,7 @@ import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { saveFile } from '../../base/system/save-file.ts';
+import { checkNoJournal, saveFile } from '../../base/system/save-file.ts';
 import type { BackupQuestion } from './backup.ts';
 import type { Port } from './port.ts';
 
@@ -26,6 +26,7 @@ export async function saveBackup(
   target: string | Writable,
 ): Promise<SavedBackup> {
   try {
+    if (typeof target === 'string') checkNoJournal(target);
     const { index, pieces } = await port.backup(question);
     if (typeof target === 'string') return { index, bytes: await saveFile(target, pieces) };
     await pipeline(pieces, target, { end: false });

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdtemp, open, rename, rm } from 'node:fs/promises';
+import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { NodeDisk } from '../../../base/disk/node-disk.ts';
-import { syncDirectory } from '../../../base/disk/sync-directory.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { checkNoJournal, putInPlace } from '../../../base/system/save-file.ts';
 import { openStore } from '../../../cluster/archive/open-store.ts';
 import type { Reader } from '../../../cluster/archive/reader.ts';
 import {
@@ -37,20 +37,18 @@ export function restore(
   const moment = at === null ? LATEST : parseMoment(at);
   if (from === null)
     throw new QuorliteError('configuration', 'Cannot restore: give the archive with --from');
-  // SQLite would apply a journal of an earlier file to the new one.
-  const taken = ['', '-wal', '-journal'].map((end) => file + end).find((one) => existsSync(one));
-  if (taken !== undefined)
+  if (existsSync(file))
     throw new QuorliteError(
       'disk',
-      `Cannot restore: ${taken} already exists. Move it, or use another name`,
+      `Cannot restore: ${file} already exists. Move it, or use another name`,
     );
+  checkNoJournal(file);
   return withReader({ archiveKey }, from, (reader) =>
     explained(`Cannot restore ${db} to ${momentText(moment)}`, async () => {
       checkEnd(reader, moment, Date.now());
       const choice = chooseByName(reader, db, moment);
       if (choice.warning !== null) process.stderr.write(`${choice.warning}.\n`);
       const point = await writeFile(reader, choice, file);
-      syncDirectory(path.dirname(path.resolve(file)));
       process.stdout.write(`Restored ${db} as of ${momentText(point)} to ${file}.\n`);
       return 0;
     }),
@@ -111,7 +109,7 @@ async function writeFile(
   pages.fill(1, first);
   await handle.truncate(pages.pageCount * PAGE_BYTES);
   await handle.sync();
-  await rename(pages.path, file);
+  await putInPlace(pages.path, file);
   return point;
 }
 
