@@ -60,7 +60,7 @@ test('readUserFile() refuses a database that is changing', async () => {
 });
 
 test('readUserFile() lets the process exit if its reader stops early', () => {
-  const program = `const { readUserFile } = await import('${import.meta.resolve('./user-file.ts')}');
+  const program = `import { readUserFile } from '${import.meta.resolve('./user-file.ts')}';
     await readUserFile(process.execPath).next()`;
   execFileSync(process.execPath, ['--input-type=module', '-e', program], { timeout: 60_000 });
 });
