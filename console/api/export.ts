@@ -1,6 +1,7 @@
 /** Writes rows as CSV or JSON. */
 
 import { uniqueNames } from '../../src/apps/import/names.ts';
+import { jsonText, TextWriter } from '../../src/apps/import/spelling.ts';
 import { csvField, inertCsvField } from '../../src/base/pure/csv-field.ts';
 import { type Result, textOf, type Value } from './sql.ts';
 
@@ -15,40 +16,66 @@ export async function fileOf(
   parts: AsyncIterable<Part> | Iterable<Part>,
   format: Format,
 ): Promise<{ readonly blob: Blob; readonly count: number }> {
-  const pieces: Blob[] = [];
+  let file: FileWriter | null = null;
   let count = 0;
   for await (const { cols, rows } of parts) {
     const names = cols.map(({ name }) => name);
-    const [start, lineOf] = format.endsWith('csv') ? csvOf(names, format) : jsonOf(names, format);
-    const lines = rows.map((row, at) => lineOf(row, count + at));
-    pieces.push(new Blob([pieces.length === 0 ? start : '', lines.join('')]));
+    file ??= format.endsWith('csv') ? csvOf(names, format) : jsonOf(names, format);
+    file.add(rows);
     count += rows.length;
   }
-  return { blob: new Blob([...pieces, format === 'json' ? '\n]\n' : '']), count };
+  return { blob: new Blob(file?.finish()), count };
 }
 
-type Writer = readonly [start: string, lineOf: (row: readonly Value[], at: number) => string];
+interface FileWriter {
+  readonly add: (rows: Part['rows']) => void;
+  readonly finish: () => BlobPart[];
+}
 
-function csvOf(names: readonly string[], format: Format): Writer {
+/** A field that is ready, or a text. Which text needs quotes is known only after the last row. */
+type Held = string | readonly [text: string];
+
+function csvOf(names: readonly string[], format: Format): FileWriter {
   const quote = (text: string): string => (format === 'csv' ? inertCsvField : csvField)(text);
-  const fieldOf = (value: Value): string => {
+  const writers = names.map(() => new TextWriter(quote));
+  const hold = (value: Value, at: number): Held => {
     if (value.type === 'null') return '';
-    return value.type === 'text' ? quote(value.value) : textOf(value);
+    if (value.type === 'text') writers[at]?.seeText(value.value);
+    else writers[at]?.seeLiteral();
+    return value.type === 'text' ? [value.value] : textOf(value);
+  };
+  const fieldOf = (held: Held, at: number): string | undefined =>
+    typeof held === 'string' ? held : writers[at]?.write(held[0]);
+  const pieceOf = (json: string): Blob => {
+    const rows = JSON.parse(json) as readonly (readonly Held[])[];
+    return new Blob([rows.map((row) => `${row.map(fieldOf).join(',')}\r\n`).join('')]);
   };
   // Without the mark, Excel reads a file in the encoding of the system.
   const header = `${format === 'csv' ? '\uFEFF' : ''}${names.map(quote).join(',')}\r\n`;
-  return [header, (row) => `${row.map(fieldOf).join(',')}\r\n`];
+  // As JSON, the rows take far less memory than as arrays.
+  const parts: string[] = [];
+  return {
+    add: (rows) => parts.push(JSON.stringify(rows.map((row) => row.map(hold)))),
+    finish: () => [header, ...parts.map(pieceOf)],
+  };
 }
 
-function jsonOf(names: readonly string[], format: Format): Writer {
+function jsonOf(names: readonly string[], format: Format): FileWriter {
   const keys = uniqueNames(names).map((name) => JSON.stringify(name));
   const valueOf = (value: Value): string => {
     if (value.type === 'null') return 'null';
-    if (value.type === 'text' || value.type === 'blob') return JSON.stringify(textOf(value));
+    if (value.type === 'text') return jsonText(value.value);
+    if (value.type === 'blob') return JSON.stringify(textOf(value));
     return textOf(value).replace('Infinity', '9e999');
   };
   const objectOf = (row: readonly Value[]): string =>
     `{${row.map((value, at) => `${keys[at]}:${valueOf(value)}`).join(',')}}`;
-  if (format === 'jsonl') return ['', (row) => `${objectOf(row)}\n`];
-  return ['[', (row, at) => `${at === 0 ? '' : ','}\n${objectOf(row)}`];
+  let count = 0;
+  const lineOf = (row: readonly Value[]): string =>
+    format === 'jsonl' ? `${objectOf(row)}\n` : `${count++ === 0 ? '' : ','}\n${objectOf(row)}`;
+  const pieces: Blob[] = [];
+  return {
+    add: (rows) => pieces.push(new Blob([rows.map(lineOf).join('')])),
+    finish: () => (format === 'jsonl' ? pieces : ['[', ...pieces, '\n]\n']),
+  };
 }

@@ -2,7 +2,7 @@
 
 import { type ImportPlan, inspect } from '../../src/apps/import/inspect.ts';
 import type { ImportOptions } from '../../src/apps/import/terms.ts';
-import { write } from '../../src/apps/import/write.ts';
+import { literalsOf, write } from '../../src/apps/import/write.ts';
 import { runScript, select, textOf } from './sql.ts';
 
 /** A checked file. */
@@ -46,13 +46,8 @@ export async function check(
   const plan = await inspect(bytes, { table, select: rowsOf }, options);
   const preview: string[][] = [];
   for await (const rows of plan.rows()) {
-    for (const { cells } of rows.slice(0, PREVIEW_ROWS - preview.length))
-      preview.push(
-        plan.fields.map(({ at, literalOf }) => {
-          const cell = cells[at];
-          return (cell === undefined ? cell : literalOf(cell)) ?? (plan.isNew ? 'NULL' : 'DEFAULT');
-        }),
-      );
+    for (const row of rows.slice(0, PREVIEW_ROWS - preview.length))
+      preview.push(literalsOf(plan, row).map((literal) => literal ?? 'DEFAULT'));
     if (preview.length === PREVIEW_ROWS) break;
   }
   const insert = (name: string, stop: AbortSignal): Promise<number> =>

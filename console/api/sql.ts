@@ -3,6 +3,7 @@
  * value and preserves all digits of large integers.
  */
 
+import { realText } from '../../src/apps/import/numbers.ts';
 import { ApiError, fetchJson } from './http.ts';
 import { isRead } from './statements.ts';
 
@@ -83,7 +84,7 @@ export async function select(db: string, sql: string, signal: AbortSignal): Prom
 /** Formats a value for display without losing precision. A blob is shown as `x'00ff'`. */
 export function textOf(value: Value): string {
   if (value.type === 'null') return 'NULL';
-  if (value.type === 'float') return String(value.value).replace(/^-?\d+$/, '$&.0');
+  if (value.type === 'float') return realText(value.value);
   if (value.type !== 'blob') return value.value;
   const hex = Array.from(atob(value.base64), (byte) =>
     byte.charCodeAt(0).toString(16).padStart(2, '0'),

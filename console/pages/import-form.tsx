@@ -24,9 +24,14 @@ type Choices = readonly (readonly [label: string, value: unknown])[];
 const ENCODINGS =
   'utf-8 windows-1252 windows-1250 windows-1251 macintosh shift_jis gbk big5 euc-kr';
 const DETECTED: Choices = [['Detect', null]];
+const NO_OR_YES: Choices = [
+  ['No', false],
+  ['Yes', true],
+];
 
 /** The label of each option, the flag by which messages call it, and its values. */
 const OPTIONS: readonly (readonly [keyof ImportOptions, string, string, Choices | null])[] = [
+  ['format', 'Format', 'format', [...DETECTED, ['CSV', 'csv'], ['JSON', 'json']]],
   [
     'separator',
     'Separator',
@@ -41,24 +46,9 @@ const OPTIONS: readonly (readonly [keyof ImportOptions, string, string, Choices 
   ],
   ['header', 'Header', 'header', [...DETECTED, ['Yes', true], ['No', false]]],
   ['decimal', 'Decimal mark', 'decimal', [...DETECTED, ['Point', '.'], ['Comma', ',']]],
-  [
-    'isText',
-    'Keep as text',
-    'text',
-    [
-      ['No', false],
-      ['Yes', true],
-    ],
-  ],
-  [
-    'fill',
-    'Fill short rows',
-    'fill',
-    [
-      ['No', false],
-      ['Yes', true],
-    ],
-  ],
+  ['isText', 'Keep as text', 'text', NO_OR_YES],
+  ['isExact', 'Exact export', 'exact', NO_OR_YES],
+  ['fill', 'Fill short rows', 'fill', NO_OR_YES],
   ['skip', 'Skip lines', 'skip', null],
   ['fromRow', 'From row', 'from-row', null],
 ];

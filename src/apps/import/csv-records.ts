@@ -6,6 +6,8 @@ import { lineEndsIn, RECORD_LENGTH_MAX, refused } from './terms.ts';
 export interface CsvRecord {
   readonly line: number;
   readonly cells: readonly string[];
+  /** True at the positions of the fields that are in quotes. */
+  readonly quoted: readonly (boolean | undefined)[];
 }
 
 /** How the fields of a file are written. */
@@ -33,6 +35,12 @@ export class QuoteError extends Error {
   }
 }
 
+/** The private parts of the parser that we use. */
+interface Internals {
+  readonly state: { readonly wasQuoting: boolean; readonly record: readonly string[] };
+  __onField: () => unknown;
+}
+
 /** Yields the records of `text` in groups. An empty line has one empty field. */
 export async function* csvRecords(
   text: AsyncIterable<string>,
@@ -48,10 +56,19 @@ export async function* csvRecords(
   });
   let [line, pending] = [0, 0];
   let records: CsvRecord[] = [];
+  // The parser tells its option `cast` whether a field was quoted, but that is much slower.
+  const { api } = parser as unknown as { readonly api: Internals };
+  const onField = api.__onField.bind(api);
+  let quoted: boolean[] = [];
+  api.__onField = () => {
+    if (api.state.wasQuoting) quoted[api.state.record.length] = true;
+    return onField();
+  };
   // Take each record at once: a stream drops those in its buffer when an error follows them.
   parser.push = (cells: string[] | null): boolean => {
     if (cells === null) return true;
-    if (line > 0) records.push({ line, cells });
+    if (line > 0) records.push({ line, cells, quoted });
+    quoted = [];
     line++;
     for (const cell of cells) line += lineEndsIn(cell);
     return true;
@@ -92,6 +109,6 @@ export function isEmptyLine({ cells }: CsvRecord): boolean {
 }
 
 /** Whether the record begins with `#`, and cannot be a row of `width` fields. */
-export function isComment({ cells }: CsvRecord, width: number): boolean {
-  return cells.length !== width && cells[0]?.startsWith('#') === true;
+export function isComment({ cells, quoted }: CsvRecord, width: number): boolean {
+  return cells.length !== width && quoted[0] !== true && cells[0]?.startsWith('#') === true;
 }

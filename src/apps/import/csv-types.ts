@@ -1,26 +1,52 @@
 /** Infers the types of CSV columns from all of their values. */
 
 import { textLiteral } from '../../sqlite/text/quote.ts';
-import { numberOf, storageOf } from './numbers.ts';
-import { type Column, type DecimalMark, type Field, refused, shown } from './terms.ts';
+import { affinityOf, type Wanted, wantedBy } from './declared.ts';
+import { isRounded, numberOf, storageOf } from './numbers.ts';
+import { isBlob, MISSING } from './spelling.ts';
+import {
+  type Column,
+  type DecimalMark,
+  type Example,
+  exampleOf,
+  refused,
+  shown,
+  type Storing,
+} from './terms.ts';
 
-/** A value and its place, for a message, such as `"x" on line 7`. */
-type Example = string | null;
+/** What the whole file says about each of its columns. */
+export interface Habits {
+  readonly mark: DecimalMark;
+  /** Whether the user named the decimal mark. */
+  readonly isMarkGiven: boolean;
+  readonly separator: string;
+  /** Whether `""` is empty text, and not NULL. */
+  readonly hasEmptyText: boolean;
+  readonly notes: string[];
+}
 
 /** What the values of a column are, if numbers have a certain decimal mark. */
 interface Fit {
-  misfit: Example;
+  misfit: Example | null;
   /** The first value that is a number only with this mark. */
-  proof: Example;
+  proof: Example | null;
+  /** The first value with separators of thousands, and the first with a decimal comma. */
+  grouped: Respelled | null;
+  comma: Respelled | null;
+  /** The first value with more digits than the column keeps. */
+  rounded: Example | null;
   readonly storages: Set<ReturnType<typeof storageOf>>;
 }
 
-/** How R, pandas, Excel and databases write a missing number. */
-const MISSING = /^(?:NA|#?N\/A|NaN|NULL|None|\\N)$/i;
-const BLOB = /^x'[\da-f]*'$/i;
+interface Respelled {
+  readonly example: Example;
+  readonly number: string;
+}
+
 const AMOUNT = /^[-+−(]?\p{Sc}?\s?[\d.,'\s]*\d\s?[%\p{Sc})-]?$/u;
 const LOCAL_DATE =
   /^(?:\d\d?([./ -])(?:\d\d?|[A-Za-z]{3})\1(?:\d\d){1,2}|\d{4}\/\d\d?\/\d\d?)(?: |$)/;
+const GROUPED: Readonly<Record<DecimalMark, RegExp>> = { '.': /[,'’\s]/, ',': /[.'’\s]/ };
 
 /** The notes about a column of text look at this many values. */
 const NOTED_VALUES = 1000;
@@ -28,25 +54,18 @@ const NOTED_VALUES = 1000;
 /** Collects what the values of one column have in common. */
 export class Profile {
   readonly #column: Column | null;
-  /** What the declared type of an existing column asks for. */
-  readonly #wants: 'number' | 'text' | 'any';
-  readonly #fits: Readonly<Record<DecimalMark, Fit>> = {
-    '.': { misfit: null, proof: null, storages: new Set() },
-    ',': { misfit: null, proof: null, storages: new Set() },
-  };
+  readonly #wants: Wanted;
+  readonly #fits: Readonly<Record<DecimalMark, Fit>> = { '.': emptyFit(), ',': emptyFit() };
   /** The first value that is another number with each mark, such as `1,234`. */
-  #twofold: Example = null;
-  #missing: Example = null;
-  #date: Example = null;
+  #twofold: Example | null = null;
+  #missing: Example | null = null;
+  #date: Example | null = null;
   readonly #counts = { values: 0, amounts: 0, dates: 0, blobs: 0 };
 
   /** `column` is null in a new table. */
   constructor(column: Column | null) {
-    const type = column?.type ?? '';
     this.#column = column;
-    if (/INT(?!ERVAL)|REAL|FLOA|DOUB|NUM(?:ERIC|BER)|DEC/.test(type) && !type.includes('POINT'))
-      this.#wants = 'number';
-    else this.#wants = /^(?:ANY|BLOB)?$/.test(type) ? 'any' : 'text';
+    this.#wants = wantedBy(column);
   }
 
   /** Takes the next value of the column. */
@@ -55,7 +74,7 @@ export class Profile {
     if (text === '') return;
     const { '.': point, ',': comma } = this.#fits;
     const counts = this.#counts;
-    const example = (): string => `${shown(text)} on line ${line}`;
+    const example = (): Example => exampleOf(text, line);
     if (++counts.values <= NOTED_VALUES) {
       if (text.length < 40 && AMOUNT.test(text)) counts.amounts++;
       if (LOCAL_DATE.test(text) && counts.dates++ === 0) this.#date = example();
@@ -67,44 +86,77 @@ export class Profile {
       comma.storages.add('integer');
     } else if (MISSING.test(text)) this.#missing ??= example();
     else {
-      const [withPoint, withComma] = [numberOf(text, '.'), numberOf(text, ',')];
-      this.#fit(point, [withPoint, withComma], example);
-      this.#fit(comma, [withComma, withPoint], example);
+      const withPoint = numberOf(text, '.');
+      const withComma = numberOf(text, ',');
+      this.#fit('.', { text, own: withPoint, other: withComma }, example);
+      this.#fit(',', { text, own: withComma, other: withPoint }, example);
       if (withPoint !== null && withComma !== null && withPoint !== withComma)
         this.#twofold ??= example();
     }
   }
 
   /** Returns a value that shows that the file has this decimal mark. */
-  proofOf(mark: DecimalMark): Example {
+  proofOf(mark: DecimalMark): Example | null {
     return this.#isNumeric(mark) ? this.#fits[mark].proof : null;
   }
 
   /** A value whose meaning depends on the decimal mark. */
-  get twofold(): Example {
+  get twofold(): Example | null {
     return this.#isNumeric('.') && this.#isNumeric(',') ? this.#twofold : null;
+  }
+
+  /** Whether all values are numbers, and one has a comma or separators of thousands. */
+  get isFormatted(): boolean {
+    const { '.': point, ',': comma } = this.#fits;
+    if (this.#isNumeric('.') && point.grouped !== null) return true;
+    return this.#isNumeric(',') && (comma.grouped ?? comma.comma) !== null;
   }
 
   /**
    * Decides how the values are stored.
    *
-   * @throws {QuorliteError} if an existing column of numbers would get text
+   * @throws {QuorliteError} if an existing column of numbers would get text, or a doubtful number
    */
-  finish(name: string, mark: DecimalMark, notes: string[]): Omit<Field, 'at' | 'name'> {
-    const { misfit, storages } = this.#fits[mark];
-    const { values, amounts, dates, blobs } = this.#counts;
-    const column = this.#column;
+  finish(name: string, habits: Habits): Storing {
+    const { mark, isMarkGiven, notes } = habits;
+    const { misfit, proof, grouped } = this.#fits[mark];
+    const type = this.#column?.type ?? '';
     if (this.#wants === 'number' && misfit !== null)
       throw refused(
-        `${misfit} is not a number, but the column ${shown(name)} is ${column?.type}. ` +
-          'Correct it, or use --text to store it as it is',
+        `${misfit} is not a number, but the column ${shown(name)} is ${type}. ` +
+          'Correct it, or use --exact or --text to store it as it is',
       );
-    if (this.#wants === 'number' || this.#isNumeric(mark)) {
-      if (this.#missing !== null) notes.push(`In ${shown(name)}, ${this.#missing} means NULL.`);
-      const empty = column?.isNotNull === true ? undefined : 'NULL';
-      const type = column?.type ?? (storages.has('real') ? 'REAL' : 'INTEGER');
-      return { type, literalOf: (cell) => numberLiteral(cell.trim(), mark) ?? empty };
-    }
+    if (this.#wants !== 'number' && !this.#isNumeric(mark)) return this.#asText(name, habits);
+    // Another column gave the mark. That is too little to make 48137 of 48.137.
+    const isDoubtful = grouped !== null && proof === null && this.twofold !== null && !isMarkGiven;
+    if (!isDoubtful || type.includes('INT')) return this.#asNumbers(name, habits);
+    if (this.#wants === 'number') throw twoWays(grouped.example);
+    notes.push(
+      `The column ${shown(name)} is text, because ${grouped.example} can be read in two ways. ` +
+        `With --decimal ${mark === '.' ? 'point' : 'comma'} it is ${grouped.number}.`,
+    );
+    return this.#asText(name, habits);
+  }
+
+  #asNumbers(name: string, { mark, separator, notes }: Habits): Storing {
+    const { proof, grouped, comma, rounded, storages } = this.#fits[mark];
+    const column = this.#column;
+    const place = `In ${shown(name)},`;
+    // Between semicolons, a decimal comma is the rule.
+    const respelled = grouped ?? (separator === ';' && proof !== null ? null : comma);
+    if (respelled !== null) notes.push(`${place} ${respelled.example} means ${respelled.number}.`);
+    if (rounded !== null) notes.push(`${place} ${rounded} is rounded.`);
+    const empty = column?.isNotNull === true ? undefined : 'NULL';
+    if (this.#missing !== null)
+      notes.push(`${place} ${this.#missing} means ${empty ?? 'the default'}.`);
+    const type = column?.type ?? (storages.has('real') ? 'REAL' : 'INTEGER');
+    return { type, literalOf: (cell) => numberLiteral(cell.trim(), mark) ?? empty };
+  }
+
+  #asText(name: string, { mark, hasEmptyText, notes }: Habits): Storing {
+    const { misfit } = this.#fits[mark];
+    const { values, amounts, dates, blobs } = this.#counts;
+    const column = this.#column;
     const half = Math.min(values, NOTED_VALUES) / 2;
     if (misfit !== null && amounts >= half && !/^"0\d+"/.test(misfit))
       notes.push(`The column ${shown(name)} is text, because of ${misfit}.`);
@@ -113,32 +165,46 @@ export class Profile {
         `The dates in ${shown(name)} stay as they are written, such as ${this.#date}. ` +
           "SQLite's date functions need YYYY-MM-DD.",
       );
-    const isBlobs = this.#wants === 'any' && blobs > 0 && blobs === values;
+    const isBlobs =
+      this.#wants === 'blob' || (this.#wants === 'any' && blobs > 0 && blobs === values);
     const empty = column?.isNotNull === true ? "''" : 'NULL';
     return {
       type: column?.type ?? (isBlobs ? 'BLOB' : 'TEXT'),
-      literalOf: (cell) => {
-        if (cell === '') return empty;
+      literalOf: (cell, isQuoted) => {
+        if (cell === '') return isQuoted && hasEmptyText ? "''" : empty;
         return isBlobs && isBlob(cell.trim()) ? cell.trim() : textLiteral(cell);
       },
     };
   }
 
-  #fit(
-    fit: Fit,
-    [own, other]: readonly [string | null, string | null],
-    example: () => string,
-  ): void {
+  #fit(mark: DecimalMark, { text, own, other }: Readings, example: () => Example): void {
+    const fit = this.#fits[mark];
     const storage = own === null ? 'text' : storageOf(own);
     fit.storages.add(storage);
     const isLossy = storage === 'text' || (fit.storages.has('long') && fit.storages.has('real'));
-    if (own === null || (isLossy && this.#wants === 'any')) fit.misfit ??= example();
-    else if (other === null) fit.proof ??= example();
+    if (own === null || (isLossy && this.#wants !== 'number')) {
+      fit.misfit ??= example();
+      return;
+    }
+    if (other === null) fit.proof ??= example();
+    if (GROUPED[mark].test(text)) fit.grouped ??= { example: example(), number: own };
+    else if (text.includes(',')) fit.comma ??= { example: example(), number: own };
+    if (storage === 'long' || storage === 'text') {
+      const isReal = affinityOf(this.#column?.type ?? '') === 'real';
+      if (isRounded(own, isReal)) fit.rounded ??= example();
+    }
   }
 
   #isNumeric(mark: DecimalMark): boolean {
     return this.#fits[mark].misfit === null && this.#fits[mark].storages.size > 0;
   }
+}
+
+/** A value, and the numbers that it is with a decimal mark and with the other one. */
+interface Readings {
+  readonly text: string;
+  readonly own: string | null;
+  readonly other: string | null;
 }
 
 /**
@@ -147,7 +213,7 @@ export class Profile {
  * @throws {QuorliteError} if a value depends on it, and nothing shows it
  */
 export function decimalMarkOf(profiles: readonly Profile[], separator: string): DecimalMark {
-  const first = (of: (profile: Profile) => Example): Example =>
+  const first = (of: (profile: Profile) => Example | null): Example | null =>
     profiles.map(of).find((example) => example !== null) ?? null;
   const [point, comma] = [first((one) => one.proofOf('.')), first((one) => one.proofOf(','))];
   if (comma !== null && separator === ';') return ',';
@@ -158,12 +224,25 @@ export function decimalMarkOf(profiles: readonly Profile[], separator: string): 
     comma ??
     first(({ twofold }) => (separator === ';' || twofold?.includes(',') === true ? twofold : null));
   if (doubt === null) return '.';
-  throw refused(`${doubt} can be read in two ways. Use --decimal point or --decimal comma`);
+  throw twoWays(doubt);
 }
 
-/** Whether the text is a blob as the shell and the console write it: `x'00ff'`. */
-export function isBlob(text: string): boolean {
-  return text.length % 2 === 1 && BLOB.test(text);
+function twoWays(example: Example): Error {
+  return refused(
+    `${example} can be read in two ways. Use --decimal point or --decimal comma, ` +
+      'or --text to keep it as it is',
+  );
+}
+
+function emptyFit(): Fit {
+  return {
+    misfit: null,
+    proof: null,
+    grouped: null,
+    comma: null,
+    rounded: null,
+    storages: new Set(),
+  };
 }
 
 /** Returns null for a missing number. */

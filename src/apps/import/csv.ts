@@ -1,21 +1,13 @@
-import { textLiteral } from '../../sqlite/text/quote.ts';
-import {
-  type CsvRecord,
-  csvRecords,
-  type Dialect,
-  filledOf,
-  isComment,
-  isEmptyLine,
-  QuoteError,
-} from './csv-records.ts';
-import { decimalMarkOf, Profile } from './csv-types.ts';
+import { CsvColumns, type Target } from './csv-columns.ts';
+import { isQuotedAnyway } from './csv-quotes.ts';
+import { type CsvRecord, filledOf, QuoteError } from './csv-records.ts';
+import { type Layout, rowsOf } from './csv-rows.ts';
 import { headerOf, matchesOf } from './header.ts';
 import { columnNamed, columnsOf, uniqueNames } from './names.ts';
 import { type Sample, sampleOf, sampleWith } from './separator.ts';
 import {
   type Column,
   COLUMNS_MAX,
-  type Field,
   type ImportOptions,
   type Reading,
   refused,
@@ -23,14 +15,8 @@ import {
   type Source,
 } from './terms.ts';
 
-/** Where the rows of a file are, and how they are written. */
-interface Layout extends Dialect {
-  readonly header: CsvRecord | null;
-  readonly firstLine: number;
-  /** The number of fields that a row must have. */
-  readonly fieldCount: number;
-  readonly options: ImportOptions;
-}
+/** A note quotes this many lines above the header. */
+const TITLES_SHOWN_MAX = 5;
 
 /** Reads a whole CSV file. `columns` is empty for a new table. */
 export async function readCsv(
@@ -54,7 +40,7 @@ export async function readCsv(
   // In a file of one column, an empty line is a row, also at the start.
   const start = width === 1 && !options.skip ? 1 : (first?.line ?? Infinity);
   const firstLine = header === null ? start : header.line + 1;
-  const isSpaced = sample.isSpaced && !options.isText;
+  const isSpaced = sample.isSpaced && !options.isText && !options.isExact;
   const layout: Layout = {
     ...sample,
     quotes: 'strict',
@@ -62,16 +48,17 @@ export async function readCsv(
     fieldCount: width,
     header,
     firstLine,
+    isQuotedAnyway: header !== null && isQuotedAnyway(header, sample.separator),
     options,
   };
   try {
-    return await readAs(text, { layout, columns, notes: titleNotes(sample, header) });
+    return await readAs(text, { layout, columns, notes: layoutNotes(sample, layout, columns) });
   } catch (error) {
     // Most programs that write tabs quote nothing, and people write 5" without quoting it.
     if (!(error instanceof QuoteError) || !(error.isInside || sample.separator === '\t'))
       throw error;
     const quotes = sample.separator === '\t' ? 'none' : 'loose';
-    const notes = titleNotes(sample, header);
+    const notes = layoutNotes(sample, layout, columns);
     if (quotes === 'none')
       notes.push('The fields are not quoted as in CSV, so all quotes are kept.');
     return readAs(text, { layout: { ...layout, quotes }, columns, notes });
@@ -86,8 +73,9 @@ interface Attempt {
 
 async function readAs(text: Source<string>, { layout, columns, notes }: Attempt): Promise<Reading> {
   const { header, fieldCount: width, options, separator } = layout;
+  const isAsWritten = options.isText || options.isExact;
   const given = (header?.cells ?? Array.from({ length: width }, () => '')).map((name) =>
-    (options.isText ? name : name.trim()).replaceAll('\0', ''),
+    (isAsWritten ? name : name.trim()).replaceAll('\0', ''),
   );
   const names = uniqueNames(given);
   const isByName = header !== null && matchesOf(header, columns).some(Boolean);
@@ -97,18 +85,20 @@ async function readAs(text: Source<string>, { layout, columns, notes }: Attempt)
   const writable = columns.filter(({ isGenerated }) => !isGenerated);
   if (columns.length > 0 && !isByName && writable.length !== width)
     throw refused(`the header has ${width} fields, but the table has ${writable.length} columns`);
-  const targets = isByName ? columnsOf(known, columns, notes) : writable;
-  const profiles = names.map((_, at) => new Profile(targets[at] ?? null));
+  const found = isByName ? columnsOf(known, columns, notes) : writable;
+  const targets = names.flatMap((name, at): Target[] => {
+    const column = found[at];
+    return column === null ? [] : [{ at, name: column?.name ?? name, column: column ?? null }];
+  });
+  const seen = new CsvColumns(targets, layout);
   const isUsed = names.map(() => false);
   let rowCount = 0;
   let last: CsvRecord | undefined;
   for await (const rows of rowsOf(text, layout, notes)) {
-    for (const { cells, line } of rows)
-      for (let at = 0; at < width; at++) {
-        const cell = cells[at] ?? '';
-        if (cell !== '') isUsed[at] = true;
-        if (!options.isText && targets[at] !== null) profiles[at]?.see(cell, line);
-      }
+    for (const row of rows) {
+      seen.see(row);
+      for (let at = 0; at < width; at++) if (row.cells[at]) isUsed[at] = true;
+    }
     rowCount += rows.length;
     last = rows.at(-1) ?? last;
   }
@@ -116,15 +106,9 @@ async function readAs(text: Source<string>, { layout, columns, notes }: Attempt)
   if (homeless >= 0) throw refused(`field ${homeless + 1} has values, but no name in the header`);
   if (last !== undefined && /^\s*(?:grand )?(?:totals?|sum)\s*:?\s*$/i.test(last.cells[0] ?? ''))
     notes.push(`Line ${last.line} looks like a total. It is imported as a row.`);
-  const mark = options.decimal ?? decimalMarkOf(profiles, separator);
-  const fields = profiles.flatMap((profile, at): Field[] => {
-    const column = targets[at];
-    const isSpare = header !== null && given[at] === '' && isUsed[at] === false && !options.isText;
-    if (column === null || (column === undefined && isSpare && width > 1)) return [];
-    const name = column?.name ?? names[at] ?? '';
-    if (options.isText) return [{ at, name, type: column?.type ?? 'TEXT', literalOf: textLiteral }];
-    return [{ at, name, ...profile.finish(name, mark, notes) }];
-  });
+  const { fields: all, mark } = seen.finish(notes);
+  const hasSpares = columns.length === 0 && header !== null && width > 1 && !isAsWritten;
+  const fields = all.filter(({ at }) => !hasSpares || given[at] !== '' || isUsed[at]);
   const kind = `CSV separated by ${separator === '\t' ? 'tabs' : shown(separator)}`;
   return {
     kind: mark === ',' ? `${kind}, with decimal commas` : kind,
@@ -135,44 +119,20 @@ async function readAs(text: Source<string>, { layout, columns, notes }: Attempt)
   };
 }
 
-/** Yields the records that are rows. At the end, it adds what it skipped to `notes`. */
-async function* rowsOf(
-  text: Source<string>,
-  layout: Layout,
-  notes: string[],
-): AsyncGenerator<readonly CsvRecord[]> {
-  const { fieldCount: width, firstLine, options, quotes, header } = layout;
-  const skipped = { count: 0, line: 0 };
-  const isRow = (record: CsvRecord): boolean => {
-    const { cells, line } = record;
-    if (line < firstLine) return false;
-    // Here the parser keeps the quotes of a field that has text after its closing quote.
-    if (quotes === 'loose' && cells.some((cell) => /^".*"[^"]/s.test(cell)))
-      throw new QuoteError(line, false);
-    if (width > 1 && isEmptyLine(record)) return false;
-    if (isComment(record, width) || (width > 1 && !options.isText && filledOf(record) === 0)) {
-      if (skipped.count++ === 0) skipped.line = line;
-      return false;
-    }
-    if (cells.length === width) return true;
-    const isShort = cells.length < width;
-    const isRestSpare = header !== null && cells.length >= filledOf(header);
-    if (isShort ? options.fill || isRestSpare : filledOf(record) <= width) return true;
-    const expected = header === null ? `the table has ${width} columns` : `the header has ${width}`;
-    const advice = isShort
-      ? 'Correct it, or use --fill if rows may lack their last fields'
-      : 'Quote the fields that contain the separator, or name another with --separator';
-    const found = cells.length === 1 ? '1 field' : `${cells.length} fields`;
-    throw refused(`line ${line} has ${found}, but ${expected}. ${advice}`);
-  };
-  for await (const records of csvRecords(text(), layout)) yield records.filter(isRow);
-  const { count, line } = skipped;
-  if (count === 1) notes.push(`Skipped line ${line}, a comment or an empty row.`);
-  if (count > 1) notes.push(`Skipped ${count} comments or empty rows, the first on line ${line}.`);
-}
-
-function titleNotes({ records: [first], separator }: Sample, header: CsvRecord | null): string[] {
-  if (first === undefined || header === null || first === header) return [];
-  const title = shown(first.cells.slice(0, filledOf(first)).join(separator));
-  return [`The header is on line ${header.line}. Skipped what is above it: ${title}.`];
+/** Says what was guessed from the first records. */
+function layoutNotes(sample: Sample, layout: Layout, columns: readonly Column[]): string[] {
+  const { header, isSpaced, separator, options } = layout;
+  const notes = isSpaced ? ['Spaces after a separator are removed. --exact keeps them.'] : [];
+  if (header === null) return notes;
+  const above = sample.records.filter((record) => record.line < header.line && filledOf(record));
+  const titles = above.map((record) =>
+    shown(record.cells.slice(0, filledOf(record)).join(separator)),
+  );
+  const rest = titles.splice(TITLES_SHOWN_MAX).length;
+  const skipped = titles.join(', ') + (rest > 0 ? `, and ${rest} more` : '');
+  if (titles.length > 0)
+    notes.push(`The header is on line ${header.line}. Skipped what is above it: ${skipped}.`);
+  else if (options.usualSeparator !== null && options.header === null && columns.length > 0)
+    notes.push(`Line ${header.line} names columns, so it is no row. --header no makes it one.`);
+  return notes;
 }

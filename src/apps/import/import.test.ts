@@ -80,7 +80,7 @@ test('a table reads the same however it is saved', async () => {
     plain.replaceAll('\n', '\n\n,,\n  \n'),
     plain.replaceAll(/,(?!b)/g, ', '),
     `Prices\n${plain}`,
-    `Prices, "all" of them\nYear,2024\n\n${plain}`,
+    `Prices, "all" of them\nMarch 2024\n\n${plain}`,
     `Prices,,\n,,\n${plain}`,
     `# made by a, b, c, and d\n${plain}# end\n`,
     wide,
@@ -162,7 +162,9 @@ test('a malformed or ambiguous file names its cause, and changes nothing', async
     ['{"a":1}\n{"a":2', /line 2 is not closed/],
     ['[{"a":1},', /array is not closed/],
     ['{"a":1}\n7\n', /line 2 has something else/],
-    ['{"a":1,"a":2}', /key "a" twice/],
+    ['["a","b"]\n[1,2]\n', /line 1 .* Each row must be an object/],
+    ['[1,2]\n[3,4]\n', /line 1 .* Each row must be an object/],
+    ['[\n ["a","b"],\n [1,2]\n]', /line 2 .* Each row must be an object/],
     ['{"a":"\\ud800"}', /surrogate/],
   ];
   for (const [file, message, remedy] of cases) {
@@ -171,6 +173,98 @@ test('a malformed or ambiguous file names its cause, and changes nothing', async
     assert.equal(importer.requests, 0);
     if (remedy !== undefined) await importer.import(file, remedy);
   }
+});
+
+test('a header with rows below it is no title', async () => {
+  const below = '\nregion,manager,status\nNorth,Ann,open\n';
+  const tables = ['id,qty\n1,5\n2,7\n3,9\n', 'name,city\nAnn,\n', 'name\nAnn\n', 'a,b\n#1,5\n'];
+  for (const above of [...tables, 'id,qty\n\n1,5\n']) {
+    await assert.rejects(read(above + below), /line 1 and line \d may both be headers/, above);
+    await assert.rejects(read(above + below, SHELL), /line \d has \d fields/, above);
+  }
+  await assert.rejects(read(`${tables[0]}${below}`), /use --skip 4/);
+  assert.match((await read(`${tables[0]}${below}`, { skip: 4 })).text, /'North','Ann','open'$/);
+  await assert.rejects(read('id,qty\n1,5\n\nstray,last,line\n'), /line 4 has 3 fields/);
+  const schema = 'CREATE TABLE t (a, b, c)';
+  await assert.rejects(read('a,b\n1,5\n\na,b,c\n2,7,9\n', {}, schema), /may both be headers/);
+  const { notes } = await read('Account,7\nYear,2024\n\na,b,c\n2,7,9\n', {}, schema);
+  assert.match(notes, /above it: "Account,7", "Year,2024"/);
+});
+
+test('a row that begins with # is no comment', async () => {
+  const files = [
+    'ticket,title\n#101,Login fails\n#102,Crash, then restart\n#103,Typo\n',
+    'ticket,title\nA7,Login fails\n#102,Crash, then restart\nA9,Typo\n',
+    'tag,title\nnone,x\n#new,Crash, then restart\n#old,Typo\n',
+    'rank,title\n# 1,x\n# 2,Crash, then restart\n# 3,Typo\n',
+    'tag,title\nnone,x\n"# new",a,b\nnone,y\n',
+  ];
+  for (const file of files)
+    for (const options of [{}, SHELL])
+      await assert.rejects(read(file, options), /line 3 has 3 fields/, file);
+  const { text, notes } = await read('tag,n\n#a,1\n#b\n# the end\n', { fill: true });
+  assert.equal(text, "tag TEXT,n INTEGER / '#a',1 / '#b',NULL");
+  assert.match(notes, /line 4, a comment: "# the end"/);
+});
+
+test('a decimal mark that another column shows removes no separator', async () => {
+  const places = 'name;lat;price\na;48.137;2,50\nb;52.520;3,10\n';
+  const { text, notes } = await read(places);
+  assert.equal(text, "name TEXT,lat TEXT,price REAL / 'a','48.137',2.5 / 'b','52.520',3.1");
+  assert.match(notes, /"lat" is text, because "48.137" on line 2 .* comma it is 48137/);
+  assert.match((await read('id,price,tags\n1,2.5,"101,102"\n')).text, /1,2.5,'101,102'$/);
+  assert.match((await read(places, { decimal: ',' })).text, /'a',48137,2.5/);
+  const table = (type: string): string => `CREATE TABLE t (name, lat ${type}, price)`;
+  await assert.rejects(read(places, {}, table('REAL')), /"48.137" on line 2 can be read in two/);
+  assert.match((await read(places, {}, table(''))).text, /'a','48.137',2.5/);
+  assert.match((await read(places, {}, table('INT'))).notes, /"48.137" on line 2 means 48137/);
+});
+
+test('a value that is not stored as it is written has a note', async () => {
+  const notes: readonly (readonly [string, RegExp, string?, Partial<ImportOptions>?])[] = [
+    ['a,b\n"101,102,103",x\n', /"101,102,103" on line 2 means 101102103/],
+    ['a;b\n1,234;2,5\n', /"1,234" on line 2 means 1.234/],
+    ['a\tb\n1,5\tx\n', /"1,5" on line 2 means 1.5/],
+    ['a, b\nx,  y\n', /Spaces after a separator are removed/],
+    ['a\tb\n"\tx\n"\ty\n', /quote on line 2 makes one field of several lines/],
+    ['a,b\n1,""\n2,3\n', /"" on line 2 means that there is no value/],
+    ['a\n9007199254740993\n', /on line 2 is rounded/, 'a REAL'],
+    ['a\n18446744073709551617\n', /on line 2 is rounded/, 'a INTEGER'],
+    ['a\n007\n1E3\n', /^$/, 'a INTEGER'],
+    ['{"a":0.12345678901234567891}', /on line 1 is rounded/],
+    ['{"a":1e400}', /on line 1 is rounded/],
+    ['{"id":1}{"ID":2}', /keys "id" and "ID" are one column/],
+    ['a\nx\n', /Line 1 names columns/, 'a', SHELL],
+    ["a,b\nx'00',\n", /With --infer they are NULL.*\n.*With --infer it is a blob/, '', SHELL],
+  ];
+  for (const [file, note, column, options] of notes)
+    assert.match((await read(file, options, column && `CREATE TABLE t (${column})`)).notes, note);
+  assert.equal((await read('a\n1.5e999\n1.5e-999\n')).text, "a TEXT / '1.5e999' / '1.5e-999'");
+  assert.equal((await read('{"a":1.10}', {}, 'CREATE TABLE t (a TEXT)')).text, "a TEXT / '1.10'");
+});
+
+test('quotes mark text, except in a file that quotes more than it must', async () => {
+  const texts = {
+    'a,b,c\n"1","",1\n"2",x,"y"\n': "a TEXT,b TEXT,c / '1','',1 / '2','x','y'",
+    'a,b,c\n"1","",""\n"2","x","3"\n': "a INTEGER,b TEXT,c INTEGER / 1,NULL,NULL / 2,'x',3",
+    '"a","b"\n"1",""\n': 'a INTEGER,b TEXT / 1,NULL',
+  };
+  for (const [file, text] of Object.entries(texts)) assert.equal((await read(file)).text, text);
+  const schema = 'CREATE TABLE t (a INT, b INT)';
+  assert.match((await read('a,b\n"1","NA"\n', {}, schema)).text, / 1,NULL$/);
+});
+
+test('a column of vectors refuses other text', async () => {
+  const schema = 'CREATE TABLE t (id, e FLOAT32(2))';
+  await assert.rejects(read('id,e\n1,abc\n', {}, schema), /"abc" on line 2 does not fit/);
+  await assert.rejects(read('{"e":[1,2,3]}', {}, schema), /line 1 .*it has 3 dimensions/);
+});
+
+test('a key that an object repeats, in any case, gives two columns', async () => {
+  const { text } = await read('{"E":7}\n{"e":"trade","E":123,"a":1,"a":2}');
+  const rows = "7,NULL,NULL,NULL / 123,'trade',1,2";
+  assert.equal(text, `E_1 INTEGER,e_2 TEXT,a_3 INTEGER,a_4 INTEGER / ${rows}`);
+  assert.equal((await read('[id],[2024]\n1,2\n', SHELL)).text, "[id] TEXT,[2024] TEXT / '1','2'");
 });
 
 test('without inference, the file is read as sqlite3 reads it', async () => {

@@ -21,6 +21,11 @@ export interface Destination {
   readonly select: (sql: string) => Promise<readonly (readonly string[])[]>;
 }
 
+/** How JSON begins. A name in brackets, such as `[id]`, begins a header of CSV. */
+const OBJECT = /^(?:(?:#|\/\/|```).{0,200}\r?\n)?(?:\[\s*)?\{\s*["}]|^\[\s*\]\s*$/;
+const ARRAY =
+  /^(?:\[\s*)+(?:["{]|(?:-?\d[\d.eE+-]*|true|false|null)\s*(?:,|\]\s*?(?:[\]\r\n]|$)))|^\[\s*\[/;
+
 /**
  * Checks a CSV or JSON file, and decides how it is stored.
  *
@@ -43,8 +48,8 @@ export async function inspect(
   }));
   const [reading, notes] = await withText(bytes, options.encoding, async (text) =>
     (options.format ?? (await formatOf(text))) === 'json'
-      ? readJson(text, columns)
-      : readCsv(text, options, columns),
+      ? readJson(text, options, columns)
+      : readCsv(text, options.isExact ? exactly(options) : options, columns),
   );
   const isNew = columns.length === 0;
   if (reading.fields.length === 0 && (isNew || reading.rowCount > 0))
@@ -58,13 +63,23 @@ export async function inspect(
   };
 }
 
+/** Fills in the layout of our exports. */
+function exactly(options: ImportOptions): ImportOptions {
+  const { separator, usualSeparator, skip, header } = options;
+  return {
+    ...options,
+    separator: separator ?? usualSeparator ?? ',',
+    skip: skip ?? 0,
+    header: header ?? true,
+    decimal: null,
+  };
+}
+
 async function formatOf(text: Source<string>): Promise<'csv' | 'json'> {
   let head = '';
   for await (const piece of text()) {
     head = (head + piece).trimStart();
     if (head.length > 200) break;
   }
-  return /^(?:(?:#|\/\/|```).{0,200}\r?\n)?(?:\[\s*)?\{\s*["}]|^\[\s*\]\s*$/.test(head)
-    ? 'json'
-    : 'csv';
+  return OBJECT.test(head) || ARRAY.test(head) ? 'json' : 'csv';
 }

@@ -65,7 +65,10 @@ class Scanner {
     else if (character === (this.#isInArray ? ']' : '[')) this.#isInArray = !this.#isInArray;
     else if (character === '\r' || (character === '\n' && !this.#isAfterReturn)) this.#line++;
     else if (!/[\s,]/.test(character))
-      throw refused(`line ${this.#line} has something else than a JSON object`);
+      throw refused(
+        `line ${this.#line} has something else than a JSON object. Each row must be an object, ` +
+          'such as {"a": 1}. If the file is CSV, use --format csv',
+      );
     this.#isAfterReturn = character === '\r';
   }
 

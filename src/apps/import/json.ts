@@ -1,13 +1,16 @@
-import { foldName } from '../../base/pure/text.ts';
 import { textLiteral } from '../../sqlite/text/quote.ts';
-import { isBlob } from './csv-types.ts';
-import { type JsonObject, jsonObjects } from './json-objects.ts';
-import { columnsOf, uniqueNames } from './names.ts';
-import { storageOf } from './numbers.ts';
+import { affinityOf, VectorColumn, wantedBy } from './declared.ts';
+import { type KeyGroup, Keys } from './json-keys.ts';
+import { jsonObjects } from './json-objects.ts';
+import { columnNamed, columnsOf, uniqueNames } from './names.ts';
+import { isRounded, storageOf } from './numbers.ts';
+import { isBlob } from './spelling.ts';
 import {
   type Column,
-  COLUMNS_MAX,
+  type Example,
+  exampleOf,
   type Field,
+  type ImportOptions,
   type Reading,
   refused,
   type Row,
@@ -15,78 +18,126 @@ import {
   type Source,
 } from './terms.ts';
 
-type Storage = ReturnType<typeof storageOf>;
+/** `rounded` is a REAL with more digits than it keeps, and `huge` an integer beyond 64 bits. */
+type Storage = 'integer' | 'long' | 'huge' | 'real' | 'rounded' | 'text' | 'blob';
+
+/** The first value of each kind that a key has. */
+type Kinds = Map<Storage, Example>;
 
 /** Reads a whole file of JSON objects. `columns` is empty for a new table. */
-export async function readJson(text: Source<string>, columns: readonly Column[]): Promise<Reading> {
-  const keys: string[] = [];
-  const places = new Map<string, number>();
-  const placeOf = (key: string, line: number): number => {
-    const known = places.get(key) ?? places.get(foldName(key));
-    if (known !== undefined) return known;
-    if (keys.push(key) > COLUMNS_MAX)
-      throw refused(`with line ${line}, it has more than ${COLUMNS_MAX} different keys`);
-    places.set(key, keys.length - 1).set(foldName(key), keys.length - 1);
-    return keys.length - 1;
-  };
-  const rowOf = ({ line, members }: JsonObject): Row => {
-    const cells: (string | undefined)[] = [];
-    for (const [key, json] of members) {
-      const at = placeOf(key, line);
-      if (cells[at] !== undefined) throw refused(`line ${line} has the key ${shown(key)} twice`);
-      if (json.startsWith('"') && json.includes('\\u') && !stringOf(json).isWellFormed())
-        throw refused(`on line ${line}, ${shown(key)} has half of a UTF-16 surrogate pair`);
-      cells[at] = json;
-    }
-    return { line, cells };
-  };
-  async function* rows(): AsyncGenerator<readonly Row[]> {
-    for await (const objects of jsonObjects(text())) yield objects.map(rowOf);
-  }
-  const storages: Set<Storage>[] = [];
+export async function readJson(
+  text: Source<string>,
+  { isExact }: ImportOptions,
+  columns: readonly Column[],
+): Promise<Reading> {
+  const keys = new Keys();
+  const kinds: Kinds[] = [];
   let rowCount = 0;
-  for await (const group of rows()) {
-    rowCount += group.length;
-    for (const { cells } of group)
-      cells.forEach((json = 'null', at) => {
-        if (json !== 'null') (storages[at] ??= new Set()).add(storageOfJson(json));
+  for await (const objects of jsonObjects(text())) {
+    rowCount += objects.length;
+    for (const object of objects)
+      keys.cellsOf(object).forEach((json = 'null', at) => {
+        if (json !== 'null') see(json, object.line, (kinds[at] ??= new Map()));
       });
   }
   const notes: string[] = [];
-  const targets = columns.length === 0 ? [] : columnsOf(keys, columns, notes);
-  const names = uniqueNames(keys.map((key) => key.replaceAll('\0', '')));
-  const fields = names.flatMap((name, at): Field[] => {
+  const groups = keys.groups(notes);
+  async function* rows(): AsyncGenerator<readonly Row[]> {
+    for await (const objects of jsonObjects(text()))
+      yield objects.map((object) => rowOf(object.line, keys.cellsOf(object), groups));
+  }
+  const names = uniqueNames(groups.map(({ key }) => key.replaceAll('\0', '')));
+  const known = names.map((name, at) => {
+    const { key = name, isRepeated = true } = groups[at] ?? {};
+    return !isRepeated && columnNamed(key, columns) !== undefined ? key : name;
+  });
+  const targets = columns.length === 0 ? [] : columnsOf(known, columns, notes);
+  const vectors = groups.map((_, at) => (isExact ? null : VectorColumn.of(targets[at])));
+  const fields = groups.flatMap(({ places }, at): Field[] => {
     const column = targets[at];
     if (column === null) return [];
-    const type = column?.type ?? typeOf(storages[at] ?? new Set());
-    return [{ at, name: column?.name ?? name, type, literalOf: (json) => literalOf(json, type) }];
+    const all: Kinds = new Map(places.flatMap((place) => [...(kinds[place] ?? [])]));
+    const name = column?.name ?? names[at] ?? '';
+    const type = column?.type ?? typeOf(all, isExact);
+    if (!isExact) notes.push(...notesOf(name, all, column ?? null));
+    const vector = vectors[at] ?? null;
+    const isText = affinityOf(type) === 'text';
+    return [{ at, name, type, literalOf: (json) => literalOf(json, isText, vector) }];
   });
+  if (vectors.some((vector) => vector !== null)) await checkVectors(rows, vectors);
+  notes.push(...vectors.flatMap((vector) => vector?.notes() ?? []));
   return { kind: 'JSON', fields, rowCount, notes, rows };
+}
+
+function see(json: string, line: number, kinds: Kinds): void {
+  if (json.startsWith('"') && json.includes('\\u') && !textOf(json).isWellFormed())
+    throw refused(`on line ${line}, ${shown(json)} has half of a UTF-16 surrogate pair`);
+  const storage = storageOfJson(json);
+  if (!kinds.has(storage)) kinds.set(storage, exampleOf(textOf(json), line));
+}
+
+function rowOf(line: number, all: Row['cells'], groups: readonly KeyGroup[]): Row {
+  const cells = groups.map(({ places }) => places.map((at) => all[at]).find(Boolean));
+  return { line, cells, quoted: [] };
+}
+
+async function checkVectors(
+  rows: Source<readonly Row[]>,
+  vectors: readonly (VectorColumn | null)[],
+): Promise<void> {
+  for await (const group of rows())
+    for (const { cells, line } of group)
+      cells.forEach((json = 'null', at) => {
+        if (json !== 'null') vectors[at]?.check(textOf(json), storageOfJson(json) === 'text', line);
+      });
 }
 
 function storageOfJson(json: string): Storage {
   if (json === 'true' || json === 'false') return 'integer';
-  if (/^["[{]/.test(json)) return 'text';
-  return /[.e]/i.test(json) ? 'real' : storageOf(json);
+  if (json.startsWith('"')) return isBlob(json.slice(1, -1)) ? 'blob' : 'text';
+  if (/^[[{]/.test(json)) return 'text';
+  // Our exports spell infinity so.
+  if (/^-?9e999$/.test(json)) return 'real';
+  if (/[.e]/i.test(json)) return isRounded(json, true) ? 'rounded' : 'real';
+  const storage = storageOf(json);
+  return storage === 'text' ? 'huge' : storage;
 }
 
 /** A column with mixed values gets no type, so that each value keeps its own. */
-function typeOf(storages: ReadonlySet<Storage>): string {
+function typeOf(kinds: Kinds, isExact: boolean): string {
   const are = (...allowed: Storage[]): boolean =>
-    [...storages].every((one) => allowed.includes(one));
-  if (are('text')) return 'TEXT';
+    [...kinds.keys()].every((one) => allowed.includes(one));
+  if (are('text', 'huge')) return 'TEXT';
   if (are('integer', 'long')) return 'INTEGER';
-  return are('integer', 'real') ? 'REAL' : '';
+  if (are('blob')) return 'BLOB';
+  return are('real', 'rounded') || (!isExact && are('integer', 'real', 'rounded')) ? 'REAL' : '';
 }
 
-function literalOf(json: string, type: string): string {
+function notesOf(name: string, kinds: Kinds, column: Column | null): readonly string[] {
+  const wants = wantedBy(column);
+  const affinity = affinityOf(column?.type ?? '');
+  const lossy: Storage[] = affinity === 'text' ? [] : ['rounded'];
+  if (wants === 'number') lossy.push('huge');
+  if (affinity === 'real') lossy.push('long');
+  const rounded = lossy.map((storage) => kinds.get(storage)).find(Boolean);
+  const blob = wants === 'blob' ? undefined : kinds.get('blob');
+  return [
+    ...(rounded === undefined ? [] : [`In ${shown(name)}, ${rounded} is rounded.`]),
+    ...(blob === undefined ? [] : [`In ${shown(name)}, ${blob} is a blob.`]),
+  ];
+}
+
+/** A column of text gets a number as it is written, where SQLite would round it. */
+function literalOf(json: string, isText: boolean, vector: VectorColumn | null): string {
   if (json === 'null') return 'NULL';
+  if (vector !== null) return vector.literalOf(textOf(json)) ?? 'NULL';
   if (json === 'true' || json === 'false') return json === 'true' ? '1' : '0';
-  if (storageOfJson(json) !== 'text') return json;
-  const text = json.startsWith('"') ? stringOf(json) : json;
-  return type === 'BLOB' && isBlob(text) ? text : textLiteral(text);
+  const storage = storageOfJson(json);
+  if (storage === 'blob') return textOf(json);
+  return isText || storage === 'text' || storage === 'huge' ? textLiteral(textOf(json)) : json;
 }
 
-function stringOf(json: string): string {
-  return JSON.parse(json) as string;
+/** Returns the content of a string, and any other value as it is written. */
+function textOf(json: string): string {
+  return json.startsWith('"') ? (JSON.parse(json) as string) : json;
 }

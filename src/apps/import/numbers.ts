@@ -32,11 +32,26 @@ export function storageOf(number: string): 'integer' | 'long' | 'real' | 'text' 
       ? 'long'
       : 'text';
   }
-  if (/^-?\d+\.0+$/.test(number) && !Number.isSafeInteger(Number(number))) return 'text';
+  const value = Number(number);
+  if (/^-?\d+\.0+$/.test(number) && !Number.isSafeInteger(value))
+    return realText(value) === number ? 'real' : 'text';
+  if (!Number.isFinite(value) || (value === 0 && /^[^e]*[1-9]/i.test(number))) return 'text';
   if (number.length <= 18) return 'real';
   const digits = /[1-9](?:\d*[1-9])?/.exec(number.replace('.', '').replace(/e.*/i, ''));
   // NumPy writes 19 digits, always with an exponent.
   return (digits?.[0].length ?? 0) <= (/e/i.test(number) ? 19 : 17) ? 'real' : 'text';
+}
+
+/** Whether a column loses digits of a number. `isReal` says that it makes REALs of integers. */
+export function isRounded(number: string, isReal: boolean): boolean {
+  const plain = number.replace(/^[-+]?0*(?=\d)/, '').replace(/e(?=\d)/i, 'e+');
+  const storage = storageOf(plain);
+  return storage === 'text' || (storage === 'long' && isReal);
+}
+
+/** Formats a REAL with the fewest digits that keep its value, and never as an integer. */
+export function realText(value: number): string {
+  return String(value).replace(/^-?\d+$/, '$&.0');
 }
 
 function formOf(mark: string, other: string): RegExp {

@@ -16,6 +16,8 @@ export interface ImportOptions {
   readonly decimal: DecimalMark | null;
   /** Whether to send every CSV field as the text that it is, instead of inferring types. */
   readonly isText: boolean;
+  /** Whether to guess nothing, and read the file as the shell and the console export it. */
+  readonly isExact: boolean;
   /** Whether a CSV record may lack its last fields. */
   readonly fill: boolean;
   /** The first row to insert, counted from 1. */
@@ -39,6 +41,7 @@ export const DETECT: ImportOptions = {
   header: null,
   decimal: null,
   isText: false,
+  isExact: false,
   fill: false,
   fromRow: 1,
   usualSeparator: null,
@@ -60,17 +63,26 @@ export interface Column {
 export interface Row {
   readonly line: number;
   readonly cells: readonly (string | undefined)[];
+  /** True at the positions of the CSV fields that are in quotes. */
+  readonly quoted: readonly (boolean | undefined)[];
 }
 
-/** Where one of the cells of each row goes. */
-export interface Field {
-  readonly at: number;
-  readonly name: string;
+/** How the cells of a column are stored. */
+export interface Storing {
   /** The declared type of the column. */
   readonly type: string;
   /** Returns the SQL for a cell, or undefined for the column's default. */
-  readonly literalOf: (cell: string) => string | undefined;
+  readonly literalOf: (cell: string, isQuoted: boolean) => string | undefined;
 }
+
+/** Where one of the cells of each row goes. */
+export interface Field extends Storing {
+  readonly at: number;
+  readonly name: string;
+}
+
+/** A value and its place, for a message, such as `"x" on line 7`. */
+export type Example = string;
 
 /** A file that has been read to its end without an error. */
 export interface Reading {
@@ -97,6 +109,11 @@ export function refused(reason: string): QuorliteError {
 /** Quotes a value of the file for a message. */
 export function shown(text: string): string {
   return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
+}
+
+/** Names a value of the file and its line. */
+export function exampleOf(text: string, line: number): Example {
+  return `${shown(text)} on line ${line}`;
 }
 
 /** Counts the line ends of `text`, which may be LF, CRLF or CR. */

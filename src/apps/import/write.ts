@@ -92,12 +92,9 @@ export async function* tuplesOf(plan: ImportPlan): AsyncGenerator<readonly Tuple
   const { fields, fromRow, rowCount } = plan;
   const listOf = (some: readonly Field[]): string => some.map(({ name }) => quoted(name)).join(',');
   const all = listOf(fields);
-  const tupleOf = ({ line, cells }: Row): Tuple => {
-    const literals = fields.map(({ at, literalOf }) => {
-      const cell = cells[at];
-      // In a new table the default is NULL, and rows with the same columns share a statement.
-      return cell === undefined ? (plan.isNew ? 'NULL' : undefined) : literalOf(cell);
-    });
+  const tupleOf = (row: Row): Tuple => {
+    const { line } = row;
+    const literals = literalsOf(plan, row);
     if (!literals.includes(undefined)) return { line, columns: all, values: literals.join(',') };
     const columns = listOf(fields.filter((_, at) => literals[at] !== undefined));
     return { line, columns, values: literals.filter((one) => one !== undefined).join(',') };
@@ -110,6 +107,16 @@ export async function* tuplesOf(plan: ImportPlan): AsyncGenerator<readonly Tuple
     yield rows.slice(skipped).map(tupleOf);
   }
   if (count !== rowCount) throw new Error('the file changed during the import');
+}
+
+/** Returns the SQL for each field of a row, or undefined for the default of its column. */
+export function literalsOf({ fields, isNew }: ImportPlan, row: Row): (string | undefined)[] {
+  return fields.map(({ at, literalOf }) => {
+    const cell = row.cells[at];
+    if (cell !== undefined) return literalOf(cell, row.quoted[at] === true);
+    // In a new table the default is NULL, and rows with the same columns share a statement.
+    return isNew ? 'NULL' : undefined;
+  });
 }
 
 /** Returns the statement that creates the table of a file. */

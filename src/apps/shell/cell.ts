@@ -1,4 +1,5 @@
 import { textLiteral } from '../../sqlite/text/quote.ts';
+import { realText } from '../import/numbers.ts';
 
 /** A column value returned by the cluster. An INTEGER is a bigint, and a REAL is a number. */
 export type Cell = null | boolean | number | bigint | string | Uint8Array;
@@ -21,7 +22,7 @@ export function literal(cell: Cell): string {
   if (cell === null) return 'NULL';
   if (typeof cell === 'string') return textLiteral(cell);
   if (typeof cell === 'number' && !Number.isFinite(cell)) return cell > 0 ? '9e999' : '-9e999';
-  return typeof cell === 'number' ? String(cell).replace(/^-?\d+$/, '$&.0') : plain(cell);
+  return typeof cell === 'number' ? realText(cell) : plain(cell);
 }
 
 /** Escapes control characters, so that data cannot send commands to the terminal. */

@@ -10,8 +10,8 @@ import { SEPARATORS } from './row-format.ts';
 import type { Session } from './session.ts';
 
 /**
- * `.import`. As in SQLite's shell, it sends CSV fields as text, unless `--infer` is given, and
- * `--csv` overrides the mode and the separator.
+ * `.import`. As in SQLite's shell, it sends CSV fields as text, unless `--infer` or `--exact` is
+ * given, and `--csv` overrides the mode and the separator.
  */
 export async function importCommand(
   { session, client }: Shell,
@@ -47,7 +47,7 @@ export async function importCommand(
   const options = {
     ...chosen,
     format: values.csv ? ('csv' as const) : chosen.format,
-    isText: values.infer !== true,
+    isText: values.infer !== true && !chosen.isExact,
     separator: chosen.separator ?? separator,
     usualSeparator: SEPARATORS[mode] ?? ',',
   };

@@ -20,6 +20,8 @@ export interface RowFormat {
   /** The text between the fields of `csv`, `list` and `tabs`; null uses the mode's own. */
   readonly separator: string | null;
   readonly formulas: Formulas;
+  /** Whether `json`, and `csv` with its header, spell values so that they keep their types. */
+  readonly keepsTypes: boolean;
 }
 
 /** The default format settings. */
@@ -32,6 +34,7 @@ export const PLAIN: Omit<RowFormat, 'mode'> = {
   colours: false,
   separator: null,
   formulas: 'warn',
+  keepsTypes: true,
 };
 
 /** The separators of the modes that have one. */

@@ -1,5 +1,7 @@
 import { csvField, inertCsvField, isFormula } from '../../base/pure/csv-field.ts';
 import { quoted } from '../../sqlite/text/quote.ts';
+import { realText } from '../import/numbers.ts';
+import { jsonText, TextWriter } from '../import/spelling.ts';
 import { type Cell, literal, plain, type RowSet, visible } from './cell.ts';
 import { formatGrid } from './grid.ts';
 import { KEYWORDS } from './keywords.ts';
@@ -28,7 +30,7 @@ export function formatRows(rows: RowSet, format: RowFormat): string {
         return `INSERT INTO ${nameOf(format.table)} VALUES(${values});`;
       });
     case 'json':
-      return formatJson(rows);
+      return formatJson(rows, format);
     case 'line':
       return formatLines(rows, format);
   }
@@ -55,17 +57,31 @@ export function hasFormula({ columns, rows }: RowSet, { mode, headers }: RowForm
 }
 
 function formatSeparated({ columns, rows }: RowSet, format: RowFormat): string {
-  const { mode, headers, nullText, blobArrays, formulas } = format;
+  const { mode, headers, nullText, blobArrays, formulas, keepsTypes } = format;
   const separator = format.separator ?? SEPARATORS[mode] ?? '';
-  const fieldOf = (cell: Cell): string => {
+  const hasHeader = headers ?? mode === 'csv';
+  const isExport = mode === 'csv' && hasHeader && keepsTypes;
+  const quote = (text: string): string => (mode === 'csv' ? csvField(text, separator) : text);
+  const isInert = mode === 'csv' && formulas === 'inert';
+  const quoteText = isInert ? (text: string): string => inertCsvField(text, separator) : quote;
+  const writers = isExport ? columns.map((_, at) => writerOf(rows, at, quoteText)) : [];
+  const fieldOf = (cell: Cell, at: number): string => {
     if (cell === null) return nullText ?? '';
-    const text = plain(cell, blobArrays);
-    if (mode !== 'csv') return text;
-    const isInert = formulas === 'inert' && typeof cell === 'string';
-    return (isInert ? inertCsvField : csvField)(text, separator);
+    if (typeof cell === 'string') return writers[at]?.write(cell) ?? quoteText(cell);
+    return quote(isExport && typeof cell === 'number' ? realText(cell) : plain(cell, blobArrays));
   };
-  const all = (headers ?? mode === 'csv') ? [columns, ...rows] : rows;
-  return all.map((row) => `${row.map(fieldOf).join(separator)}\n`).join('');
+  const header = hasHeader ? [columns.map((name) => quoteText(name))] : [];
+  const lines = [...header, ...rows.map((row) => row.map(fieldOf))];
+  return lines.map((fields) => `${fields.join(separator)}\n`).join('');
+}
+
+function writerOf(rows: RowSet['rows'], at: number, quote: (text: string) => string): TextWriter {
+  const writer = new TextWriter(quote);
+  for (const { [at]: cell } of rows) {
+    if (typeof cell === 'string') writer.seeText(cell);
+    else if (cell !== null) writer.seeLiteral();
+  }
+  return writer;
 }
 
 function formatLiterals(
@@ -79,9 +95,12 @@ function formatLiterals(
 }
 
 /** Formats rows as a JSON array with one object per line. Large integers keep all digits. */
-function formatJson({ columns, rows }: RowSet): string {
+function formatJson({ columns, rows }: RowSet, { keepsTypes }: RowFormat): string {
+  const valueOf = keepsTypes ? typedJsonOf : jsonOf;
   const objects = rows.map((row) => {
-    const members = columns.map((name, at) => `${JSON.stringify(name)}:${jsonOf(row[at] ?? null)}`);
+    const members = columns.map(
+      (name, at) => `${JSON.stringify(name)}:${valueOf(row[at] ?? null)}`,
+    );
     return `{${members.join(',')}}`;
   });
   return `[${objects.join(',\n')}]\n`;
@@ -101,6 +120,11 @@ function formatLines({ columns, rows }: RowSet, { nullText, blobArrays }: RowFor
       .join(''),
   );
   return blocks.join('\n');
+}
+
+function typedJsonOf(cell: Cell): string {
+  if (typeof cell === 'string') return jsonText(cell);
+  return typeof cell === 'number' ? literal(cell) : jsonOf(cell);
 }
 
 function jsonOf(cell: Cell): string {

@@ -1,7 +1,7 @@
 /** Quotes a CSV field (RFC 4180). An empty string becomes `""`, because NULL is an empty field. */
 export function csvField(text: string, separator = ','): string {
   const isPlain = text !== '' && !/["\r\n]/.test(text) && !text.includes(separator);
-  return isPlain ? text : quote(text);
+  return isPlain ? text : quotedCsvField(text);
 }
 
 /** Whether a spreadsheet may evaluate a cell with this text. A signed number is no formula. */
@@ -16,10 +16,11 @@ export function isFormula(text: string): boolean {
  * It also quotes the other separators at which a spreadsheet may split the field.
  */
 export function inertCsvField(text: string, separator = ','): string {
-  if (isFormula(text)) return quote(`'${text}`);
-  return /[,;\t]/.test(text) ? quote(text) : csvField(text, separator);
+  if (isFormula(text)) return quotedCsvField(`'${text}`);
+  return /[,;\t]/.test(text) ? quotedCsvField(text) : csvField(text, separator);
 }
 
-function quote(text: string): string {
+/** Quotes a CSV field, whether or not it needs that. */
+export function quotedCsvField(text: string): string {
   return `"${text.replaceAll('"', '""')}"`;
 }

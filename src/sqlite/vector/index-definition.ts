@@ -10,16 +10,11 @@ import type { Value } from '../../base/pure/value.ts';
 import { literal, tokensIn, unquote } from '../text/names.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { OwnFunction } from '../wasm/own-functions.ts';
-import { DIMENSIONS_MAX, readVector, type StoredType, type Vector, writeVector } from './format.ts';
+import { DIMENSIONS_MAX, readVector, type Vector, writeVector } from './format.ts';
+import { type Shape, shapeIn } from './shape.ts';
 
 /** The name of the function that marks a vector index. */
 export const MARKER = 'libsql_vector_idx';
-
-/** The vectors that a column holds. */
-export interface Shape {
-  readonly type: StoredType;
-  readonly dimensions: number;
-}
 
 /** The options of a vector index. */
 export interface IndexOptions {
@@ -42,13 +37,6 @@ export interface IndexDefinition {
   /** The SQL after WHERE, or null if the index has all rows. */
   readonly condition: string | null;
 }
-
-const COLUMN_TYPES: Readonly<Record<string, StoredType>> = {
-  '32': 'float32',
-  '64': 'float64',
-  '8': 'float8',
-  '1bit': '1bit',
-};
 
 const OVERSAMPLE = 20;
 
@@ -119,12 +107,8 @@ export function withShape(sql: string, index: IndexDefinition, declared: string)
  * @throws {SqliteError}
  */
 export function shapeOf(declared: string): Shape {
-  const [, long, short, count] =
-    /^(?:float(\w+)|f(\w+)_blob)\s*\(\s*(\d+)\s*\)$/.exec(foldName(declared)) ?? [];
-  const type = Object.entries(COLUMN_TYPES).find(([name]) => name === (long ?? short))?.[1];
-  const dimensions = Number(count);
-  if (type !== undefined && dimensions >= 1 && dimensions <= DIMENSIONS_MAX)
-    return { type, dimensions };
+  const shape = shapeIn(declared);
+  if (shape !== null) return shape;
   throw refused(
     `unexpected vector column type '${declared}'; declare it as F32_BLOB(n), F64_BLOB(n), ` +
       `F8_BLOB(n) or F1BIT_BLOB(n), with n from 1 to ${DIMENSIONS_MAX}`,

@@ -11,6 +11,7 @@ export interface FileFlags {
   readonly header: 'yes' | 'no' | null;
   readonly decimal: 'point' | 'comma' | null;
   readonly text: boolean;
+  readonly exact: boolean;
   readonly fill: boolean;
   readonly fromRow: number;
 }
@@ -30,6 +31,10 @@ export const fileFlags: OptionTable<FileFlags> = {
   header: optional(oneOf(['yes', 'no']), { group, about: 'whether a record names the columns' }),
   decimal: optional(oneOf(['point', 'comma']), { group, about: 'decimal mark of numbers' }),
   text: option(flag(), { about: 'infer no types: send each CSV field as it is', default: 'false' }),
+  exact: option(flag(), {
+    about: 'guess nothing: the file is an export of quorlite',
+    default: 'false',
+  }),
   fill: option(flag(), { about: 'accept CSV rows that lack their last fields', default: 'false' }),
   fromRow: option(
     { ...count({ min: 1, max }), limit: '' },
@@ -49,6 +54,7 @@ export function importOptionsOf(flags: FileFlags): ImportOptions {
     header: header === null ? null : header === 'yes',
     decimal: decimal && (decimal === 'point' ? '.' : ','),
     isText: flags.text,
+    isExact: flags.exact,
     fill,
     fromRow,
   };

@@ -73,7 +73,7 @@ function makeShell(client: Client, timeoutMs: number): Shell {
     output: new Output(print),
     level: 'weak',
     timeoutMs,
-    format: { ...PLAIN, mode: 'table', nullText: 'NULL', colours: hasColours() },
+    format: { ...PLAIN, mode: 'table', nullText: 'NULL', keepsTypes: false, colours: hasColours() },
     stopsWrites: process.stdin.isTTY,
     describe: (count) => `${count} ${count > 1 ? 'rows' : 'row'} affected`,
     onError: (message) => print(`Error: ${message}\n`),
