@@ -19,7 +19,7 @@ const LONGEST: readonly string[] = [
   'test/fault/full-disk.test.ts',
   'test/fault/partition.test.ts',
   'test/fault/kill.test.ts',
-  'test/releases/0.2/upgrade.long.test.ts',
+  'test/releases/upgrade.long.test.ts',
   'test/console/browser.test.ts',
   'test/sidecar/kill.test.ts',
   'test/sidecar/marmot.test.ts',

@@ -4,7 +4,7 @@
 // So a process keeps its command line, and its sockets use free ports in place of those:
 // $SHIFT_PORTS is FIRST,COUNT,REPLACEMENT_OF_FIRST.
 //
-// Recorded changes expire. $SHIFT_CLOCK_MS moves the clock back to the time of their recording.
+// Recorded changes, history and archives expire. $SHIFT_CLOCK_MS sets the clock back to their time.
 
 import { Server, Socket } from 'node:net';
 

@@ -19,6 +19,7 @@ export class Site extends Project {
   /** The headers of all requests, such as credentials. */
   readonly headers: Record<string, string> = { 'content-type': 'application/json' };
   #firstPort = 0;
+  #clockShiftMs = 0;
 
   static async create(root?: string): Promise<Site> {
     const [firstPort = 0] = await findFreePorts(PORTS.count);
@@ -28,6 +29,17 @@ export class Site extends Project {
     site.env['NODE_OPTIONS'] =
       `${process.env['NODE_OPTIONS'] ?? ''} --import=${import.meta.resolve('./preload.ts')}`;
     return site;
+  }
+
+  /** Sets the clock of the processes that start from now on. It keeps running. */
+  setClock(timeMs: number): void {
+    this.#clockShiftMs = timeMs - Date.now();
+    this.env['SHIFT_CLOCK_MS'] = String(this.#clockShiftMs);
+  }
+
+  /** Returns the time of that clock. */
+  nowMs(): number {
+    return Date.now() + this.#clockShiftMs;
   }
 
   /** Returns the port at which this process finds `address(number)`. */

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { checkout, MissingCommitError } from '../../scripts/release/checkout.ts';
 import { MAIN } from '../cluster/program.ts';
 import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
-import { releaseOf } from '../releases/releases.ts';
+import { PREVIOUS } from '../releases/releases.ts';
 import { rowsOf } from '../sidecar/content.ts';
 import { fileOf, Machines, shows, statusWhen, TIMEOUT_MS } from '../sidecar/machines.ts';
 
@@ -17,8 +17,8 @@ const SCHEMA = `BEGIN IMMEDIATE;
   CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, n, a, b); INSERT INTO t (n) VALUES (0), (0);
   CREATE TABLE j (t_id, tag_id); COMMIT`;
 
-test('sidecars of release 0.2 are upgraded one at a time, while all nodes write', async (t) => {
-  const old = await checkout(releaseOf('0.2').commit).catch((error: unknown) => {
+test(`sidecars of ${PREVIOUS.version} are upgraded one at a time, while all write`, async (t) => {
+  const old = await checkout(PREVIOUS.commit).catch((error: unknown) => {
     if (!(error instanceof MissingCommitError)) throw error;
     t.skip(error.message);
   });
@@ -59,15 +59,18 @@ test('sidecars of release 0.2 are upgraded one at a time, while all nodes write'
     rmSync(`${node.spec.directory}.js`);
     symlinkSync(MAIN, `${node.spec.directory}.js`);
     await cluster.restart(at);
-    await everywhere('SELECT max(id) FROM t', String(10 + at));
+    await everywhere('SELECT max(id) FROM t WHERE id < 100', String(10 + at));
     await writeInTurn();
+    // Nodes of both versions generate keys at the same time, and must not choose the same.
+    for (const one of apps) one.exec("INSERT INTO t (n) VALUES ('generated')");
+    await everywhere("SELECT count(*) FROM t WHERE n = 'generated'", String(3 * (at + 1)));
   }
   await machines.converged();
   assert.deepEqual(rowsOf(apps[0], 'SELECT tag_id FROM j ORDER BY 1').flat(), [0, 1, 2]);
   for (const url of cluster.urls) {
     const { keys, drops, stopped, conflicts, unprotected } = await statusWhen(url, () => true);
-    assert.deepEqual([keys, drops, stopped, conflicts], ['plain', 'stop', {}, 0]);
-    assert.match(unprotected['t'] ?? '', /--keys blocks/);
+    assert.deepEqual([keys, drops, conflicts], ['blocks', 'replicate', 0]);
+    assert.deepEqual([stopped, unprotected], [{}, {}]);
   }
   await cluster.node(1).stop(TIMEOUT_MS);
   apps[0].exec("UPDATE t SET a = 'a'");

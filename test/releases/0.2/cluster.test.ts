@@ -11,7 +11,7 @@ test('a killed cluster of release 0.2 opens with all that it stored', async (t) 
   const [site, expected] = await setup.restore<Cluster>('cluster');
   await using _ = site;
   const { history } = expected;
-  site.env['SHIFT_CLOCK_MS'] = String((history.at(-1)?.time ?? 0) + 60_000 - Date.now());
+  site.setClock((history.at(-1)?.time ?? 0) + 60_000);
   Object.assign(site.headers, login('root'));
   using receiver = await setup.receive(site);
   for (const n of [...VOTERS, WITNESS, REPLICA]) setup.startNode(site, n);

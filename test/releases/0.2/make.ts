@@ -1,5 +1,4 @@
-// Writes the files in data/ with the real release 0.2: NAME.br has the directories, and NAME.json
-// what the release answered. It writes only missing files: those that exist must never change.
+// Writes the missing files of data/ with the real release 0.2:
 //
 //   node test/releases/0.2/make.ts
 
@@ -7,10 +6,8 @@ import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 
-import { checkout } from '../../../scripts/release/checkout.ts';
-import { pack } from '../pack.ts';
-import { releaseOf } from '../releases.ts';
-import { address, Site } from '../site.ts';
+import { makeData } from '../data.ts';
+import { address, type Site } from '../site.ts';
 import * as setup from './setup.ts';
 
 const { VOTERS, WITNESS, REPLICA, PASSWORD, contentOf, onFile, write } = setup;
@@ -36,26 +33,7 @@ export interface Listed {
   readonly chain?: { readonly order: readonly string[] };
 }
 
-const MAKERS: Record<string, (site: Site) => Promise<unknown>> = {
-  cluster,
-  interrupted,
-  stopped,
-  sidecar,
-  craq,
-  resqlite,
-};
-
-const root = await checkout(releaseOf('0.2').commit);
-for (const [name, make] of Object.entries(MAKERS)) {
-  const file = join(setup.DATA, name);
-  if (fs.existsSync(`${file}.br`)) continue;
-  await using site = await Site.create(root);
-  const expected = await make(site);
-  for (const own of ['node_modules', 'package.json'])
-    fs.rmSync(site.path(own), { recursive: true });
-  fs.writeFileSync(`${file}.json`, `${JSON.stringify(expected, null, 2)}\n`);
-  pack(site.directory, `${file}.br`);
-}
+await makeData('0.2', { cluster, interrupted, stopped, sidecar, craq, resqlite });
 
 /** Three voters, a witness and a replica with every kind of state, killed after a write. */
 async function cluster(site: Site): Promise<Cluster> {

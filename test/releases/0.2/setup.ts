@@ -3,19 +3,15 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 
 import type * as craq from '../../../src/apps/key-value/index.ts';
 import type * as client from '../../../src/sdk/remote/index.ts';
 import type { Program } from '../../cluster/program.ts';
-import { unpack } from '../pack.ts';
-import { address, Site } from '../site.ts';
-
-export const DATA: string = join(import.meta.dirname, 'data');
+import { restoreData } from '../data.ts';
+import { address, type Site } from '../site.ts';
 
 /** Node `n` has the id and directory `nN`, and serves HTTP at `address(n)`. */
 export const VOTERS: readonly number[] = [1, 2, 3];
@@ -42,10 +38,8 @@ export interface Transaction {
 }
 
 /** Unpacks kept data into a new site, and returns what the release answered before it stopped. */
-export async function restore<Expected>(name: string): Promise<[Site, Expected]> {
-  const site = await Site.create();
-  unpack(join(DATA, `${name}.br`), site.directory);
-  return [site, JSON.parse(readFileSync(join(DATA, `${name}.json`), 'utf8')) as Expected];
+export function restore<Expected>(name: string): Promise<[Site, Expected]> {
+  return restoreData('0.2', name);
 }
 
 export function startNode(site: Site, n: number, command: string = 'serve'): Program {

@@ -1,18 +1,19 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
-import { checkout, MissingCommitError } from '../../../scripts/release/checkout.ts';
-import { ROOT } from '../../../scripts/root.ts';
-import type * as client from '../../../src/sdk/remote/index.ts';
-import { until } from '../../cluster/nodes.ts';
-import { MAIN, runProgram } from '../../cluster/program.ts';
-import { FaultCluster, stableSpecs } from '../../fault/cluster.ts';
-import { Load } from '../../fault/load.ts';
-import { send } from '../../fault/sql.ts';
-import { releaseOf } from '../releases.ts';
+import { checkout, MissingCommitError } from '../../scripts/release/checkout.ts';
+import { ROOT } from '../../scripts/root.ts';
+import type * as client from '../../src/sdk/remote/index.ts';
+import { until } from '../cluster/nodes.ts';
+import { MAIN, runProgram } from '../cluster/program.ts';
+import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
+import { Load } from '../fault/load.ts';
+import { send } from '../fault/sql.ts';
+import { PREVIOUS } from './releases.ts';
 
 /** The databases with a `Writer`. `main` has a `Load`, and `idle` is woken by mixed versions. */
 const WRITTEN = ['plain', 'chain', 'streamed'] as const;
@@ -25,8 +26,8 @@ const TABLE = 'CREATE TABLE item (n INTEGER)';
 /** Runs the Node program that the link in $0 points to, in place of the one in the arguments. */
 const THROUGH_LINK = ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"'];
 
-test('a cluster of release 0.2 is upgraded one node at a time, under load', async (t) => {
-  const old = await checkout(releaseOf('0.2').commit).catch((error: unknown) => {
+test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under load`, async (t) => {
+  const old = await checkout(PREVIOUS.commit).catch((error: unknown) => {
     if (!(error instanceof MissingCommitError)) throw error;
     t.skip(error.message);
   });
@@ -34,12 +35,14 @@ test('a cluster of release 0.2 is upgraded one node at a time, under load', asyn
   await using cluster = await FaultCluster.start(async (directory) =>
     (await stableSpecs(directory)).map((spec) => {
       symlinkSync(join(old, 'dist/cli/main.js'), `${spec.directory}.js`);
-      return { ...spec, prefix: [...THROUGH_LINK, `${spec.directory}.js`] };
+      mkdirSync(join(directory, 'archive'), { recursive: true });
+      const args = [...spec.args, '--archive', archiveIn(directory)];
+      return { ...spec, args, prefix: [...THROUGH_LINK, `${spec.directory}.js`] };
     }),
   );
   // The application is not upgraded.
   const { connect }: typeof client = await import(
-    pathToFileURL(join(old, 'dist/client/index.js')).href
+    pathToFileURL(join(old, 'dist/sdk/remote/index.js')).href
   );
   await using db = connect({ nodes: cluster.urls, timeoutMs: TIMEOUT_MS, level: 'linearizable' });
   await db.databases.create('idle');
@@ -56,9 +59,10 @@ test('a cluster of release 0.2 is upgraded one node at a time, under load', asyn
     await Promise.all([load.acknowledges(30), ...writers.map((writer) => writer.writes(30))]);
   };
 
+  const times: string[] = [];
   await progress();
   for (const [step, at] of UPGRADE_ORDER.entries()) {
-    assert.equal(await versionOf(cluster.url(at)), '0.2.0');
+    assert.equal(await versionOf(cluster.url(at)), `${PREVIOUS.version}.0`);
     await upgrade(cluster, at);
     await until('the chain to have all members', async () => {
       const chain = (await db.databases.list()).find(({ name }) => name === 'chain')?.chain;
@@ -69,12 +73,16 @@ test('a cluster of release 0.2 is upgraded one node at a time, under load', asyn
       await whileLeading(cluster, leader, progress);
     if (step === 0) await asleep(cluster);
     await db.database('idle').execute`INSERT INTO item VALUES (${step})`;
+    await progress();
+    times.push(new Date().toISOString());
+    await progress();
   }
 
   const { acknowledged } = await load.verify(cluster.urls);
   const counts = [];
   for (const writer of writers) counts.push(await writer.verify());
   await consumer.verify(counts[WRITTEN.indexOf('streamed')] ?? 0);
+  await checkPast(cluster, db, times);
   await db.databases.rename('idle', 'renamed');
   assert.deepEqual(await numbersIn(db.database('renamed')), [0, 1, 2]);
   for (const name of ['main', 'renamed', ...WRITTEN]) {
@@ -97,6 +105,38 @@ async function upgrade(cluster: FaultCluster, at: number): Promise<void> {
   await cluster.restart(at);
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   assert.equal(await versionOf(node.url), version);
+}
+
+/** Asserts that the history and the archive, from both versions, have `idle` at each time. */
+async function checkPast(
+  { directory }: FaultCluster,
+  db: client.Quorlite,
+  times: readonly string[],
+): Promise<void> {
+  const archive = archiveIn(directory);
+  for (const [step, at] of times.entries()) {
+    await db.databases.fork('idle', `idle-${step}`, { at });
+    assert.deepEqual(await numbersIn(db.database(`idle-${step}`)), range(step + 1));
+  }
+  await until('the archive to have the last fork', async () => {
+    const { code, stdout } = await runProgram(['archive', 'verify', archive]);
+    return (code === 0 && stdout.includes(`idle-${times.length - 1}: ok`)) || null;
+  });
+  for (const [step, at] of times.entries()) {
+    const file = join(directory, `idle-${step}.db`);
+    const ended = await runProgram(['restore', file, '--from', archive, '--db=idle', `--at=${at}`]);
+    assert.equal(ended.code, 0, ended.stderr);
+    using restored = new DatabaseSync(file);
+    const rows = restored.prepare('SELECT n FROM item ORDER BY rowid').all();
+    assert.deepEqual(
+      rows.map(({ n }) => n),
+      range(step + 1),
+    );
+  }
+}
+
+function archiveIn(directory: string): string {
+  return pathToFileURL(join(directory, 'archive')).href;
 }
 
 /** Waits until a database sleeps on all nodes. */
