@@ -432,7 +432,17 @@ test('HttpServer responds with 500 to an unexpected error', async () => {
 });
 
 /** Routes that need no permission, because they reveal nothing about the data or the cluster. */
-const PUBLIC = ['/', '/healthz', '/health', '/version', '/v1', '/v2', '/v3', '/v3-protobuf'];
+const PUBLIC = [
+  '/',
+  '/healthz',
+  '/info',
+  '/health',
+  '/version',
+  '/v1',
+  '/v2',
+  '/v3',
+  '/v3-protobuf',
+];
 PUBLIC.push('/console', '/console/*', '/console/session');
 
 test('HttpServer enforces the permissions of every route', async () => {

@@ -3,9 +3,11 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { after, before, test } from 'node:test';
 
 import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
+import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from '../fault/cluster.ts';
 import { skip } from './clients.ts';
 import { fill, KINDS, type Replica, SUMMARY, syncClients, TABLE } from './sync-clients.ts';
@@ -171,6 +173,69 @@ test('a long poll of Turso ends with the next write', { skip }, async () => {
   await replica.close();
 });
 
+test('a URL may end with a slash', { skip }, async () => {
+  await root.databases.create('slash');
+  for (const kind of KINDS)
+    for (const [at, path] of ['/', '/dev/slash/'].entries()) {
+      const replica = await open(kind, `slash${at}`, cluster.url(0) + path);
+      await replica.write(`CREATE TABLE slash_${kind} (a)`);
+      await replica.sync();
+      await replica.close();
+      assert.deepEqual(
+        await root.database(at ? 'slash' : 'main').query(`SELECT * FROM slash_${kind}`),
+        [],
+      );
+    }
+});
+
+test('a loaded file with auto_vacuum can be synced', { skip }, async () => {
+  for (const mode of ['full', 'incremental']) {
+    const path = join(cluster.directory, `${mode}.db`);
+    {
+      using file = new DatabaseSync(path);
+      file.exec(`PRAGMA auto_vacuum = ${mode}; ${TABLE}; ${fill(4000)}`);
+    }
+    await root.databases.create(mode);
+    await load(mode, path);
+    const db = root.database(mode);
+    for (const kind of KINDS) {
+      const replica = await open(kind, mode, `${cluster.url(0)}/dev/${mode}`);
+      await replica.write(`CREATE TABLE ${kind} (a)`);
+      await replica.write('INSERT INTO t (v) SELECT v FROM t LIMIT 100');
+      await db.execute('DELETE FROM t WHERE id % 100 < 30; PRAGMA incremental_vacuum');
+      await replica.sync();
+      assert.deepEqual(await replica.rows(SUMMARY), (await db.query(SUMMARY)).map(Object.values));
+      await replica.close();
+    }
+  }
+});
+
+test('a libSQL replica survives a start without its database', { skip }, async () => {
+  const url = `${cluster.url(0)}/dev/late`;
+  await assert.rejects(open('libsql', 'late', url));
+  await root.databases.create('late');
+  await root.database('late').execute(`${TABLE}; ${fill(1)}`);
+  const replica = await open('libsql', 'late', url);
+  assert.deepEqual(await replica.rows('SELECT count(*) FROM t'), [[1]]);
+  await replica.close();
+});
+
+test('a libSQL replica survives a start of its node', { skip }, async () => {
+  await root.databases.create('early');
+  await root.database('early').execute(`${TABLE}; ${fill(1)}`);
+  await cluster.kill(0, 1, 2);
+  const started = cluster.restart(0);
+  const url = `${cluster.url(0)}/dev/early`;
+  const headers = { authorization: 'Bearer unchecked' };
+  const info = await until('an answer', () => fetch(`${url}/info`, { headers }).catch(() => null));
+  const failed = info.ok && (await open('libsql', 'early', url).catch(() => true));
+  await Promise.all([started, cluster.restart(1, 2)]);
+  assert.deepEqual([info.status, failed], [200, true]);
+  const replica = await open('libsql', 'early', url);
+  assert.deepEqual(await replica.rows('SELECT count(*) FROM t'), [[1]]);
+  await replica.close();
+});
+
 test('what cannot be served is refused with the remedy', { skip }, async () => {
   const url = cluster.url(0);
   await assert.rejects(
@@ -196,7 +261,7 @@ test('a replica needs the permission to back up', { skip }, async () => {
   }
   await root.users.add('root', { password: 'correct-horse', perms: ['all'] });
   await root.users.remove('*');
-  for (const path of ['/pull-updates', '/info', '/export/2000000', '/sync/2000000/1/2']) {
+  for (const path of ['/pull-updates', '/export/2000000', '/sync/2000000/1/2']) {
     const method = path === '/pull-updates' ? 'POST' : 'GET';
     const headers = { authorization: `Bearer ${tokens['table']}` };
     const response = await fetch(cluster.url(0) + path, { method, headers });

@@ -12,6 +12,8 @@ import { refuse } from '../http/error.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import type { InFlight } from '../in-flight.ts';
+import { isPush } from '../replicas/push-steps.ts';
+import { pushSession, runPush } from '../replicas/push.ts';
 import {
   type Answer,
   answer,
@@ -102,7 +104,9 @@ function streamHandler(
   return async (exchange) => {
     const { parameters, response, database } = exchange;
     try {
-      const body = decode(await bodyOf(exchange), 'the body');
+      const bytes = await bodyOf(exchange);
+      const pushes = run === runPipeline && encode === undefined && isPush(bytes);
+      const body = pushes ? {} : decode(bytes, 'the body');
       const { transaction, texts, session, isOwn } = carriedBy(body);
       const caller = new WaitingCaller();
       response.onDisconnect(() => {
@@ -117,11 +121,11 @@ function streamHandler(
         access: () => access,
         inFlight,
         transaction,
-        session,
+        session: pushes ? pushSession(parameters.foreignKeys) : session,
         read,
         key,
       });
-      const json = await run({ stream, texts }, body, isOwn);
+      const json = await (pushes ? runPush(stream, bytes) : run({ stream, texts }, body, isOwn));
       const pieces = encode === undefined ? json : [await encode(json)];
       // A client that has disconnected cannot continue its transaction, so roll it back.
       if (caller.isGone) stream.close();

@@ -85,6 +85,8 @@ export interface Route {
   readonly permissions: readonly Permission[];
   /** Handlers by HTTP method. `HEAD` uses the `GET` handler. */
   readonly methods: Readonly<Partial<Record<string, Handler>>>;
+  /** A public route that answers also if the credentials are wrong, or cannot be checked yet. */
+  readonly ignoresCredentials?: true;
   /** The route accepts uploads that exceed the body size limit, such as database files. */
   readonly hasLongBody?: true;
   /** Requests for this route use the fast path, which bypasses Node's HTTP server. */

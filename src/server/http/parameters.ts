@@ -31,6 +31,8 @@ export interface Parameters {
   /** Drops or replaces a database even if it has no leader. */
   readonly force: boolean;
   readonly convertFts: boolean;
+  /** Whether a push of Turso's client runs with foreign keys. */
+  readonly foreignKeys: boolean;
   readonly nonVoters: boolean;
   readonly sync: boolean;
   /** quorlite extension for `/verify`: if true, each node checks its whole database on disk. */
@@ -233,6 +235,7 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
     noLeader: values.has('noleader'),
     force: values.has('force'),
     convertFts: values.has('convert_fts'),
+    foreignKeys: values.has('foreign_keys'),
     nonVoters: values.has('nonvoters'),
     sync: values.has('sync'),
     full: values.has('full'),

@@ -71,7 +71,9 @@ export class Router {
       this.#admit(exchange, { access, route, target, namespace, since });
     };
     try {
-      const access = gate.admit(exchange.sender, route?.permissions.length === 0);
+      const { sender } = exchange;
+      const asking = route?.ignoresCredentials ? { ...sender, authorization: null } : sender;
+      const access = gate.admit(asking, route?.permissions.length === 0);
       if (!(access instanceof Promise)) go(access);
       else access.then(go).catch((cause: unknown) => this.#fail(response, cause));
     } catch (cause) {
@@ -190,15 +192,17 @@ export class Router {
 
 /**
  * Extracts the database name from a `/dev/NAME` path prefix, and removes the prefix from the path.
- * libSQL's clients select a database this way.
+ * libSQL's clients select a database this way. Sync clients append `/PATH` to their URL, also if it
+ * ends with a slash.
  */
 export function namespaceOf({ target, namespace }: Pick<Exchange, 'target' | 'namespace'>): {
   readonly target: Target;
   readonly namespace: string;
 } {
   const { path, query } = target;
+  if (path.startsWith('//')) return { target: { path: path.slice(1), query }, namespace };
   if (!path.startsWith('/dev/')) return { target, namespace };
-  const [, name = '', rest = ''] = /^\/dev\/([^/]*)(.*)$/s.exec(path) ?? [];
+  const [, name = '', rest = ''] = /^\/dev\/([^/]*)(?:\/(?=\/))?(.*)$/s.exec(path) ?? [];
   return { target: { path: rest || '/', query }, namespace: decodePath(name) };
 }
 

@@ -55,7 +55,8 @@ export function libsqlRoutes(
   };
   const permissions = ['backup'] as const;
   return {
-    '/info': { permissions, methods: { GET: info } },
+    // After an error here, the client changes to another protocol, and damages its own files.
+    '/info': { permissions: [], ignoresCredentials: true, methods: { GET: info } },
     '/export/*': { permissions, methods: { GET: of(sendFile) } },
     '/sync/*': { permissions, methods: { GET: of(sendFrames), POST: of(refusePush) } },
   };

@@ -41,6 +41,10 @@ const REQUEST: RequestMessage = {
 const TAG = { revision: 10, size: 16, raw: 26, protocol: 64, number: 8, page: 18 } as const;
 const PAGES_PROTOCOL = 1;
 
+/** https://www.sqlite.org/fileformat.html#the_database_header */
+const LARGEST_ROOT_AT = 52;
+const INCREMENTAL_VACUUM_AT = 64;
+
 /** The page number is padded to five bytes, so that all records have one size. */
 const NUMBER_BYTES = 5;
 const NUMBER_AT = 3;
@@ -110,9 +114,19 @@ function layoutOf(update: PageUpdate): PageLayout {
     count: countOf(update),
     finish: (record, page) => {
       record.set(PREFIX);
+      if (page === 1) hideAutoVacuum(record.subarray(PREFIX.length));
       for (let at = 0; at < NUMBER_BYTES; at++)
         record[NUMBER_AT + at] =
           (((page - 1) >>> (7 * at)) & 127) | (at < NUMBER_BYTES - 1 ? 128 : 0);
     },
   };
+}
+
+/**
+ * The client cannot write to a file with `auto_vacuum`, which it must do to open it. Without the
+ * two fields of the header, the pointer maps of such a file are only unused pages.
+ */
+function hideAutoVacuum(firstPage: Buffer): void {
+  firstPage.writeUInt32BE(0, LARGEST_ROOT_AT);
+  firstPage.writeUInt32BE(0, INCREMENTAL_VACUUM_AT);
 }
