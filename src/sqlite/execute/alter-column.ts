@@ -1,15 +1,21 @@
 /**
  * Executes libSQL's `ALTER TABLE … ALTER COLUMN … TO …`. As in libSQL, it changes the text of the
- * schema, and neither checks nor converts the rows. It refuses a change that would corrupt the
- * file. See https://www.sqlite.org/lang_altertable.html#otheralter for editing the schema.
+ * schema, and does not check the rows against new constraints. Unlike there, it converts them, and
+ * refuses a change that would corrupt an index. See
+ * https://www.sqlite.org/lang_altertable.html#otheralter for editing the schema.
  */
 
+import { must } from '../../base/pure/assert.ts';
 import { BUILT_IN } from '../../base/pure/built-in.ts';
+import { foldName } from '../../base/pure/text.ts';
 import { type ColumnChange, withDefinition } from '../text/alter-column.ts';
 import { literal, namesIn, quoted } from '../text/names.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { atomically, startOver, writeSchema } from './edit-schema.ts';
+import { checkIndexes } from './indexed-nulls.ts';
+import { countViolations } from './key-violations.ts';
+import { affinityOf, type Column, refreshRows, type Table, tableOf } from './refresh-rows.ts';
 import { textFrom } from './schema.ts';
 import type { Watch } from './watch.ts';
 
@@ -24,45 +30,80 @@ export function standInOf({ table, column }: ColumnChange): string {
 /**
  * Applies `change` atomically. The authorizer must be off.
  *
- * @throws {SqliteError} if the definition is invalid, or changes how the table is stored
+ * @throws {SqliteError} if the definition is invalid, changes how the table is stored, or does not
+ *   suit the rows
  */
 export function alterColumn(connection: Connection, watch: Watch, change: ColumnChange): void {
+  const { totalChanges } = connection;
   atomically(connection, watch, () => replaceDefinition(connection, change));
+  connection.changes = 0;
+  connection.totalChanges = totalChanges;
 }
 
 function replaceDefinition(connection: Connection, change: ColumnChange): void {
-  const table = literal(change.table);
-  const row = `type = 'table' AND name = ${table} COLLATE NOCASE`;
-  const before = textFrom(connection, `SELECT sql FROM main.sqlite_schema WHERE ${row}`);
-  const [place, column] = JSON.parse(
-    textFrom(
-      connection,
-      `SELECT json_array(cid, name) FROM ${BUILT_IN}.pragma_table_xinfo(${table}, 'main')
-      WHERE name = ${literal(change.column)} COLLATE NOCASE`,
-    ),
-  ) as [number, string];
-  const after = withDefinition(before, place, change.definition);
-
-  // Let SQLite check the new definition on a temporary table, before it can damage the schema.
-  const layout = layoutOf(connection, table, 'main');
-  connection.exec(after.replace(/^CREATE/i, 'CREATE TEMP'));
-  const isSame = layoutOf(connection, table, 'temp') === layout;
-  startOver(connection);
-  if (!isSame || autoincrements(before) !== autoincrements(after))
-    throw new SqliteError(
-      RESULT.error,
-      `Cannot alter the column ${column}: its name, PRIMARY KEY, AUTOINCREMENT, UNIQUE and ` +
-        'GENERATED must stay as they are. Rename the column, or rebuild the table',
-    );
+  const old = tableOf(connection, change.table);
+  const place = old.columns.findIndex(({ name }) => foldName(name) === foldName(change.column));
+  const columnOf = ({ columns }: Table): Column =>
+    must(columns[place], () => `${old.name} has no column ${change.column}`);
+  const { name, affinity } = columnOf(old);
+  const sql = withDefinition(old.sql, place, change.definition);
+  const type = checkDefinition(connection, old, { sql, place, name });
+  // A converted value can refer to another row, or to none.
+  const isConverted = affinityOf(type, old.isStrict) !== affinity;
+  const violations = isConverted ? countViolations(connection, old.name) : null;
 
   writeSchema(
     connection,
-    `UPDATE main.sqlite_schema SET sql = ${literal(after)} WHERE ${row};
-    UPDATE main.sqlite_schema SET sql = sql WHERE 0 -- so that changes() is 0`,
+    `UPDATE main.sqlite_schema SET sql = ${literal(sql)}
+    WHERE type = 'table' AND name = ${literal(old.name)}`,
   );
-  connection.exec(standInOf({ ...change, column }));
-  // A new collation, type or default can change the keys of an index.
-  connection.exec(`REINDEX main.${quoted(change.table)}`);
+  connection.exec(standInOf({ ...change, column: name }));
+  const table = tableOf(connection, old.name);
+  refreshRows(connection, table, { column: columnOf(table), from: affinity });
+  checkIndexes(connection, table.name);
+  if (violations !== null) checkViolations(connection, change, violations);
+}
+
+/**
+ * Lets SQLite check the new definition `sql` on a temporary table, before it can damage the schema.
+ * Returns the new type of the column.
+ */
+function checkDefinition(
+  connection: Connection,
+  old: Table,
+  { sql, place, name }: { readonly sql: string; readonly place: number; readonly name: string },
+): string {
+  const table = literal(old.name);
+  const layout = layoutOf(connection, table, 'main');
+  connection.exec(sql.replace(/^CREATE/i, 'CREATE TEMP'));
+  const isSame = layoutOf(connection, table, 'temp') === layout;
+  const type = textFrom(
+    connection,
+    `SELECT type FROM ${BUILT_IN}.pragma_table_xinfo(${table}, 'temp') WHERE cid = ${place}`,
+  );
+  startOver(connection);
+  if (isSame && autoincrements(old.sql) === autoincrements(sql)) return type;
+  throw refused(
+    name,
+    'its name, PRIMARY KEY, AUTOINCREMENT, UNIQUE and GENERATED must stay as they are. ' +
+      'Rename the column, or rebuild the table',
+  );
+}
+
+/** A new foreign key is a new constraint, so only those in `before` count. */
+function checkViolations(
+  connection: Connection,
+  { table, column }: ColumnChange,
+  before: ReadonlyMap<string, number>,
+): void {
+  const after = countViolations(connection, table);
+  for (const [key, count] of before)
+    if (count < (after.get(key) ?? count))
+      throw refused(
+        column,
+        `its converted values would violate a foreign key, from ${key}. ` +
+          'Correct them, or alter the parent column first',
+      );
 }
 
 /** Describes the columns of a table, and the indexes that its definition creates. */
@@ -75,7 +116,8 @@ function layoutOf(connection: Connection, table: string, schema: 'main' | 'temp'
       (SELECT json_group_array(json_array(l.name, l.origin, x.cid, x."desc", lower(x.coll))
           ORDER BY l.name, x.seqno)
         FROM ${BUILT_IN}.pragma_index_list(${table}, '${schema}') AS l,
-          ${BUILT_IN}.pragma_index_xinfo(l.name, '${schema}') AS x WHERE l.origin <> 'c'))`,
+          ${BUILT_IN}.pragma_index_xinfo(l.name, '${schema}') AS x
+        WHERE l.origin <> 'c' AND x.key))`,
   );
 }
 
@@ -83,4 +125,8 @@ function autoincrements(create: string): boolean {
   return [...namesIn(create)].some(
     ({ text, quote }) => quote === '' && /^autoincrement$/i.test(text),
   );
+}
+
+function refused(column: string, reason: string): SqliteError {
+  return new SqliteError(RESULT.error, `Cannot alter the column ${column}: ${reason}`);
 }

@@ -9,6 +9,7 @@ import { alterColumn, standInOf } from './alter-column.ts';
 import { safeValueBytes } from './cost.ts';
 import { dropUnusable } from './edit-schema.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
+import { checkNewIndex } from './indexed-nulls.ts';
 import { SchemaCheck } from './schema-check.ts';
 import { schemaOf } from './schema.ts';
 import { completeVectorIndex } from './vector-index.ts';
@@ -208,6 +209,7 @@ export class Statements {
       const completed = this.#completed(statement, sql.slice(from, end));
       if (completed !== null) return { ...completed, end, bytes: 0 };
     }
+    if (done.schemaChange !== null) this.#checkIndex(statement, sql.slice(from, end));
     const isAlone = from === 0 && sql.slice(end).trim() === '';
     // PRAGMAs are never cached, because SQLite executes parts of them while preparing. A
     // DROP TABLE is prepared with or without foreign keys, as its session requires.
@@ -235,6 +237,15 @@ export class Statements {
       if (completed !== null) statement.finalize();
     }
     return completed === null ? null : this.#compileNative(completed, 0);
+  }
+
+  #checkIndex(statement: Statement, sql: string): void {
+    try {
+      this.#guard.asOwner(() => checkNewIndex(this.#connection, sql));
+    } catch (cause) {
+      statement.finalize();
+      throw cause;
+    }
   }
 
   /** Prepares a statement, and checks that the client may access the tables that it uses. */

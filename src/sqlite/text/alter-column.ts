@@ -1,5 +1,6 @@
 /** The syntax of libSQL's `ALTER TABLE t ALTER COLUMN x TO x TEXT NOT NULL`. */
 
+import { must } from '../../base/pure/assert.ts';
 import { foldName } from '../../base/pure/text.ts';
 import { type Token, tokensIn, unquote } from './names.ts';
 import { type ScriptStatement, StatementSplitter } from './splitter.ts';
@@ -44,9 +45,19 @@ export function parseColumnChange(sql: string, from: number): ColumnChange | nul
 
 /** Returns the statement `create` with `definition` for its column at `place`, counted from 0. */
 export function withDefinition(create: string, place: number, definition: string): string {
-  const tokens = tokensIn(create);
-  const old = itemsOf(tokens.slice(tokens.findIndex(({ text }) => text === '(') + 1))[place];
-  return create.slice(0, old?.[0]?.start) + definition + create.slice(old?.at(-1)?.end);
+  const old = definitionAt(create, place);
+  return create.slice(0, old[0]?.start) + definition + create.slice(old.at(-1)?.end);
+}
+
+/** Returns the expression of the generated column at `place` in the statement `create`. */
+export function generatedAs(create: string, place: number): string {
+  const tokens = definitionAt(create, place);
+  // The only other AS is that of a CAST, which a type follows.
+  const as = tokens.findIndex(
+    ({ text }, at) => foldName(text) === 'as' && tokens[at + 1]?.text === '(',
+  );
+  const expression = itemsOf(tokens.slice(as + 2)).flat();
+  return create.slice(expression[0]?.start, expression.at(-1)?.end);
 }
 
 /** Returns the statement at the offset `from` of `sql`. Its offsets are relative to `from`. */
@@ -69,6 +80,12 @@ export function itemsOf(tokens: readonly Token[]): Token[][] {
     else items.at(-1)?.push(token);
   }
   return items;
+}
+
+function definitionAt(create: string, place: number): readonly Token[] {
+  const tokens = tokensIn(create);
+  const items = itemsOf(tokens.slice(tokens.findIndex(({ text }) => text === '(') + 1));
+  return must(items[place], () => `There is no column ${place} in ${create}`);
 }
 
 function isNamed(token: Token | undefined, name: string): boolean {

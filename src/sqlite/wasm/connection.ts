@@ -19,6 +19,9 @@ const OPTION = {
   /** The flags behind `PRAGMA foreign_keys` and `PRAGMA recursive_triggers`. */
   foreignKeys: { at: 32, bits: 0x00004000 },
   recursiveTriggers: { at: 32, bits: 0x00002000 },
+  /** SQLITE_DBCONFIG_ENABLE_TRIGGER, and the flag behind `PRAGMA ignore_check_constraints`. */
+  triggers: { at: 32, bits: 0x00040000 },
+  ignoredChecks: { at: 32, bits: 0x00000200 },
   /** SQLITE_DBCONFIG_DEFENSIVE: rejects statements that could corrupt the database. */
   defensive: { at: 32, bits: 0x10000000 },
   /**
@@ -110,6 +113,22 @@ export class Connection {
     } finally {
       this.#source.release();
       this.#source.encoding = 'utf8';
+    }
+  }
+
+  /** Calls `run`, whose new statements ignore foreign keys, CHECKs and all but TEMP triggers. */
+  withoutRules(run: () => void): void {
+    const checksKeys = this.#hasOption('foreignKeys');
+    const ignoresChecks = this.#hasOption('ignoredChecks');
+    this.#setOption('foreignKeys', false);
+    this.#setOption('ignoredChecks', true);
+    this.#setOption('triggers', false);
+    try {
+      run();
+    } finally {
+      this.#setOption('foreignKeys', checksKeys);
+      this.#setOption('ignoredChecks', ignoresChecks);
+      this.#setOption('triggers', true);
     }
   }
 
