@@ -45,6 +45,7 @@ export interface NodePorts extends AssemblyPorts {
 
 /** A running node with its servers. */
 export interface AssembledNode extends RunningNode {
+  readonly renewCodes: NodeDatabases['renewCodes'];
   /** The URL for clients, or null without an HTTP server. */
   readonly httpUrl: string | null;
   /** The users of the cluster. */
@@ -109,6 +110,7 @@ export async function assembleNode(
     ...node,
     httpUrl,
     users: databases.users,
+    renewCodes: (name) => databases.renewCodes(name),
     clock,
     random,
     ...runServices(node, services, settings),

@@ -279,6 +279,7 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   const { forward = true, signal = null } = options;
   try {
     await abortable(() => ready(node), signal);
+    await abortable(() => node.renewCodes(MAIN), signal);
     await abortable(
       () => storeForeignKeys(node.database, options.foreignKeys, CATCH_UP_MS),
       signal,

@@ -172,7 +172,14 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   async restore(name: string, at: string | null): Promise<Restored> {
-    return await this.#entered.past.restore(name, at);
+    const restored = await this.#entered.past.restore(name, at);
+    await this.renewCodes(name);
+    return restored;
+  }
+
+  /** Does at once what upkeep would do within seconds; see `CodeRenewal`. */
+  async renewCodes(name: string): Promise<void> {
+    await this.#member?.upkeep.codes.renew(name);
   }
 
   async lacking(timeoutMs: number): Promise<number> {
@@ -280,7 +287,11 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   async fork(name: string, to: string, at: string | null = null): Promise<DatabaseInfo> {
-    if (at !== null) return this.#describe(to, await this.#entered.past.fork(name, to, at));
+    if (at !== null) {
+      const made = await this.#entered.past.fork(name, to, at);
+      await this.renewCodes(to);
+      return this.#describe(to, made);
+    }
     checkName(to);
     const { operations } = this.#withData;
     await operations.settle([name, to], FIND_MS);

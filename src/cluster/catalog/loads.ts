@@ -16,6 +16,7 @@ import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import type { Named } from './agent.ts';
+import { memberWithOldSoundex } from './code-renewal.ts';
 import type { Operations } from './operations.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import { olderMembers } from './reconciler.ts';
@@ -47,6 +48,7 @@ export class Load implements Disposable {
       maxBytes: parts.agent.named.get(name)?.record.settings.maxBytes ?? 0,
       convertsFts: options.convertsFts === true,
       caller: this.#caller,
+      olderNode: memberWithOldSoundex(parts),
     });
   }
 

@@ -10,6 +10,7 @@ import type { ReplicatedDatabase } from '../../database/requests/replicated-data
 import type { Header } from '../../database/state/header.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { ask, run } from './ask.ts';
+import { CodeRenewal } from './code-renewal.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import { align } from './reconciler.ts';
 import { type DatabaseRecord, isAligned } from './records.ts';
@@ -63,6 +64,7 @@ type Column = 'optimized' | 'vacuumed';
  * skipped while it is receiving writes, or while it is sleeping (closed because it is unused).
  */
 export class Upkeep {
+  readonly codes: CodeRenewal;
   readonly #parts: Parts;
   readonly #gateOf: (name: string) => Database;
   readonly #clock: Clock;
@@ -78,6 +80,7 @@ export class Upkeep {
 
   constructor(parts: Parts, gateOf: (name: string) => Database) {
     const { clock, logger } = parts;
+    this.codes = new CodeRenewal(parts, gateOf);
     this.#parts = parts;
     this.#gateOf = gateOf;
     this.#clock = clock;
@@ -112,6 +115,7 @@ export class Upkeep {
       const { inside } = held;
       if (inside === null || inside.leader()?.id !== node.id) continue;
       await this.#checkHeader(record, inside).catch(() => {});
+      await this.codes.renew(name);
       const columns = this.#dueOf(record);
       if (columns.length === 0 || record.header.isSealed) continue;
       const { changedIndex } = inside.status();

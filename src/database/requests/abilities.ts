@@ -15,6 +15,9 @@ import { schemaNeeds } from '../../sqlite/text/needs.ts';
 /** The modules for CREATE VIRTUAL TABLE in SQLite's build. */
 export const MODULES: readonly string[] = ['dbstat', 'fts5', 'fts5vocab', 'rtree', 'rtree_i32'];
 
+/** Release 0.3 announces only `soundex`, and gives other codes. SQL has the part before @. */
+export const SQLITE_SOUNDEX = 'soundex@0.4';
+
 const USER = 'user:';
 
 /** Stands for user functions that are not known. They are assumed to be the same as our own. */
@@ -31,7 +34,11 @@ export function abilitiesOf(userFunctions: readonly string[]): readonly string[]
   const names = userFunctions.map(foldName);
   const builtIn = [...MODULES, ...libraryNames().filter((name) => !names.includes(name))];
   const own = names.map((name) => USER + name);
-  return [...builtIn, ...(Buffer.byteLength(own.join()) > BYTES_MAX ? [ANY_USER] : own)];
+  return [
+    ...builtIn,
+    SQLITE_SOUNDEX,
+    ...(Buffer.byteLength(own.join()) > BYTES_MAX ? [ANY_USER] : own),
+  ];
 }
 
 /** The cluster as this node knows it. An empty list means that a node announced nothing. */
@@ -61,7 +68,7 @@ export class Abilities {
       if (lacking.length === 0) continue;
       for (const { sql } of statements) {
         const needs = schemaNeeds(sql);
-        const found = lacking.find((name) => needs.has(name.replace(USER, '')));
+        const found = lacking.find((name) => needs.has(name.replace(USER, '').replace(/@.*/, '')));
         if (found !== undefined) return refusal(id, found);
       }
     }
@@ -87,7 +94,10 @@ function refusal(node: NodeId, name: string): QuorliteError {
         `the user-defined function ${name.slice(USER.length)}`,
         'Restart it with the same functions file',
       ]
-    : [`the built-in ${name}`, 'Upgrade it, and give all nodes the same functions file'];
+    : [
+        `the built-in ${name.replace('@', ' of release ')}`,
+        'Upgrade it, and give all nodes the same functions file',
+      ];
   const message = `Cannot change the schema: node ${node} lacks ${what}. ${remedy}`;
   return new QuorliteError('invalid-request', message);
 }

@@ -112,6 +112,11 @@ export class ReplicatedDatabase implements Database {
     return this.#parts.headers;
   }
 
+  /** Whether this node leads, and has applied all that earlier leaders committed. */
+  get isReadyLeader(): boolean {
+    return this.#parts.replica.isReady;
+  }
+
   /** The PRAGMA values that all connections share, encoded by `packSettings`. */
   get pragmas(): number {
     return this.#parts.machine.pragmas;

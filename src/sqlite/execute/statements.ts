@@ -1,4 +1,5 @@
 import { HASHED_LENGTH_MAX } from '../../base/pure/bytes.ts';
+import { callsSoundex } from '../functions/soundex.ts';
 import { parseColumnChange } from '../text/alter-column.ts';
 import { parseDropTable } from '../text/virtual-table.ts';
 import { MARKER } from '../vector/index-definition.ts';
@@ -7,11 +8,12 @@ import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement } from '../wasm/statement.ts';
 import { alterColumn, standInOf } from './alter-column.ts';
 import { safeValueBytes } from './cost.ts';
-import { dropUnusable } from './edit-schema.ts';
+import { atomically, dropUnusable } from './edit-schema.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
 import { checkNewIndex } from './indexed-nulls.ts';
 import { SchemaCheck } from './schema-check.ts';
 import { schemaOf } from './schema.ts';
+import { expectCodes, RENEW_CODES, renewCodes } from './stored-codes.ts';
 import { completeVectorIndex } from './vector-index.ts';
 import type { Watch } from './watch.ts';
 
@@ -29,6 +31,8 @@ export const SHORT_TEXT_LENGTH = 20_000;
 
 /** The built-in functions whose results cannot be repeated. */
 const RANDOM: ReadonlySet<string> = new Set(['random', 'randomblob', 'uuid4', 'uuid7']);
+
+const NO_OPERATION = 'DROP TABLE IF EXISTS main.sqlite_nothing';
 
 /** One prepared statement from a client's SQL text. */
 export interface Compiled extends Readonly<Observed> {
@@ -155,6 +159,21 @@ export class Statements {
   }
 
   #compile(sql: string, from: number): Compiled | null {
+    const compiled = this.#compileAny(sql, from);
+    if (compiled === null || compiled.schemaChange === null) return compiled;
+    const text = sql.slice(from, compiled.end);
+    if (!callsSoundex(text)) return compiled;
+    const { statement, instead = { sql: statement.sql, run: () => void statement.step() } } =
+      compiled;
+    const run = (): void =>
+      atomically(this.#connection, this.#watch, () => {
+        expectCodes(this.#connection);
+        instead.run();
+      });
+    return { ...compiled, instead: { ...instead, run }, valueBytesMax: 0, bytes: 0 };
+  }
+
+  #compileAny(sql: string, from: number): Compiled | null {
     try {
       return this.#compileNative(sql, from);
     } catch (cause) {
@@ -164,10 +183,15 @@ export class Statements {
     }
   }
 
-  /** Compiles libSQL's ALTER COLUMN, and DROP TABLE for a table whose module is missing. */
+  /** Compiles libSQL's ALTER COLUMN, `RENEW_CODES`, and DROP TABLE if a module is missing. */
   #compileOwn(sql: string, from: number, cause: SqliteError): Compiled | null {
     const { message } = cause;
     const [connection, watch] = [this.#connection, this.#watch];
+    if (sql === RENEW_CODES && this.#guard.rights === null) {
+      const run = (): void => atomically(connection, watch, () => renewCodes(connection));
+      const standIn = this.#compileNative(NO_OPERATION, 0);
+      return standIn && { ...standIn, instead: { sql, run }, end: sql.length, isRead: false };
+    }
     const change = /^near "to": syntax/i.test(message) ? parseColumnChange(sql, from) : null;
     if (change !== null) {
       const instead = { sql: change.sql, run: () => alterColumn(connection, watch, change) };
@@ -180,7 +204,7 @@ export class Statements {
       sql: drop.sql,
       run: () => dropUnusable(connection, watch, { ...drop, cause }),
     };
-    const standIn = this.#compileNative('DROP TABLE IF EXISTS main.sqlite_nothing', 0);
+    const standIn = this.#compileNative(NO_OPERATION, 0);
     const schemaChange = { created: null, copies: false };
     return standIn && { ...standIn, instead, end: drop.end, isRead: false, schemaChange };
   }

@@ -112,13 +112,6 @@ test('generate_series() counts in both directions, up to the limits of an intege
   assert.deepEqual(client.rows(joined), [[10]]);
 });
 
-test("soundex() gives SQLite's codes", () => {
-  const names = ["'Robert'", "'Ashcraft'", "'Pfister'", "'1 lee'", "'Müller'", "''", 'NULL'];
-  assert.deepEqual(client.rows(`SELECT ${names.map((name) => `soundex(${name})`).join()}`), [
-    ['R163', 'A226', 'P236', 'L000', 'M460', '?000', '?000'],
-  ]);
-});
-
 function open(
   options: Partial<ConstructorParameters<typeof Sqlite>[0]>,
 ): (sql: string) => string[] {

@@ -10,12 +10,10 @@ import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Library, OwnFunction } from '../wasm/own-functions.ts';
 import type { TableFunction } from '../wasm/table-functions.ts';
 import { Pattern } from './regexp.ts';
+import { SOUNDEX } from './soundex.ts';
 
 /** How many compiled patterns a thread keeps. The largest takes about 2 MB. */
 const PATTERNS_MAX = 8;
-
-/** The digit of each letter from A to Z in a Soundex code. */
-const SOUNDEX = '01230120022455012623010202';
 
 /** As in SQLite's own `generate_series`. */
 const STOP_DEFAULT = 0xffff_ffffn;
@@ -28,11 +26,7 @@ export function createLibrary(clock: () => number): Library {
       ...CONVERSIONS,
       INDEX_KEY,
       regexp(),
-      {
-        name: 'soundex',
-        arity: 1,
-        call: ([value = null], caller) => soundex(textOf(value, caller)),
-      },
+      SOUNDEX,
       { name: 'uuid4', arity: 0, isRandom: true, call: uuid4 },
       uuid7(clock),
     ],
@@ -67,17 +61,6 @@ function regexp(): OwnFunction {
       return pattern.test(textOf(value, caller), caller.charge) ? 1n : 0n;
     },
   };
-}
-
-/** As in SQLite, every character without a digit separates equal digits, even H and W. */
-function soundex(text: string): string {
-  const first = text.search(/[a-z]/i);
-  if (first < 0) return '?000';
-  const digitAt = (at: number): string => SOUNDEX[(text.charCodeAt(at) | 32) - 97] ?? '0';
-  let code = text.charAt(first).toUpperCase();
-  for (let at = first + 1; at < text.length && code.length < 4; at++)
-    if (digitAt(at) !== '0' && digitAt(at) !== digitAt(at - 1)) code += digitAt(at);
-  return code.padEnd(4, '0');
 }
 
 /** Within a millisecond, the 12 bits after the time count up: RFC 9562, section 6.2, method 1. */

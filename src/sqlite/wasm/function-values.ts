@@ -12,9 +12,10 @@ const TRANSIENT = -1;
 export function readArguments(
   instance: Instance,
   { count, values }: { readonly count: number; readonly values: number },
+  read: typeof readValue = readValue,
 ): Value[] {
   return Array.from({ length: count }, (_, at) =>
-    readValue(instance, instance.heap.word(values + 4 * at)),
+    read(instance, instance.heap.word(values + 4 * at)),
   );
 }
 
@@ -37,6 +38,14 @@ export function readValue({ c, heap }: Instance, value: number): Value {
       return heap.bytes.slice(start, start + c.sqlite3_value_bytes(value));
     }
   }
+}
+
+/** Reads the `sqlite3_value` at the address `value` as the bytes of its text, unless it is NULL. */
+export function readBytes({ c, heap }: Instance, value: number): Value {
+  if (c.sqlite3_value_type(value) === TYPE.null) return null;
+  const start = c.sqlite3_value_text(value);
+  if (start === 0) throw new SqliteError(RESULT.nomem, 'out of memory');
+  return heap.bytes.slice(start, start + c.sqlite3_value_bytes(value));
 }
 
 /** Sets the result of a function call. @throws {SqliteError} if out of memory */

@@ -5,11 +5,14 @@ import { foldName } from '../../base/pure/text.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { Caller } from './caller.ts';
 import { RESULT, SqliteError } from './errors.ts';
-import { giveError, giveResult, readArguments, readValue } from './function-values.ts';
+import { giveError, giveResult, readArguments, readBytes, readValue } from './function-values.ts';
 import type { Hooks } from './hooks.ts';
 import type { Instance } from './instance.ts';
 import { Statement } from './statement.ts';
 import { type TableFunction, TableFunctions } from './table-functions.ts';
+
+/** Returns the answer of `ask`, and keeps it for the statement. Only one function may use it. */
+export type Once = (ask: () => boolean) => boolean;
 
 /** A scalar function in JavaScript. It fails with an `SqliteError`. */
 export interface OwnFunction {
@@ -18,7 +21,9 @@ export interface OwnFunction {
   readonly arity: number;
   /** Set unless equal arguments always give equal results. */
   readonly isRandom?: true;
-  readonly call: (values: readonly Value[], caller: Caller) => Value;
+  /** If set, each argument comes as the bytes of its text, which need not be UTF-8. */
+  readonly takesBytes?: true;
+  readonly call: (values: readonly Value[], caller: Caller, once: Once) => Value;
   /** Forgets what earlier calls have left, if that can change a result or the work charged. */
   readonly reset?: () => void;
 }
@@ -54,6 +59,9 @@ const SETS_SUBTYPE = 0x1000000;
 
 /** The limits of the statement are checked after this much work: about 0.1 ms. */
 const STEPS_BETWEEN_CHECKS = 16_384;
+
+/** SQLite keeps data under a negative number for all calls of a statement. 0 stands for none. */
+const ANSWER = { key: -40_400, no: 1, yes: 2 } as const;
 
 const SIGNATURES = { call: 'iii:' } as const;
 
@@ -117,10 +125,15 @@ export class OwnFunctions {
       answer(instance, context, () => {
         const place = instance.c.sqlite3_user_data(context);
         const own = must(scalars[place], () => `SQLite called unknown function ${place}`);
-        const given = readArguments(instance, { count, values });
+        const read = own.takesBytes ? readBytes : readValue;
+        const given = readArguments(instance, { count, values }, read);
         const caller = this.#callerOf(context);
         for (const value of given) caller.chargeFor(value);
-        giveResult(instance, context, own.call(given, caller));
+        giveResult(
+          instance,
+          context,
+          own.call(given, caller, (ask) => once(instance, context, ask)),
+        );
       });
     return instance.addCallbacks(SIGNATURES, { call }, 0).call;
   }
@@ -179,6 +192,14 @@ export function answer(instance: Instance, context: number, act: () => void): nu
     giveError(instance, context, isKnown ? error : new SqliteError(RESULT.error, String(error)));
   }
   return 0;
+}
+
+function once({ c }: Instance, context: number, ask: () => boolean): boolean {
+  const known = c.sqlite3_get_auxdata(context, ANSWER.key);
+  if (known !== 0) return known === ANSWER.yes;
+  const isYes = ask();
+  c.sqlite3_set_auxdata(context, ANSWER.key, isYes ? ANSWER.yes : ANSWER.no, 0);
+  return isYes;
 }
 
 function query(
