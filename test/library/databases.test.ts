@@ -31,13 +31,36 @@ const CALLS: Readonly<Record<string, (db: Quorlite, folder: string) => Promise<v
     const alter = "ALTER TABLE t ALTER COLUMN a TO a text NOT NULL DEFAULT 'x' CHECK (a > 'a')";
     await shop.execute(alter);
     for await (const { changes } of shop.changes({ since: String(index) })) {
-      assert.deepEqual(changes, [{ op: 'schema', sql: alter }]);
+      const converted = { op: 'update', table: 't', before: { a: 1 }, after: { a: '1' } };
+      assert.deepEqual(changes, [converted, { op: 'schema', sql: alter }]);
       break;
     }
     await shop.backup(join(folder, 'altered.db'));
-    await db.databases.load('shop', join(folder, 'altered.db'));
+    const warnings: string[] = [];
+    const onWarning = (message: string) => void warnings.push(message);
+    await db.databases.load('shop', join(folder, 'altered.db'), { onWarning });
+    assert.match(warnings.join(), /^The column t\.a has values that do not fit/);
     await shop.execute`INSERT INTO t DEFAULT VALUES`;
-    assert.deepEqual(await shop.query`SELECT a FROM t`, [{ a: null }, { a: 1 }, { a: 'x' }]);
+    assert.deepEqual(await shop.query`SELECT a FROM t`, [{ a: null }, { a: '1' }, { a: 'x' }]);
+  },
+  'a stream has no rows of an ALTER COLUMN that failed halfway': async (db) => {
+    await db.databases.create('shop', { changes: true });
+    const shop = db.database('shop');
+    const { index } = await shop.execute`CREATE TABLE t (a TEXT UNIQUE);
+      INSERT INTO t VALUES ('1'), ('5'), ('05')`;
+    const alter = 'ALTER TABLE t ALTER COLUMN a TO a INTEGER UNIQUE';
+    await assert.rejects(shop.execute(alter), /UNIQUE/);
+    await shop.transaction(async (tx) => {
+      await assert.rejects(tx.execute(alter), /UNIQUE/);
+      await tx.execute`DELETE FROM t WHERE a = '1'`;
+    });
+    for await (const { changes } of shop.changes({ since: String(index) })) {
+      assert.deepEqual(
+        changes.map(({ op }) => op),
+        ['delete'],
+      );
+      break;
+    }
   },
   'transactions, streams, batches and backups use the selected database': async (db, folder) => {
     await db.databases.create('shop');

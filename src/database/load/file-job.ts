@@ -6,12 +6,15 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import { ConnectionState } from '../../sqlite/execute/connection-state.ts';
+import { outdatedTables } from '../../sqlite/execute/stored-codes.ts';
 import { DEFAULT_LIMITS } from '../../sqlite/execute/work.ts';
-import { checkDatabase, foreignCollations, LACKING } from '../../sqlite/load/check.ts';
+import { checkDatabase, foreignCollations, LACKING, warningsOf } from '../../sqlite/load/check.ts';
 import { missingModules } from '../../sqlite/load/dumped-schema.ts';
 import { convertGraphIndexes, hasGraphIndexes } from '../../sqlite/load/graph-indexes.ts';
 import { rebuild } from '../../sqlite/load/rebuild.ts';
+import { rebuildIndexes, renewLoadedCodes } from '../../sqlite/load/repair.ts';
 import { Script } from '../../sqlite/load/script.ts';
+import { unusableObjects } from '../../sqlite/load/unusable.ts';
 import { convertSchema, type Utf16 } from '../../sqlite/load/utf16.ts';
 import { DETACHED_SETTINGS } from '../../sqlite/pages/settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
@@ -27,6 +30,9 @@ import { type StagedDatabase, StagedFile } from './staged-file.ts';
 
 const CACHE = 'PRAGMA cache_size = -16000; PRAGMA temp_store = file;';
 const LIMITS = { ...DEFAULT_LIMITS, statementMs: Infinity };
+
+/** Matches SQLite's error for that option of a table, and captures the table's name. */
+const RANDOM_ROWID = /^malformed database schema \((.*)\) - (?:near "rowid"|.* option: random$)/is;
 
 /** What to do with the database `target`. */
 export interface FileJob {
@@ -104,24 +110,23 @@ class Run implements Disposable {
   takeDatabase(source: StagedDatabase, utf16: Utf16 | null): ScriptOutcome {
     const { target, convertsFts } = this.#job;
     const isCopied = source.path !== target.path;
-    if (utf16 === null) this.#convertGraphs(source);
+    const warnings = utf16 === null ? this.#convert(source) : [];
     const from = this.#open(source, utf16 === null);
     if (utf16 !== null) convertSchema(from, utf16);
     from.exec(CACHE);
     const collations = foreignCollations(from);
     for (const name of collations) from.addBinaryCollation(name);
     const depth = isCopied || collations.length > 0 ? 'quick' : 'full';
-    const warnings = checkDatabase(from, utf16 === null ? depth : 'pages');
-    if (isCopied) {
-      const to = this.#openTarget();
-      for (const name of collations) to.addBinaryCollation(name);
-      rebuild(from, to, utf16);
-      to.close();
-    }
+    const checked = checkDatabase(from, utf16 === null ? depth : 'pages');
+    warnings.push(...warningsOf(checked));
+    const to = this.#openTarget();
+    for (const name of collations) to.addBinaryCollation(name);
+    if (isCopied) rebuild(from, to, utf16);
+    else warnings.push(...rebuildIndexes(to, checked.indexes));
+    to.close();
     for (const name of collations) warnings.push(lacksCollation(name, isCopied));
     const none = { lastInsertRowid: '0', rowsAffected: 0 };
-    if (!convertsFts) return { ...none, warnings: [...missingModules(from), ...warnings] };
-    const outcome = this.runScript([encodeText('SELECT 1')], 0);
+    const outcome = convertsFts ? this.runScript([encodeText('SELECT 1')], 0) : this.#survey();
     if ('error' in outcome) return outcome;
     return { ...none, warnings: [...outcome.warnings, ...warnings] };
   }
@@ -142,15 +147,28 @@ class Run implements Disposable {
     return script.run(last, LIMITS) ?? { error: 'the script did not end' };
   }
 
-  #convertGraphs(database: StagedDatabase): void {
+  /** Replaces what libSQL and release 0.3 store differently. Returns warnings. */
+  #convert(database: StagedDatabase): string[] {
     const reader = this.#open(database, true);
-    const isNeeded = hasGraphIndexes(reader);
+    const hasGraphs = hasGraphIndexes(reader);
+    // A copy computes its own codes.
+    const hasCodes = database.path === this.#job.target.path && outdatedTables(reader).length > 0;
     reader.close();
-    if (!isNeeded) return;
+    if (!hasGraphs && !hasCodes) return [];
     const writer = this.#open(database, false);
     writer.exec(DETACHED_SETTINGS.text + CACHE);
-    convertGraphIndexes(writer);
+    const warnings = [
+      ...(hasGraphs ? convertGraphIndexes(writer) : []),
+      ...(hasCodes ? renewLoadedCodes(writer) : []),
+    ];
     writer.close();
+    return warnings;
+  }
+
+  /** Names the parts of the target that cannot be used. */
+  #survey(): { readonly warnings: readonly string[] } {
+    const connection = this.#openTarget();
+    return { warnings: [...missingModules(connection), ...unusableObjects(connection)] };
   }
 
   #openTarget(): Connection {
@@ -181,7 +199,16 @@ function refusalOf({ message, primary }: SqliteError): QuorliteError {
     new QuorliteError(code, `Cannot load the file: ${reason}`);
   if (primary === RESULT.full) return refusal('too-large', 'it exceeds the size limit');
   if (primary === RESULT.nomem) return refusal('too-large', 'a row needs too much memory');
-  if (!LACKING.test(message)) return refusal('invalid-request', `it is damaged (${message})`);
+  const [, table] = RANDOM_ROWID.exec(message) ?? [];
+  if (table !== undefined) {
+    const reason = `the table ${table} uses libSQL's RANDOM ROWID, which quorlite lacks`;
+    return refusal('invalid-request', `${reason}. Load a dump from which you removed those words`);
+  }
+  if (message.startsWith('malformed database schema'))
+    return refusal('invalid-request', `it is damaged (${message}), or needs another SQLite`);
+  if (primary === RESULT.corrupt || primary === RESULT.notadb)
+    return refusal('invalid-request', `it is damaged (${message})`);
+  if (!LACKING.test(message)) return refusal('invalid-request', `SQLite reports: ${message}`);
   const remedy = 'Provide the function, or make a copy with 4096-byte pages in the application';
   return refusal('invalid-request', `it must be converted, which failed (${message}). ${remedy}`);
 }

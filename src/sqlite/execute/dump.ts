@@ -12,6 +12,7 @@ import { isUtf8 } from 'node:buffer';
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { foreignCollations } from '../load/check.ts';
 import { columnsOf } from '../load/rebuild.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
@@ -68,6 +69,8 @@ const INTERNAL: ReadonlyMap<string, string> = new Map([
  * @throws {QuorliteError} `invalid-request` if one of `tables` does not exist
  */
 export function dump(connection: Connection, tables: readonly string[], send: SendPiece): void {
+  // SQLite cannot scan a table WITHOUT ROWID unless it knows the collations of its key.
+  for (const name of foreignCollations(connection)) connection.addBinaryCollation(name);
   // All text has one character for each byte, so that a definition keeps those that are not UTF-8.
   connection.withBytes(() => new Dump(connection, send).write(JSON.stringify(tables)));
 }

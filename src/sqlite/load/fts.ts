@@ -7,6 +7,7 @@ import { foldName } from '../../base/pure/text.ts';
 import { literal, quoted, tokensIn, unquote } from '../text/names.ts';
 import { OLD_FTS, optionOf, parseVirtualTable, type VirtualTable } from '../text/virtual-table.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
+import { type Tables, withRowid } from './docid.ts';
 
 /** A row of the schema table. */
 export type SchemaRow = readonly [type: string, name: string, sql: string];
@@ -30,15 +31,15 @@ export function ftsConversion(schema: readonly SchemaRow[]): string[] {
     .map(([, , sql]) => parseVirtualTable(sql))
     .filter((table) => table !== null)
     .filter(({ module }) => OLD_FTS.includes(module));
-  const names = tables.map(({ name }) => foldName(name));
+  const known = tablesOf(schema);
   const users = schema.filter(([type]) => type === 'view' || type === 'trigger');
-  const isSame = users.every(([, , sql]) => withRowid(sql, names) === sql);
+  const isSame = users.every(([, , sql]) => withRowid(sql, known) === sql);
   // Dropping a view drops its triggers, and the order of triggers matters. So all are made again.
   const again = isSame ? [] : users;
   return [
     ...again.map(([type, name]) => `DROP ${type} IF EXISTS main.${quoted(name)}`),
     ...tables.flatMap(conversionOf),
-    ...again.map(([, , sql]) => withRowid(sql, names)),
+    ...again.map(([, , sql]) => withRowid(sql, known)),
   ];
 }
 
@@ -101,17 +102,18 @@ function tokenizerOf(table: VirtualTable): string {
   return [known, ...pairs].join(' ');
 }
 
-/** Replaces `docid`, which FTS5 lacks, in each statement of `sql` that names one of `tables`. */
-function withRowid(sql: string, tables: readonly string[]): string {
-  const tokens = tokensIn(sql);
-  const words = tokens.map(({ text }) => foldName(text.startsWith("'") ? text : unquote(text)));
-  return tokens.reduceRight((text, { start, end }, at) => {
-    if (words[at] !== 'docid') return text;
-    const own = words.slice(words.lastIndexOf(';', at) + 1, words.indexOf(';', at) >>> 0);
-    const owners = words[at - 1] === '.' ? [words[at - 2] ?? ''] : own;
-    const isOfTable = owners.some((word) => tables.includes(word));
-    return isOfTable ? `${text.slice(0, start)}rowid${text.slice(end)}` : text;
-  }, sql);
+/** A script's CREATE VIRTUAL TABLE has been converted already, so FTS5 tables count too. */
+function tablesOf(schema: readonly SchemaRow[]): Tables {
+  const fts = new Set<string>();
+  const without = new Set<string>();
+  for (const [type, name, sql] of schema) {
+    if (type !== 'table') continue;
+    const module = parseVirtualTable(sql)?.module ?? '';
+    const hasOwn = tokensIn(sql).some(({ text }) => foldName(unquote(text)) === 'docid');
+    if (OLD_FTS.includes(module) || (module === 'fts5' && !hasOwn)) fts.add(foldName(name));
+    else if (!hasOwn) without.add(foldName(name));
+  }
+  return { fts, without };
 }
 
 function refused({ name }: VirtualTable, reason: string): SqliteError {

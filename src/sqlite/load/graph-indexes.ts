@@ -5,9 +5,11 @@
 
 import { completeVectorIndex } from '../execute/vector-index.ts';
 import { quoted } from '../text/names.ts';
-import { MARKER, parseIndex } from '../vector/index-definition.ts';
+import { schemaNeeds } from '../text/needs.ts';
+import { MARKER } from '../vector/index-definition.ts';
 import type { Connection } from '../wasm/connection.ts';
-import { textRows } from './check.ts';
+import { SqliteError } from '../wasm/errors.ts';
+import { LACKING, textRows } from './check.ts';
 
 const PARAMETERS = 'libsql_vector_meta_shadow';
 
@@ -17,18 +19,39 @@ export function hasGraphIndexes(connection: Connection): boolean {
   return textRows(connection, sql).length > 0;
 }
 
-/** Builds each vector index again, and drops the graphs. */
-export function convertGraphIndexes(connection: Connection): void {
-  const indexes = `SELECT name, sql FROM sqlite_schema
-    WHERE type = 'index' AND sql LIKE '%${MARKER}%'`;
+/** Builds each vector index again, and drops the graphs. Returns a warning for each that fails. */
+export function convertGraphIndexes(connection: Connection): string[] {
+  const warnings: string[] = [];
+  const drops = graphRemoval(connection);
   connection.exec('BEGIN');
-  for (const [name = '', sql = ''] of textRows(connection, indexes)) {
-    if (parseIndex(sql) === null) continue;
-    connection.exec(`DROP INDEX ${quoted(name)}; DROP TABLE IF EXISTS ${quoted(`${name}_shadow`)}`);
-    // Only the first statement counts, as when SQLite reads a schema.
-    const { statement } = connection.prepare(completeVectorIndex(connection, sql) ?? sql);
-    statement?.step();
-    statement?.finalize();
+  for (const [name = '', sql = ''] of vectorIndexes(connection)) {
+    connection.exec(`DROP INDEX ${quoted(name)}`);
+    try {
+      // Only the first statement counts, as when SQLite reads a schema.
+      const { statement } = connection.prepare(completeVectorIndex(connection, sql) ?? sql);
+      try {
+        statement?.step();
+      } finally {
+        statement?.finalize();
+      }
+    } catch (error) {
+      if (!(error instanceof SqliteError) || !LACKING.test(error.message)) throw error;
+      warnings.push(`The index ${name} was left out (${error.message})`);
+    }
   }
-  connection.exec(`DROP TABLE ${PARAMETERS}; COMMIT`);
+  connection.exec(`${drops.join(';')}; COMMIT`);
+  return warnings;
+}
+
+/** Returns the statements that drop the graphs. libSQL would trust them after they are outdated. */
+export function graphRemoval(connection: Connection): string[] {
+  if (!hasGraphIndexes(connection)) return [];
+  const graphs = vectorIndexes(connection).map(([name = '']) => `${name}_shadow`);
+  return [...graphs, PARAMETERS].map((name) => `DROP TABLE IF EXISTS main.${quoted(name)}`);
+}
+
+/** Returns the name and the definition of each vector index. */
+function vectorIndexes(connection: Connection): string[][] {
+  const indexes = `SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND sql NOT NULL`;
+  return textRows(connection, indexes).filter(([, sql = '']) => schemaNeeds(sql).has(MARKER));
 }

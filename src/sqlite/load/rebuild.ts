@@ -5,6 +5,8 @@
 
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { foldName } from '../../base/pure/text.ts';
+import { expectCodes } from '../execute/stored-codes.ts';
+import { callsSoundex } from '../functions/soundex.ts';
 import { literal, quoted } from '../text/names.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { textRows } from './check.ts';
@@ -26,8 +28,10 @@ export function rebuild(from: Connection, to: Connection, utf16: Utf16 | null): 
 function copyAll(from: Connection, to: Connection, utf16: Utf16 | null): void {
   for (const name of ['auto_vacuum', 'application_id', 'user_version'])
     to.exec(`PRAGMA ${name} = ${textRows(from, `PRAGMA ${name}`).join()}`);
+  to.exec('BEGIN');
+  if (textRows(from, STORED).some(([, , sql = '']) => callsSoundex(sql))) expectCodes(to);
   to.isDefensive = false;
-  to.exec('PRAGMA writable_schema = ON; PRAGMA ignore_check_constraints = ON; BEGIN');
+  to.exec('PRAGMA writable_schema = ON; PRAGMA ignore_check_constraints = ON');
   for (const [type, name = '', sql = ''] of textRows(from, STORED, 'latin1')) {
     if (name === 'sqlite_sequence')
       to.exec('CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq); DELETE FROM sqlite_sequence');

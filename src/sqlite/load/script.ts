@@ -18,8 +18,10 @@ import { tokensIn } from '../text/names.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { DumpedSchema, missingModules, schemaRows } from './dumped-schema.ts';
 import { asFts5, ftsConversion } from './fts.ts';
+import { graphRemoval } from './graph-indexes.ts';
 import type { Insert } from './insert.ts';
 import { ScriptReader } from './script-reader.ts';
+import { unusableObjects } from './unusable.ts';
 
 const FORMAT = { ...PLAIN_FORMAT, protocol: 'typed' } as const;
 const WORK: ConnectionWork = {
@@ -58,6 +60,7 @@ export class Script {
   #last: 'nothing' | 'rollback' | 'other' = 'nothing';
   #lastChange = NO_CHANGES;
   #convertsFts = false;
+  #hasChangedSchema = false;
 
   constructor(state: ConnectionState, limits: Limits) {
     this.#state = state;
@@ -149,6 +152,7 @@ export class Script {
     const compiled = this.#compile(isRaw ? () => connection.withBytes(get) : get);
     if (compiled === null) return;
     const { control, pragma } = compiled;
+    this.#hasChangedSchema ||= compiled.schemaChange !== null;
     try {
       if (pragma?.kind === 'setting') {
         // As in SQLite, foreign keys cannot be switched inside a transaction.
@@ -227,8 +231,12 @@ export class Script {
       this.#schema.finish();
       const schema = convertsFts ? guard.asOwner(() => schemaRows(connection)) : [];
       for (const sql of ftsConversion(schema)) this.#execute(sql);
+      const isNew = this.#hasChangedSchema || this.#schema.hasDefined || convertsFts;
+      if (isNew)
+        for (const sql of guard.asOwner(() => graphRemoval(connection))) this.#execute(sql);
       guard.leave();
       const warnings = this.#schema.hasDefined || convertsFts ? missingModules(connection) : [];
+      if (isNew) warnings.push(...unusableObjects(connection));
       if (this.#rawAt > 0)
         warnings.push(`Line ${this.#rawAt} is the first that is not UTF-8. Its bytes were kept`);
       this.#state.commit(this.#limits);

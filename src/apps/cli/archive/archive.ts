@@ -24,6 +24,7 @@ import { parseKeys } from '../../../cluster/archive/vault.ts';
 import type { Point } from '../../../database/history/block.ts';
 import { LATEST, momentText, parseMoment, timeText } from '../../../database/history/moment.ts';
 import { PageFile } from '../../../database/history/page-file.ts';
+import { firstDamage } from '../../../sqlite/load/findings.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
 import { toPlain } from '../../../sqlite/pages/first-page.ts';
 import { interruptible } from '../interruptible.ts';
@@ -141,9 +142,12 @@ function checkFile(file: string): string[] {
   try {
     // Constraints may call the functions of the cluster, which are not here.
     database.exec('PRAGMA ignore_check_constraints = ON');
-    const verdict = String(database.prepare('PRAGMA quick_check(1)').get()?.['quick_check']);
-    // A row that breaks a constraint is the application's matter, and was restored as it was.
-    return /^(?:ok$|NULL value|non-\w+ value)/.test(verdict) ? [] : [`SQLite reports: ${verdict}`];
+    const check = function* (limit: number): Generator<string> {
+      for (const row of database.prepare(`PRAGMA quick_check(${limit})`).iterate())
+        yield String(row['quick_check']);
+    };
+    const damage = firstDamage(check, () => false);
+    return damage === null ? [] : [`SQLite reports: ${damage}`];
   } catch (error) {
     const isUnknown = /no such (?:function|module|collation)|unknown function/.test(
       messageOf(error),
