@@ -1,5 +1,7 @@
 import type { Connection } from '../wasm/connection.ts';
+import type { Nested } from '../wasm/hooks.ts';
 import type { Statement } from '../wasm/statement.ts';
+import { safeValueBytes } from './cost.ts';
 import type { Budget, Limits } from './work.ts';
 
 /**
@@ -51,7 +53,8 @@ export class OverBudget extends Error {
 export class Watch {
   readonly #connection: Connection;
   readonly #now: () => number;
-  readonly #ask = (): boolean => {
+  readonly #ask = (nested?: Nested): boolean => {
+    if (nested !== undefined) return this.#mayBlock(nested) && this.giveUp();
     if (!this.isIdle) return this.isOver(this.#stride);
     // SQLite calls the handler once more after the statement completes; do not interrupt then.
     this.#steps += this.#stride;
@@ -161,6 +164,12 @@ export class Watch {
     this.#steps += steps;
     this.#reason ??= this.#reasonToEnd(this.#limits);
     return this.#reason !== null;
+  }
+
+  /** A function's query can have expressions of the schema, which its caller's bytecode lacks. */
+  #mayBlock(nested: Nested): boolean {
+    const budget = this.#limits?.budget ?? null;
+    return budget !== null && safeValueBytes(nested.program) < budget.valueBytesMax;
   }
 
   #reasonToEnd({ budget, statementMs, stop }: Limits): string | OverBudget | null {

@@ -60,6 +60,32 @@ test("Pattern matches what JavaScript's engine matches", () => {
   fc.assert(property, { seed: 35, numRuns: 1000 });
 });
 
+test('a long class matches what it matches in one piece', () => {
+  const escapes = String.raw`\] \b \d \W \p{Lu} \P{L} \p{Script=Greek} \u{17f} \ud83d\ude00`;
+  const item = fc.constantFrom(...`a K k-m - ^ é ${escapes}`.split(' '));
+  const items = fc.array(fc.oneof(item, fc.constant('0'.repeat(31))), { maxLength: 12 });
+  const property = fc.property(items, fc.constantFrom('', 'i'), (all, flags) => {
+    const source = `[${all.join('')}]`;
+    const compile = () => new Pattern(flags === '' ? source : `(?i)${source}`, free);
+    let expected: RegExp;
+    try {
+      expected = new RegExp(source, `${flags}u`);
+    } catch {
+      return assert.throws(compile, /malformed pattern/);
+    }
+    const pattern = compile();
+    for (const one of 'aAklsS-^]\b7 λΛéÉ😀\u212a\u017f')
+      assert.equal(pattern.test(one, free), expected.test(one), one);
+  });
+  fc.assert(property, { numRuns: 500 });
+});
+
+test("REGEXP differs from that of SQLite's shell as the manual says", () => {
+  const sql = String.raw`SELECT char(10) REGEXP '.', char(13) REGEXP '.', char(10) REGEXP '(?s).',
+    char(160) REGEXP '\s'`;
+  assert.deepEqual(client.rows(sql), [[0, 0, 1, 1]]);
+});
+
 test('a pattern that makes other engines backtrack takes linear work', () => {
   for (const source of ['(a+)+$', '(a|aa)*b', '(.*)*(.*)*b']) {
     let steps = 0;

@@ -4,8 +4,8 @@
  * backtracks, so it only checks the syntax and tests single characters.
  */
 
-import { messageOf } from '../../base/pure/errors.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
+import { CharacterTest, type Charge, ESCAPE } from './character-test.ts';
 
 /** The same limit as for LIKE. */
 const PATTERN_LENGTH_MAX = 4096;
@@ -16,37 +16,31 @@ const STATES_MAX = 10_000;
 /** The parser recurses for each group. */
 const DEPTH_MAX = 100;
 
-/** What it costs to compile the test for one character, in the steps of `Charge`. */
-const ATOM_STEPS = 4096;
-
-/** Is told of work done, and throws to stop it. */
-type Charge = (steps: number) => void;
+/** What it costs to build the states of one part, in the steps of `Charge`. */
+const PART_STEPS = 8;
 
 type State =
   | { readonly kind: 'match'; seen: number }
-  | { readonly kind: 'character'; seen: number; readonly atom: Atom; readonly next: State }
+  | { readonly kind: 'character'; seen: number; readonly atom: CharacterTest; readonly next: State }
   | { readonly kind: 'assertion'; seen: number; readonly test: RegExp; readonly next: State }
   | { readonly kind: 'choice'; seen: number; readonly options: State[] };
 
 /** Builds the states of a part of the pattern, given the state that follows it. */
 type Part = (next: State) => State;
 
-/** A test for one character, and its known results for ASCII: 1 for yes, and 2 for no. */
-interface Atom {
-  readonly test: RegExp;
-  readonly known: Uint8Array;
-}
-
+/** It runs before the syntax is checked, so it takes what is not closed instead of retrying. */
 const TOKEN = new RegExp(
   [
-    String.raw`\[(?:\\.|[^\]\\])*\]`,
-    String.raw`\\(?:[pPu]\{[^}]*\}|u[dD][89abAB]..\\u[dD][c-fC-F]..|u.{4}|x..|c.|.)`,
-    String.raw`\((?:\?(?:<[=!]|<[^>]*>|.))?`,
-    String.raw`(?:[*+?]|\{[^}]*\})\??`,
+    String.raw`\[(?:\\.|[^\]\\])*\]?`,
+    ESCAPE,
+    String.raw`\((?:\?(?:<[=!]|<[^>]*>?|.))?`,
+    String.raw`(?:[*+?]|\{[^}]*\}?)\??`,
     '.',
   ].join('|'),
   'gsu',
 );
+
+const CLOSED_CLASS = /^\[(?:\\.|[^\]\\])*\]$/s;
 
 /** A compiled pattern. */
 export class Pattern {
@@ -70,12 +64,9 @@ export class Pattern {
       .replaceAll(/\\(.)/gsu, (escape, character: string) =>
         /[a-z\d]/i.test(character) ? escape : `\\u{${character.codePointAt(0)?.toString(16)}}`,
       );
-    try {
-      void new RegExp(source, this.#flags.replace('i', ''));
-    } catch (error) {
-      throw refused(`malformed pattern:${messageOf(error).split(':').at(-1)?.toLowerCase()}`);
-    }
-    this.#tokens = (source.match(TOKEN) ?? []).toReversed();
+    const tokens = source.match(TOKEN) ?? [];
+    wellFormed(() => new RegExp(tokens.map(outlineOf).join(''), 'u'));
+    this.#tokens = tokens.toReversed();
     this.#start = this.#alternatives(0, charge)({ kind: 'match', seen: 0 });
     charge(this.#states);
     const start = this.#start;
@@ -100,7 +91,7 @@ export class Pattern {
         else if (state.kind === 'assertion') {
           state.test.lastIndex = at;
           if (state.test.test(text)) pending.push(state.next);
-        } else if (code >= 0 && accepts(state.atom, code)) following.push(state.next);
+        } else if (code >= 0 && state.atom.accepts(code, charge)) following.push(state.next);
       }
       charge(steps);
       if (code < 0 || (this.#isAnchored && following.length === 0)) return false;
@@ -118,7 +109,10 @@ export class Pattern {
       else parts.push(this.#repeated(this.#single(token, depth, charge)));
       token = this.#tokens.pop();
     }
+    const size = branches.flat().length + branches.length;
     return (next) => {
+      // A repetition calls this for each copy, and parts such as `a{0}` add no states.
+      charge(size * PART_STEPS);
       const options = branches.map((branch) =>
         branch.reduceRight((rest, part) => part(rest), next),
       );
@@ -131,13 +125,11 @@ export class Pattern {
     if (/^(?:\(|\(\?:|\(\?<.*>)$/s.test(token)) return this.#alternatives(depth + 1, charge);
     if (/^(?:\(|\\[1-9k])/.test(token))
       throw refused(`${token} is not supported: no lookaround, backreferences or inner flags`);
-    charge(ATOM_STEPS);
-    const test = new RegExp(token, `${this.#flags}y`);
-    if (/^(?:[$^]|\\[bB])$/.test(token))
+    if (/^(?:[$^]|\\[bB])$/.test(token)) {
+      const test = new RegExp(token, `${this.#flags}y`);
       return (next) => this.#counted({ kind: 'assertion', seen: 0, test, next });
-    const atom = { test, known: new Uint8Array(128) };
-    // The first use compiles the test, and is paid for above.
-    accepts(atom, 0);
+    }
+    const atom = wellFormed(() => new CharacterTest(token, this.#flags, charge));
     return (next) => this.#counted({ kind: 'character', seen: 0, atom, next });
   }
 
@@ -167,13 +159,20 @@ export class Pattern {
   }
 }
 
-function accepts({ test, known }: Atom, code: number): boolean {
-  const answer = code < 128 ? known[code] : 0;
-  if (answer !== 0) return answer === 1;
-  test.lastIndex = 0;
-  const isAccepted = test.test(String.fromCodePoint(code));
-  if (code < 128) known[code] = isAccepted ? 1 : 2;
-  return isAccepted;
+/** Returns a token that has the same place in the syntax, and costs the engine nothing to parse. */
+function outlineOf(token: string): string {
+  if (token.startsWith('[')) return CLOSED_CLASS.test(token) ? '[]' : '[';
+  return /^\\p\{.*\}$/is.test(token) ? '[]' : token;
+}
+
+/** Calls `compile`, which gives a part of the pattern to JavaScript's engine. */
+function wellFormed<T>(compile: () => T): T {
+  try {
+    return compile();
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw refused(`malformed pattern:${error.message.split(':').at(-1)?.toLowerCase()}`);
+  }
 }
 
 function refused(reason: string): SqliteError {

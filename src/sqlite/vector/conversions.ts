@@ -8,7 +8,11 @@ export const CONVERSIONS: readonly OwnFunction[] = [
   conversion('vector64', 'float64'),
   conversion('vector8', 'float8'),
   conversion('vector1bit', '1bit'),
-  { name: 'vector_extract', arity: 1, call: ([value = null]) => vectorText(readVector(value)) },
+  {
+    name: 'vector_extract',
+    arity: 1,
+    call: ([value = null], { charge }) => vectorText(readVector(value), charge),
+  },
 ];
 
 function conversion(name: string, type: StoredType): OwnFunction {

@@ -10,6 +10,7 @@
  */
 
 import type { Value } from '../../base/pure/value.ts';
+import type { Caller } from '../wasm/caller.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 
 /** The codes of libSQL's types, and codes of our own for two types of sqlite-vec. */
@@ -36,6 +37,9 @@ export interface Vector {
   readonly type: VectorType;
   readonly elements: Float32Array | Float64Array;
 }
+
+/** What it costs to format a number, in the steps of `Caller.charge`. */
+const FORMAT_STEPS = 32;
 
 const STORED_TYPES: readonly StoredType[] = ['float32', 'float64', '1bit', 'float8'];
 const NUMBER = /^\s*[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?\s*$/i;
@@ -108,8 +112,9 @@ export function writeVector({ elements }: Vector, type: StoredType): Uint8Array 
 }
 
 /** Formats a vector with six significant digits, as `%g` does in C. */
-export function vectorText({ elements }: Vector): string {
+export function vectorText({ elements }: Vector, charge: Caller['charge']): string {
   const texts = Array.from(elements, (element) => {
+    charge(FORMAT_STEPS);
     const rounded = element.toExponential(5);
     const [digits = '', exponent = ''] = rounded.split('e');
     if (Number(exponent) >= -4 && Number(exponent) < 6) return String(Number(rounded));

@@ -8,6 +8,7 @@
 import { foldName } from '../../base/pure/text.ts';
 import type { Value } from '../../base/pure/value.ts';
 import { literal, tokensIn, unquote } from '../text/names.ts';
+import type { Caller } from '../wasm/caller.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { OwnFunction } from '../wasm/own-functions.ts';
 import { DIMENSIONS_MAX, readVector, type Vector, writeVector } from './format.ts';
@@ -47,9 +48,9 @@ const GRAPH_OPTION = /^(?:type|compress_neighbors|alpha|search_l|insert_l|max_ne
 export const INDEX_KEY: OwnFunction = {
   name: MARKER,
   arity: -1,
-  call: ([value = null, ...given]) => {
+  call: ([value = null, ...given], caller) => {
     if (value === null) return null;
-    const { oversample, shape } = optionsOf(given);
+    const { oversample, shape } = optionsOf(given, caller.chargeFor);
     const vector = readVector(value);
     if (shape !== null) checkShape(vector, shape);
     return oversample === null ? 1n : writeVector(vector, '1bit');
@@ -128,11 +129,12 @@ export function refused(reason: string): SqliteError {
   return new SqliteError(RESULT.error, `vector index: ${reason}`);
 }
 
-function optionsOf(given: readonly Value[]): IndexOptions {
+function optionsOf(given: readonly Value[], chargeFor?: Caller['chargeFor']): IndexOptions {
   let metric: IndexOptions['metric'] = 'cosine';
   let shape: Shape | null = null;
   let [hasPrefilter, oversample] = [false, OVERSAMPLE];
   for (const value of given) {
+    chargeFor?.(value);
     const option = typeof value === 'string' ? foldName(value) : '';
     const setting = option.slice(option.indexOf('=') + 1);
     if (/^metric=(?:cos|cosine|l2)$/.test(option)) metric = setting === 'l2' ? 'l2' : 'cosine';

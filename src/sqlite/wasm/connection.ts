@@ -1,5 +1,5 @@
 import { RESULT, SqliteError } from './errors.ts';
-import type { Authorizer, ChangeListener, Hooks } from './hooks.ts';
+import type { Authorizer, ChangeListener, Hooks, Progress } from './hooks.ts';
 import type { Instance } from './instance.ts';
 import { SourceText } from './source-text.ts';
 import { Statement } from './statement.ts';
@@ -200,7 +200,7 @@ export class Connection {
    * A single instruction cannot be interrupted and may take long, such as `replace` on a huge
    * value.
    */
-  setProgress(steps: number, ask: (() => boolean) | null): void {
+  setProgress(steps: number, ask: Progress | null): void {
     this.#hooks.setProgress(this.#open(), steps, ask);
   }
 

@@ -1,4 +1,5 @@
 import type { Instance } from './instance.ts';
+import type { Program } from './program.ts';
 import { RowChange } from './row-change.ts';
 
 /**
@@ -14,6 +15,14 @@ export type Authorizer = (
     trigger: string | null,
   ]
 ) => number;
+
+/** A query that a function is about to run. */
+export interface Nested {
+  readonly program: Program;
+}
+
+/** Returns whether the statement must stop. */
+export type Progress = (nested?: Nested) => boolean;
 
 /** Called for each row before it is changed, in the order of the changes. */
 export type ChangeListener = (change: RowChange) => void;
@@ -38,7 +47,7 @@ export class Hooks {
   readonly #pointers: Record<keyof typeof SIGNATURES, number>;
   /** Keyed by the connection's address, which SQLite passes to the callback. */
   readonly #authorizers = new Map<number, Authorizer>();
-  readonly #progress = new Map<number, () => boolean>();
+  readonly #progress = new Map<number, Progress>();
   readonly #listeners = new Map<number, ChangeListener>();
 
   constructor(instance: Instance) {
@@ -80,16 +89,16 @@ export class Hooks {
     this.#instance.c.sqlite3_set_authorizer(db, pointer, db);
   }
 
-  setProgress(db: number, steps: number, ask: (() => boolean) | null): void {
+  setProgress(db: number, steps: number, ask: Progress | null): void {
     if (ask === null) this.#progress.delete(db);
     else this.#progress.set(db, ask);
     const pointer = ask === null ? 0 : this.#pointers.progress;
     this.#instance.c.sqlite3_progress_handler(db, steps, pointer, db);
   }
 
-  /** Asks the progress handler of `db`, for a function that runs for long. */
-  mustStop(db: number): boolean {
-    return this.#progress.get(db)?.() ?? false;
+  /** Asks the progress handler of `db`, for a function that runs for long or runs `nested`. */
+  mustStop(db: number, nested?: Nested): boolean {
+    return this.#progress.get(db)?.(nested) ?? false;
   }
 
   setChangeListener(db: number, listener: ChangeListener | null): void {

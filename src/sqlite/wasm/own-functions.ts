@@ -163,14 +163,14 @@ export class OwnFunctions {
       this.#steps += steps;
       if (this.#steps < STEPS_BETWEEN_CHECKS) return;
       this.#steps = 0;
-      if (this.#hooks.mustStop(db)) throw new SqliteError(RESULT.interrupt, 'interrupted');
+      if (this.#hooks.mustStop(db)) throw interrupted();
     };
     return {
       charge,
       chargeFor: (value) => {
         charge(typeof value === 'string' || value instanceof Uint8Array ? value.length : 1);
       },
-      query: (sql, values) => query(this.#instance, db, { sql, values }),
+      query: (sql, values) => query(this.#instance, { db, hooks: this.#hooks }, { sql, values }),
       random: (count) => {
         const { c, heap } = this.#instance;
         const address = this.#instance.allocate(count);
@@ -194,6 +194,10 @@ export function answer(instance: Instance, context: number, act: () => void): nu
   return 0;
 }
 
+function interrupted(): SqliteError {
+  return new SqliteError(RESULT.interrupt, 'interrupted');
+}
+
 function once({ c }: Instance, context: number, ask: () => boolean): boolean {
   const known = c.sqlite3_get_auxdata(context, ANSWER.key);
   if (known !== 0) return known === ANSWER.yes;
@@ -204,7 +208,7 @@ function once({ c }: Instance, context: number, ask: () => boolean): boolean {
 
 function query(
   instance: Instance,
-  db: number,
+  { db, hooks }: { readonly db: number; readonly hooks: Hooks },
   { sql, values }: { readonly sql: string; readonly values: readonly Value[] },
 ): Value[][] {
   const { c, heap, results, hasUnreadableRow } = instance;
@@ -215,6 +219,7 @@ function query(
   const address = heap.word(results);
   const statement = new Statement(instance, { db, address }, () => {});
   try {
+    if (hooks.mustStop(db, statement)) throw interrupted();
     const rows: Value[][] = [];
     statement.bind(values);
     while (statement.step())
