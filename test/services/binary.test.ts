@@ -39,6 +39,9 @@ test('the single executable runs a node and the console without Node', async (t)
   await until('the node', () => fetch(`http://${http}/healthz`).catch(() => null));
   await using db = connect({ nodes: [`http://${http}`], timeoutMs: 60_000 });
   await db.databases.configure('main', { sinks: { out: { url: `${nats.url}/shop` } } });
+  writeFileSync(join(home.path, 'loaded.sql'), 'PRAGMA user_version = 7');
+  run('load', 'loaded.sql', '--url', `http://${http}`, '--db', 'loaded', '--create');
+  assert.deepEqual(await db.database('loaded').get('PRAGMA user_version'), { user_version: 7 });
   // This statement is long enough for a worker thread.
   await db.execute(`CREATE TABLE t AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n
     WHERE i < 1000000) SELECT count(*) AS rows FROM n`);
