@@ -59,8 +59,10 @@ export class CodeRenewal {
   }
 
   async #attempt(name: string, machine: DatabaseMachine): Promise<void> {
-    const tables = await outdatedTablesOf(machine);
-    if (tables.length === 0) return;
+    const tables = await outdatedTablesOf(machine).catch(() => null);
+    // The database is closing, busy or damaged, which says nothing about its codes. Look again.
+    if (tables === null) this.#attempts.delete(machine);
+    if (tables === null || tables.length === 0) return;
     const problem = await run(this.#gateOf(name), RENEW_CODES, RENEW_MS);
     if (problem !== null) throw new Error(problem);
     this.#parts.logger.info?.('Rebuilt the soundex codes', { database: name, tables });
