@@ -7,6 +7,7 @@ import { totalmem } from 'node:os';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 import { QuorliteError } from '../pure/errors.ts';
+import { cgroupMemoryBytes } from './cgroup.ts';
 
 const MIB = 1_048_576;
 
@@ -69,7 +70,7 @@ let budget = getEnvironmentData(INHERITED) as number | undefined;
 export function memoryBytes(): number {
   budget ??= Math.max(
     MEMORY_BYTES_MIN,
-    Math.min(totalmem(), process.constrainedMemory() || Infinity),
+    Math.min(totalmem(), cgroupMemoryBytes() ?? (process.constrainedMemory() || Infinity)),
   );
   return budget;
 }
