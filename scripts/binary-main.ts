@@ -23,7 +23,9 @@ createRequire(path.join(directory, 'start.cjs'))('./start.cjs');
 /** Returns the unpacked package: in a cache, or else in a directory that lasts until the exit. */
 function findPackage(): string {
   try {
-    const { CACHE_DIRECTORY: own, XDG_CACHE_HOME: shared } = process.env;
+    const { CACHE_DIRECTORY: all, XDG_CACHE_HOME: shared } = process.env;
+    // systemd joins the entries of CacheDirectory= with colons.
+    const own = all?.split(path.delimiter)[0];
     const cache = own || path.join(shared || path.join(os.homedir(), '.cache'), 'quorlite');
     const target = path.resolve(cache, name);
     fs.mkdirSync(cache, { recursive: true, mode: 0o700 });

@@ -64,6 +64,8 @@ spec:
             - --id=$(POD)
             - --http=0.0.0.0:4001
             - --http-advertise=$(POD).quorlite-nodes.$(NAMESPACE).svc:4001
+            # Names that end with .svc or .local need no entry.
+            - --http-allow-host=quorlite.$(NAMESPACE),quorlite-nodes.$(NAMESPACE),$(POD).quorlite-nodes,$(POD).quorlite-nodes.$(NAMESPACE)
             - --auth=/etc/quorlite/users.json
             - --peer=0.0.0.0:4002
             - --peer-advertise=$(POD).quorlite-nodes.$(NAMESPACE).svc:4002

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
@@ -14,6 +16,7 @@ import { serveOptions } from '../../src/apps/cli/serve/options.ts';
 import { FLAGS, settingsOf } from '../../src/apps/cli/serve/serve.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { checkSettings } from '../../src/node/check.ts';
+import { address, Site } from '../releases/site.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const envPrefix = 'QUORLITE_';
@@ -66,6 +69,26 @@ test('serve accepts the arguments of the StatefulSet', () => {
   const text = read('deploy/kubernetes/quorlite.yaml').replaceAll(/\$\(\w+\)/g, 'name');
   const flags = pairsOf(text, /- --([\w-]+)=(.*)/g);
   assertAccepted(flags.map(([name, value]) => [variableName(envPrefix, name), value]));
+});
+
+test('a pod accepts each name by which Kubernetes resolves it', async () => {
+  const text = read('deploy/kubernetes/quorlite.yaml')
+    .replaceAll('$(POD)', 'quorlite-0')
+    .replaceAll('$(NAMESPACE)', 'shop');
+  const allowed = [...text.matchAll(/- (--http-allow-host=.*)/g)].map(([, flag = '']) => flag);
+  await using site = await Site.create();
+  site.start(['serve', '--http', address(1), '--peer', address(2), ...allowed]);
+  await site.ready(1);
+  const statusOf = async (host: string): Promise<unknown> => {
+    const request = get(`${site.url(1)}/readyz`, { headers: { host: `${host}:4001` } });
+    const [response] = await once(request, 'response');
+    return response.resume().statusCode;
+  };
+  for (const service of ['quorlite', 'quorlite-nodes', 'quorlite-0.quorlite-nodes']) {
+    for (const domain of ['', '.shop', '.shop.svc', '.shop.svc.cluster.local'])
+      assert.equal(await statusOf(service + domain), 200, service + domain);
+  }
+  assert.equal(await statusOf('quorlite.example'), 421);
 });
 
 test('each alert links to its own page of the runbook, and each page has an alert', () => {

@@ -31,6 +31,10 @@ test('the single executable runs a node and the console without Node', async (t)
   assert.equal(run('--version'), `${VERSION}\n`);
   const env = { CACHE_DIRECTORY: join(binary, 'none') };
   assert.equal(String(execFileSync(binary, ['--version'], { env })), `${VERSION}\n`);
+  // systemd joins several entries of CacheDirectory= with colons.
+  const first = join(home.path, 'first');
+  execFileSync(binary, ['--version'], { env: { CACHE_DIRECTORY: `${first}:${cache}` } });
+  assert.deepEqual(readdirSync(first), readdirSync(cache));
 
   const [http = '', peer = '', grpc = ''] = (await findFreePorts(3)).map((at) => `127.0.0.1:${at}`);
   const node = spawn(binary, ['serve', '--http', http, '--peer', peer, '--grpc', grpc], options);
