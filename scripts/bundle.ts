@@ -35,6 +35,7 @@ const LEAN_HTTP: Plugin = {
 export async function bundle(): Promise<void> {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   const { dependencies, peerDependencies } = manifest;
+  const packages = Object.keys({ ...dependencies, ...peerDependencies });
   const exported = exportedSources(manifest).flatMap(
     ({ source }) => /^src\/(.*)\.ts$/.exec(source)?.[1] ?? [],
   );
@@ -44,7 +45,7 @@ export async function bundle(): Promise<void> {
     input: Object.fromEntries(entries.map(([name, source]) => [name, `./src/${source}.ts`])),
     platform: 'neutral',
     plugins: [LEAN_HTTP],
-    external: [/^node:(?!http$)/, ...Object.keys({ ...dependencies, ...peerDependencies })],
+    external: [/^node:(?!http$)/, ...packages.map((name) => new RegExp(`^${name}(?:/|$)`))],
     // The package must run on Node 22, which does not support `using` declarations.
     transform: { target: 'es2024' },
     checks: { bundlerTimings: false },

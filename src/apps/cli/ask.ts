@@ -2,8 +2,14 @@
  * Direct requests to one node's HTTP API. Callers want to know what that particular node sees, so
  * these functions do not look for the leader and do not retry.
  */
+import { text } from 'node:stream/consumers';
+
+import { HttpClient } from '../../base/net/http-client.ts';
 import type { ChainView } from '../../base/pure/chain-policy.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+
+/** Unlike `fetch`, it never asks a proxy for a node on loopback. */
+const http = new HttpClient(() => ({}));
 
 /** The target node and timeout of a request. */
 export interface NodeTarget {
@@ -63,28 +69,29 @@ export async function chainOf(target: NodeTarget): Promise<ChainView | null> {
 /** Whether the target node can serve requests and has applied all committed entries. */
 export async function isReady(target: NodeTarget): Promise<boolean> {
   try {
-    const timeout = `timeout=${target.timeoutMs}ms`;
-    const response = await fetch(`${target.url}/readyz?sync&${timeout}`, {
-      signal: AbortSignal.timeout(target.timeoutMs),
-    });
-    await response.text();
-    return response.ok;
+    await textAt(target, `/readyz?sync&timeout=${target.timeoutMs}ms`, null);
+    return true;
   } catch {
-    // The node is not listening yet, or did not answer in time.
+    // The node is not listening yet, is not ready, or did not answer in time.
     return false;
   }
 }
 
 async function ask(target: NodeTarget, path: string, body: string | null): Promise<Json> {
-  const response = await fetch(target.url + path, {
+  return JSON.parse(await textAt(target, path, body)) as Json;
+}
+
+async function textAt(target: NodeTarget, path: string, body: string | null): Promise<string> {
+  const response = await http.send(new URL(target.url + path), {
     method: body === null ? 'GET' : 'POST',
     headers: { 'content-type': 'application/json' },
-    body,
+    body: body ?? '',
     signal: AbortSignal.timeout(target.timeoutMs),
+    idleMs: 0,
   });
-  const text = await response.text();
-  if (!response.ok) throw new Error(`${response.status} ${text.trim()}`);
-  return JSON.parse(text) as Json;
+  const said = await text(response);
+  if (response.statusCode !== 200) throw new Error(`${response.statusCode} ${said.trim()}`);
+  return said;
 }
 
 function member(value: Json | undefined, name: string): Json | undefined {

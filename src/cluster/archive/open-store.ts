@@ -10,6 +10,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Environment } from '../../base/pure/fields.ts';
 import { UNFINISHED } from '../../base/system/save-file.ts';
 import type { BucketPlace } from '../backups/plan.ts';
+import { ENDPOINT_FORM, parseEndpoint, withVariables } from '../backups/s3-service.ts';
 import { S3Client, S3Error, unlessMissing } from '../backups/s3.ts';
 import type { Store } from './store.ts';
 
@@ -40,23 +41,19 @@ export function openStore(
 function placeOf({ host: bucket, searchParams }: URL, environment: Environment): BucketPlace {
   const unknown = [...searchParams.keys()].find((name) => !PARAMETERS.includes(name));
   if (unknown !== undefined) throw refusal(`its parameters can be ${PARAMETERS.join(', ')}`);
-  const given = (parameter: string, ...variables: string[]): string | undefined =>
-    [searchParams.get(parameter), ...variables.map((name) => environment[name])].find(
-      (value): value is string => typeof value === 'string' && value !== '',
-    );
-  const region = given('region', 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? 'us-east-1';
-  const host =
-    given('endpoint', 'AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL') ?? `s3.${region}.amazonaws.com`;
-  const endpoint = URL.parse(host.includes('://') ? host : `https://${host}`);
-  if (endpoint === null || !/^https?:$/.test(endpoint.protocol))
-    throw refusal('its endpoint must be an address such as https://s3.example.com');
+  const address = searchParams.get('endpoint') || null;
+  const endpoint = address === null ? null : parseEndpoint(address);
+  if (address !== null && endpoint === null) throw refusal(`its endpoint ${ENDPOINT_FORM}`);
+  const region = searchParams.get('region') || null;
+  const service = withVariables({ region, endpoint }, environment);
   const forcePathStyle = (searchParams.get('force_path_style') ?? 'false') !== 'false';
   // Keys in the environment spare the node AWS's providers. As there, a profile takes precedence.
-  const secretAccessKey = given('', 'AWS_SECRET_ACCESS_KEY') ?? '';
-  const hasKeys = secretAccessKey !== '' && given('', 'AWS_PROFILE') === undefined;
-  const accessKeyId = hasKeys ? (given('', 'AWS_ACCESS_KEY_ID') ?? '') : '';
-  const keys = { accessKeyId, secretAccessKey, sessionToken: given('', 'AWS_SESSION_TOKEN') ?? '' };
-  return { type: 's3', bucket, region, endpoint, forcePathStyle, ...keys };
+  const variable = (name: string): string => environment[name] ?? '';
+  const secretAccessKey = variable('AWS_SECRET_ACCESS_KEY');
+  const hasKeys = secretAccessKey !== '' && variable('AWS_PROFILE') === '';
+  const accessKeyId = hasKeys ? variable('AWS_ACCESS_KEY_ID') : '';
+  const keys = { accessKeyId, secretAccessKey, sessionToken: variable('AWS_SESSION_TOKEN') };
+  return { type: 's3', bucket, forcePathStyle, ...service, ...keys };
 }
 
 function bucketStore(place: BucketPlace, prefix: string, signal: AbortSignal): Store {

@@ -1,16 +1,21 @@
 import { type Environment, Fields } from '../../base/pure/fields.ts';
 import { readSettingsFile } from '../../base/system/settings-file.ts';
+import {
+  awsEndpointOf,
+  DEFAULT_REGION,
+  ENDPOINT_FORM,
+  type GivenService,
+  parseEndpoint,
+  withVariables,
+} from './s3-service.ts';
 
 /** A bucket of an S3-compatible service, with its credentials. */
-export interface BucketPlace {
+export interface BucketPlace extends GivenService {
   readonly type: 's3';
   /** If empty, AWS's providers find the credentials. */
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
-  /** The service URL without the bucket: `https://s3.eu-west-1.amazonaws.com`. */
-  readonly endpoint: URL;
-  readonly region: string;
   readonly bucket: string;
   /** Put the bucket name in the URL's path instead of its host name. */
   readonly forcePathStyle: boolean;
@@ -52,7 +57,7 @@ export interface RestorePlan extends Location {
 export function readBackupPlan(file: string, environment: Environment): BackupPlan {
   const fields = readFields(file, environment);
   const plan = {
-    ...locationIn(fields),
+    ...locationIn(fields, environment),
     intervalMs: fields.duration('interval'),
     vacuum: fields.flag('vacuum'),
     compress: !fields.flag('no_compress'),
@@ -67,7 +72,7 @@ export function readBackupPlan(file: string, environment: Environment): BackupPl
 export function readRestorePlan(file: string, environment: Environment): RestorePlan {
   const fields = readFields(file, environment);
   const plan = {
-    ...locationIn(fields),
+    ...locationIn(fields, environment),
     timeoutMs: fields.duration('timeout', '30s'),
     continueOnFailure: fields.flag('continue_on_failure'),
   };
@@ -79,11 +84,12 @@ function readFields(file: string, environment: Environment): Fields {
   return Fields.parse(() => readSettingsFile(file), file, environment);
 }
 
-function locationIn(fields: Fields): Location {
+function locationIn(fields: Fields, environment: Environment): Location {
   fields.version();
   const type = fields.text('type');
   const sub = fields.fields('sub');
-  const location = type === 's3' ? bucketIn(sub) : type === 'file' ? directoryIn(sub) : null;
+  const location =
+    type === 's3' ? bucketIn(sub, environment) : type === 'file' ? directoryIn(sub) : null;
   if (location !== null) {
     sub.finish();
     return location;
@@ -94,15 +100,16 @@ function locationIn(fields: Fields): Location {
   throw fields.refusal('type', type === 'gcs' ? instead : 'it must be s3 or file');
 }
 
-function bucketIn(sub: Fields): Location {
-  const region = sub.text('region', 'us-east-1');
+function bucketIn(sub: Fields, environment: Environment): Location {
+  const accessKeyId = sub.text('access_key_id', '');
+  const given = { region: sub.text('region', '') || null, endpoint: endpointIn(sub) };
   const place = {
     type: 's3',
-    accessKeyId: sub.text('access_key_id', ''),
+    accessKeyId,
     secretAccessKey: sub.text('secret_access_key', ''),
     sessionToken: sub.text('session_token', ''),
-    endpoint: endpointIn(sub, region),
-    region,
+    // AWS's variables and profile may be for another service than the keys of the file.
+    ...(accessKeyId === '' ? withVariables(given, environment) : withDefaults(given)),
     bucket: sub.text('bucket'),
     forcePathStyle: sub.flag('force_path_style'),
   } as const;
@@ -111,11 +118,17 @@ function bucketIn(sub: Fields): Location {
   return { place, name: sub.text('path').replace(/^\/+/, '') };
 }
 
-function endpointIn(sub: Fields, region: string): URL {
-  const text = sub.text('endpoint', '') || `s3.${region}.amazonaws.com`;
-  const url = URL.parse(text.includes('://') ? text : `https://${text}`);
+function endpointIn(sub: Fields): URL | null {
+  const text = sub.text('endpoint', '');
+  if (text === '') return null;
+  const url = parseEndpoint(text);
   if (url !== null) return url;
-  throw sub.refusal('endpoint', 'it must be an address such as https://s3.example.com');
+  throw sub.refusal('endpoint', `it ${ENDPOINT_FORM}`);
+}
+
+function withDefaults(given: GivenService): GivenService {
+  const region = given.region ?? DEFAULT_REGION;
+  return { region, endpoint: given.endpoint ?? awsEndpointOf(region) };
 }
 
 function directoryIn(sub: Fields): Location {

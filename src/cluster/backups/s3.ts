@@ -1,17 +1,19 @@
 /** Requests to one bucket of an S3-compatible service, for backups and for the archive. */
 
 import { createHash, webcrypto } from 'node:crypto';
-import { Agent, type IncomingMessage, request as httpRequest, STATUS_CODES } from 'node:http';
-import { Agent as SecureAgent, request as httpsRequest } from 'node:https';
+import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import { isIP } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 
 import { knownContext } from '../../base/net/authorities.ts';
-import { messageOf } from '../../base/pure/errors.ts';
+import { HttpClient } from '../../base/net/http-client.ts';
+import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { BucketPlace } from './plan.ts';
+import { type Credentials, loadProvider } from './s3-credentials.ts';
+import { type Service, withProfile } from './s3-service.ts';
 
 /** A connection that transfers nothing for this long is given up. */
 const IDLE_MS = 30_000;
@@ -43,12 +45,6 @@ export class S3Error extends Error {
   }
 }
 
-interface Credentials {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string;
-}
-
 /** The lookup of credentials has failed. AWS's providers do their own retries. */
 class CredentialsError extends Error {}
 
@@ -56,27 +52,14 @@ class CredentialsError extends Error {}
 export class S3Client {
   readonly #place: BucketPlace;
   readonly #attempts: number;
-  /** The URL of the bucket, without a trailing slash. */
-  readonly #url: string;
-  readonly #agent: Agent;
+  readonly #http = new HttpClient(() => ({ secureContext: knownContext() }));
   readonly #signingKeys = new Map<string, ArrayBuffer>();
+  #service: Service | null = null;
   #provider: Promise<() => Promise<Credentials>> | null = null;
 
   constructor(place: BucketPlace, attempts: number) {
-    const { bucket, endpoint } = place;
-    const { protocol, host, hostname, pathname } = endpoint;
-    const root = pathname.replace(/\/$/, '');
-    const isSecure = protocol === 'https:';
-    // An address has no subdomains, and a wildcard certificate covers only one label.
-    const isAddress = isIP(hostname.replaceAll(/[[\]]/g, '')) !== 0 || hostname === 'localhost';
-    const usesPath = place.forcePathStyle || isAddress || (isSecure && bucket.includes('.'));
-    [this.#place, this.#attempts] = [place, attempts];
-    this.#url = usesPath
-      ? `${protocol}//${host}${root}/${bucket}`
-      : `${protocol}//${bucket}.${host}${root}`;
-    this.#agent = isSecure
-      ? new SecureAgent({ keepAlive: true, secureContext: knownContext() })
-      : new Agent({ keepAlive: true });
+    this.#place = place;
+    this.#attempts = attempts;
   }
 
   /** Sends a request, and returns the whole response. @throws {S3Error} or a network error */
@@ -131,7 +114,10 @@ export class S3Client {
   /** Resolves when a successful response begins. */
   async #open(request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
     const { method, name, query = '', body = new Uint8Array() } = request;
-    const url = `${this.#url}/${name.split('/').map(encodeURIComponent).join('/')}${query}`;
+    this.#service ??= await withProfile(this.#place);
+    const { region, endpoint } = this.#service;
+    const path = name.split('/').map(encodeURIComponent).join('/');
+    const url = `${bucketUrlOf(this.#place, endpoint)}/${path}${query}`;
     // A large body is hashed on another thread.
     const hash = await webcrypto.subtle.digest('SHA-256', body);
     const headers = {
@@ -143,29 +129,21 @@ export class S3Client {
         : {}),
     };
     const { AwsV4Signer } = await import('aws4fetch');
-    const [{ region }, cache] = [this.#place, this.#signingKeys];
-    const { accessKeyId, secretAccessKey, sessionToken } = await this.#credentials();
+    const cache = this.#signingKeys;
+    const { accessKeyId, secretAccessKey, sessionToken } = await this.#credentials(region);
     const keys = { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) };
     const signer = new AwsV4Signer({ method, url, headers, service: 's3', region, cache, ...keys });
     const signed = Object.fromEntries((await signer.sign()).headers);
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { method, headers: signed, agent: this.#agent, timeout: IDLE_MS, signal };
-      const sent = (url.startsWith('https:') ? httpsRequest : httpRequest)(url, options, resolve);
-      sent.on('timeout', () => sent.destroy(new Error('the storage service does not answer')));
-      sent.on('error', reject).end(body);
-    });
+    const outgoing = { method, headers: signed, body, signal, idleMs: IDLE_MS };
+    const response = await this.#http.send(new URL(url), outgoing);
     const status = response.statusCode ?? 0;
     if (status >= 300) throw new S3Error(status, String(await buffer(response)));
     return response;
   }
 
-  /** Without keys, AWS's providers look in the environment, the profile, and then for a role. */
-  async #credentials(): Promise<Credentials> {
-    const { accessKeyId, region } = this.#place;
-    if (accessKeyId !== '') return this.#place;
-    this.#provider ??= import('@aws-sdk/credential-provider-node').then(({ defaultProvider }) =>
-      defaultProvider({ clientConfig: { region } }),
-    );
+  async #credentials(region: string): Promise<Credentials> {
+    if (this.#place.accessKeyId !== '') return this.#place;
+    this.#provider ??= loadProvider(region, this.#http);
     try {
       return await (
         await this.#provider
@@ -200,7 +178,20 @@ export function elementIn(xml: string, name: string): string {
   );
 }
 
+/** Returns the URL of a bucket, without a trailing slash. */
+function bucketUrlOf({ bucket, forcePathStyle }: BucketPlace, endpoint: URL): string {
+  const { protocol, host, hostname, pathname } = endpoint;
+  const root = pathname.replace(/\/$/, '');
+  // An address has no subdomains, and a wildcard certificate covers only one label.
+  const isAddress = isIP(hostname.replaceAll(/[[\]]/g, '')) !== 0 || hostname === 'localhost';
+  const usesPath = forcePathStyle || isAddress || (protocol === 'https:' && bucket.includes('.'));
+  return usesPath
+    ? `${protocol}//${host}${root}/${bucket}`
+    : `${protocol}//${bucket}.${host}${root}`;
+}
+
 function isPassing(error: unknown): boolean {
+  if (hasCode(error, 'configuration')) return false;
   if (error instanceof S3Error)
     return error.status >= 500 || error.status === 429 || PASSING.has(error.code);
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

@@ -1,7 +1,7 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import type { SecureContext } from 'node:tls';
 
+import { HttpClient } from '../../base/net/http-client.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { withTimeout } from '../../base/system/waiting.ts';
 
@@ -51,12 +51,13 @@ async function exchange(
   { url, method, headers, body, tls }: HttpRequest,
   signal: AbortSignal,
 ): Promise<{ readonly status: number; readonly text: string }> {
-  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-  const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
-  const request = send(url, { method, headers, agent: false, signal, ...tls }, resolve);
-  request.on('error', reject).end(body);
-  const response = await promise;
-  return { status: response.statusCode ?? 0, text: await textOf(response) };
+  const http = new HttpClient(() => tls);
+  try {
+    const response = await http.send(url, { method, headers, body, signal, idleMs: 0 });
+    return { status: response.statusCode ?? 0, text: await textOf(response) };
+  } finally {
+    http.close();
+  }
 }
 
 async function textOf(response: IncomingMessage): Promise<string> {

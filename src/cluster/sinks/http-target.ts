@@ -1,6 +1,6 @@
-import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 
+import { HttpClient } from '../../base/net/http-client.ts';
 import type { SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import { BusyError, type Target } from './target.ts';
 import { tlsOf } from './tls.ts';
@@ -17,18 +17,14 @@ const RETRY_AFTER_MS_MAX = 3_600_000;
 /** Posts each parcel to `url`. A 2xx response acknowledges it. */
 export function openHttp(url: string, sink: SinkSettings): Target {
   const first = new URL(url);
-  const agents = new Map<string, HttpAgent>();
-  const post = (to: URL, body: string, signal: AbortSignal): Promise<IncomingMessage> =>
-    new Promise((resolve, reject) => {
-      const agent = agents.get(to.origin) ?? agentFor(to, first, sink);
-      agents.set(to.origin, agent);
-      const length = Buffer.byteLength(body);
-      const headers = { 'Content-Type': 'application/json', 'Content-Length': length };
-      const request = to.protocol === 'https:' ? httpsRequest : httpRequest;
-      request(to, { method: 'POST', agent, headers, signal }, resolve)
-        .on('error', reject)
-        .end(body);
-    });
+  const http = new HttpClient(({ hostname }) =>
+    tlsOf({ ...sink, serverName: hostname === first.hostname ? sink.serverName : '' }),
+  );
+  const post = (to: URL, body: string, signal: AbortSignal): Promise<IncomingMessage> => {
+    const length = Buffer.byteLength(body);
+    const headers = { 'Content-Type': 'application/json', 'Content-Length': length };
+    return http.send(to, { method: 'POST', headers, body, signal, idleMs: 0 });
+  };
   return {
     async send({ body }, signal) {
       for (let [to, redirects] = [first, 0]; redirects <= REDIRECTS_MAX; redirects++) {
@@ -48,16 +44,10 @@ export function openHttp(url: string, sink: SinkSettings): Target {
       throw new Error(`The receiver redirects more than ${REDIRECTS_MAX} times`);
     },
     close: () => {
-      for (const agent of agents.values()) agent.destroy();
+      http.close();
       return Promise.resolve();
     },
   };
-}
-
-function agentFor(to: URL, first: URL, sink: SinkSettings): HttpAgent {
-  if (to.protocol !== 'https:') return new HttpAgent({ keepAlive: true });
-  const serverName = to.hostname === first.hostname ? sink.serverName : '';
-  return new HttpsAgent({ keepAlive: true, ...tlsOf({ ...sink, serverName }) });
 }
 
 /** Reads the whole body, and returns its first characters. */

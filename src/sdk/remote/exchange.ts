@@ -4,9 +4,11 @@ import {
   type IncomingMessage,
   request as httpRequest,
 } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import https, { type AgentOptions } from 'node:https';
 import { pipeline } from 'node:stream/promises';
 
+import { proxyFor } from '../../base/net/proxy.ts';
+import { hasCode } from '../../base/pure/errors.ts';
 import { loadTracer } from '../../base/system/tracer.ts';
 import type { TlsOptions } from './credentials.ts';
 
@@ -72,30 +74,41 @@ export type ExchangeOutcome =
 
 /** Sends HTTP requests to nodes over a pool of keep-alive connections. */
 export class Connections {
-  readonly #http: HttpAgent;
-  readonly #https: HttpsAgent;
+  readonly #options: AgentOptions;
+  /** By origin. */
+  readonly #agents = new Map<string, HttpAgent>();
 
   /** `socketsMax` is the maximum number of connections per node. */
   constructor(socketsMax: number, { ca, cert, key, insecure = false }: TlsOptions) {
     const options = { keepAlive: true, maxSockets: socketsMax, scheduling: 'lifo' } as const;
-    this.#http = new HttpAgent(options);
-    this.#https = new HttpsAgent({ ...options, ca, cert, key, rejectUnauthorized: !insecure });
+    this.#options = { ...options, ca, cert, key, rejectUnauthorized: !insecure };
   }
 
   /** Sends one request to the node at `url`; never rejects. */
   exchange(url: URL, asked: ExchangeRequest): Promise<ExchangeOutcome> {
     const { promise, resolve } = Promise.withResolvers<ExchangeOutcome>();
     const { signal } = asked;
-    const request = this.#request(url, asked);
+    let request: ClientRequest;
+    try {
+      request = this.#request(url, asked);
+    } catch (reason) {
+      if (!hasCode(reason, 'configuration')) throw reason;
+      return Promise.resolve({ kind: 'unsent', reason: reason as Error, timedOut: false });
+    }
     let connected = false;
     let timedOut = false;
+    const end = (reason: Error): void => {
+      request.destroy(reason);
+      // Without a socket, as while a proxy opens a tunnel, a request reports no error.
+      if (request.socket === null) fail(reason);
+    };
     const giveUp = (): void => {
       timedOut = true;
-      request.destroy(new Error('the request timed out'));
+      end(new Error('the request timed out'));
     };
     const timer = setTimeout(giveUp, asked.timeoutMs);
     const abort = (): void => {
-      request.destroy(new Error('aborted'));
+      end(new Error('aborted'));
     };
     signal?.addEventListener('abort', abort, { once: true });
     const settle = (outcome: ExchangeOutcome): void => {
@@ -138,15 +151,14 @@ export class Connections {
 
   /** Closes every connection. */
   close(): void {
-    this.#http.destroy();
-    this.#https.destroy();
+    for (const agent of this.#agents.values()) agent.destroy();
   }
 
-  #request(url: URL, { method, target, body, headers }: ExchangeRequest): ClientRequest {
-    const secure = url.protocol === 'https:';
-    const send = secure ? httpsRequest : httpRequest;
+  #request(url: URL, asked: ExchangeRequest): ClientRequest {
+    const { method, target, body, headers, connectTimeoutMs } = asked;
+    const send = url.protocol === 'https:' ? https.request : httpRequest;
     return send({
-      agent: secure ? this.#https : this.#http,
+      agent: this.#agentFor(url, connectTimeoutMs),
       hostname: url.hostname.replace(/^\[(.*)\]$/, '$1'),
       port: url.port === '' ? undefined : url.port,
       path: url.pathname.replace(/\/$/, '') + target,
@@ -159,6 +171,21 @@ export class Connections {
           : { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(body) }),
       },
     });
+  }
+
+  /**
+   * A database is usually inside the network, so the variables of a proxy count only if the
+   * application has told Node to follow them, as with NODE_USE_ENV_PROXY=1.
+   */
+  #agentFor(url: URL, tunnelMs: number): HttpAgent {
+    const known = this.#agents.get(url.origin);
+    if (known !== undefined) return known;
+    const proxy = proxyFor(url, https.globalAgent.options.proxyEnv ?? {});
+    const proxied = proxy === null ? {} : { proxyEnv: proxy.proxyEnv, timeout: tunnelMs };
+    const Agent = url.protocol === 'https:' ? https.Agent : HttpAgent;
+    const agent = new Agent({ ...this.#options, ...proxied });
+    this.#agents.set(url.origin, agent);
+    return agent;
   }
 }
 
