@@ -202,11 +202,16 @@ test('the client gives up a node whose tunnel the proxy does not open', async ()
   const script = file(
     'client.mjs',
     `import { connect } from '${import.meta.resolve('../../src/sdk/remote/index.ts')}';
-     const db = connect({ nodes: ['https://silent.test:${securePort}'], timeoutMs: 500 });
-     console.log(await db.execute('SELECT 1').catch(({ message }) => message));
+     const nodes = ['https://silent.test:${securePort}'];
+     const db = connect({ nodes, discover: false, connectTimeoutMs: 600_000 });
+     const outcome = (options) => db.execute('SELECT 1', [], options).catch(String);
+     console.log(await outcome({ timeoutMs: 200 }));
+     console.log(await outcome({ timeoutMs: 600_000, signal: AbortSignal.timeout(1500) }));
      process.exit();`,
   );
-  assert.match(await run([], script), /timed out/);
+  assert.match(await run([], script), /timed out.*\n.*aborted/);
+  // The short time limit of the first call does not apply to the tunnel of the second.
+  assert.ok(proxied.length <= 3, proxied.join());
 });
 
 async function listen(server: http.Server): Promise<number> {

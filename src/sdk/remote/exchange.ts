@@ -72,11 +72,16 @@ export type ExchangeOutcome =
   | Answer
   | { readonly kind: 'unsent' | 'lost'; readonly reason: Error; readonly timedOut: boolean };
 
+interface Route {
+  readonly agent: HttpAgent;
+  readonly isProxied: boolean;
+}
+
 /** Sends HTTP requests to nodes over a pool of keep-alive connections. */
 export class Connections {
   readonly #options: AgentOptions;
   /** By origin. */
-  readonly #agents = new Map<string, HttpAgent>();
+  readonly #routes = new Map<string, Route>();
 
   /** `socketsMax` is the maximum number of connections per node. */
   constructor(socketsMax: number, { ca, cert, key, insecure = false }: TlsOptions) {
@@ -151,14 +156,17 @@ export class Connections {
 
   /** Closes every connection. */
   close(): void {
-    for (const agent of this.#agents.values()) agent.destroy();
+    for (const { agent } of this.#routes.values()) agent.destroy();
   }
 
   #request(url: URL, asked: ExchangeRequest): ClientRequest {
     const { method, target, body, headers, connectTimeoutMs } = asked;
     const send = url.protocol === 'https:' ? https.request : httpRequest;
+    const { agent, isProxied } = this.#routeTo(url);
     return send({
-      agent: this.#agentFor(url, connectTimeoutMs),
+      agent,
+      // It limits the time in which the proxy opens a tunnel.
+      timeout: isProxied ? connectTimeoutMs : undefined,
       hostname: url.hostname.replace(/^\[(.*)\]$/, '$1'),
       port: url.port === '' ? undefined : url.port,
       path: url.pathname.replace(/\/$/, '') + target,
@@ -177,15 +185,15 @@ export class Connections {
    * A database is usually inside the network, so the variables of a proxy count only if the
    * application has told Node to follow them, as with NODE_USE_ENV_PROXY=1.
    */
-  #agentFor(url: URL, tunnelMs: number): HttpAgent {
-    const known = this.#agents.get(url.origin);
+  #routeTo(url: URL): Route {
+    const known = this.#routes.get(url.origin);
     if (known !== undefined) return known;
     const proxy = proxyFor(url, https.globalAgent.options.proxyEnv ?? {});
-    const proxied = proxy === null ? {} : { proxyEnv: proxy.proxyEnv, timeout: tunnelMs };
     const Agent = url.protocol === 'https:' ? https.Agent : HttpAgent;
-    const agent = new Agent({ ...this.#options, ...proxied });
-    this.#agents.set(url.origin, agent);
-    return agent;
+    const agent = new Agent({ ...this.#options, proxyEnv: proxy?.proxyEnv });
+    const route = { agent, isProxied: proxy !== null };
+    this.#routes.set(url.origin, route);
+    return route;
   }
 }
 
