@@ -13,10 +13,14 @@ const MACHINE = 'database/state/machine.ts';
 const PAGES = 'database/replicas/page-source.ts';
 const POSITIONS = 'server/replicas/positions.ts';
 const RECONCILER = 'cluster/catalog/reconciler.ts';
+const RECORDER = 'sqlite/execute/change-recorder.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
 const SHORT = 'database/state/short-transaction.ts';
 const STATE = 'sqlite/execute/connection-state.ts';
 const SQL = 'cluster/catalog/transitions.ts';
+
+const ROLL_BACK_BY_HAND =
+  "if (this.connection.inTransaction) { this.connection.exec('ROLLBACK'); this.recorder?.forget(); }";
 
 /** The edits of each bug, by its name. */
 export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
@@ -144,6 +148,20 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [POSITIONS, "iif(revision = ?3, ?3, '')", '?3'],
   ],
   'replica: trusts restored positions': [[POSITIONS, ' ${group}`', '`']],
+  'recorder: keeps the rows when a read rolls back': [
+    [
+      STATE,
+      "if (this.connection.inTransaction) this.connection.exec('ROLLBACK');",
+      ROLL_BACK_BY_HAND,
+    ],
+    [RECORDER, 'onRollback: () => this.#onRollback(),', 'onRollback: () => {},'],
+    [
+      RECORDER,
+      '  failed(): void {',
+      '  forget(): void { this.#onRollback(); }\n  failed(): void {',
+    ],
+    [RECORDER, 'assert(open === 0,', 'assert(true,'],
+  ],
   'cursor: skips an entry': [
     [
       'database/changes/cursor.ts',

@@ -67,6 +67,8 @@ export interface Plan {
   readonly hasArchive: boolean;
   /** Whether the nodes have so little space for history that they delete some. */
   readonly hasLittleHistory: boolean;
+  /** How many of the requests on a main thread get a short budget. */
+  readonly giveUpPercent: number;
   /** Whether no fault touches a voter, so that every operation on a database must succeed. */
   readonly isCalm: boolean;
   readonly faults: readonly Fault[];
@@ -108,6 +110,7 @@ export function drawPlan(seed: number): Plan {
     hasChains: !isCalm && !roles.includes('witness') && draw.percent(30),
     hasArchive: seed % 3 === 2,
     hasLittleHistory: seed % 7 === 6,
+    giveUpPercent: isCalm ? 0 : ([0, 5, 20, 60][seed % 4] as number),
     isCalm,
     faults: faultsUntil(draw.between(1, 10), workMs).sort((a, b) => a.atMs - b.atMs),
     ambushes: faultsUntil(draw.below(8), draw.pick([1, 5, 50, 500])),

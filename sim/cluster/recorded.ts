@@ -3,12 +3,13 @@ import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import type { Draw } from '../random.ts';
 import type { Cluster } from './cluster.ts';
 import { Consumer } from './consumer.ts';
-import { append, rowsOf } from './rows.ts';
+import { append, appendInVain, idsIn, rowsOf } from './rows.ts';
 import type { Workload } from './workload.ts';
 
 /**
  * A database that is never replaced, and begins to record its changes during the run. From then on,
- * its stream and its sink must have every acknowledged write, in order.
+ * its stream and its sink must have every acknowledged write, in order, and no other row than
+ * the database has.
  */
 export class Recorded implements Workload {
   readonly #cluster: Cluster;
@@ -38,7 +39,9 @@ export class Recorded implements Workload {
           world.onOperation();
           consumed = this.#consumer.run();
         }
-      } else {
+      } else if (this.#draw.percent(25))
+        await this.#send(`fail ${name} ${id}`, (db) => appendInVain(db.database(name), id));
+      else {
         const isOwed = consumed !== null;
         const write = (db: Quorlite): Promise<void> => append(db.database(name), id, id % 5 === 0);
         if ((await this.#send(`write ${name} ${id}`, write)) && isOwed) this.#owed.push(id);
@@ -57,6 +60,8 @@ export class Recorded implements Workload {
     });
     const [gap = null] = consumer.gaps;
     world.violate('recorded', unread ?? (gap && `${this.#name} had a gap: ${gap}`));
+    const stored = await this.#stored();
+    world.violate('recorded', this.#strayIn(consumer.ids, stored));
     if (this.#url === null) return;
     const messages = new Map(cluster.received.get(this.#url)?.map(({ id, text }) => [id, text]));
     const rows = [...messages.values()].flatMap((text) =>
@@ -66,8 +71,26 @@ export class Recorded implements Workload {
     if (rows.length > 0) world.count('sinks that delivered');
     if (stray !== undefined)
       world.violate('sink', `${this.#name}: row ${stray.id} is out of order`);
+    const delivered = rows.map(({ id }) => id);
+    world.violate('sink', this.#strayIn(delivered, stored));
     // A write that no node recorded is reported once, above.
-    if (unread === null) world.violate('sink', this.#missingIn(rows.map(({ id }) => id)));
+    if (unread === null) world.violate('sink', this.#missingIn(delivered));
+  }
+
+  async #stored(): Promise<readonly number[]> {
+    let ids: readonly number[] = [];
+    const unread = await this.#cluster.insist(this.#cluster.any(this.#draw), {
+      client: this.#name,
+      what: `read ${this.#name}`,
+      run: async ({ db }) => (ids = await idsIn(db.database(this.#name))),
+    });
+    this.#cluster.world.violate('available', unread);
+    return ids;
+  }
+
+  #strayIn(ids: readonly number[], stored: readonly number[]): string | null {
+    const stray = ids.filter((id) => !stored.includes(id));
+    return stray.length === 0 ? null : `${this.#name} never had the rows ${stray.join()}`;
   }
 
   #missingIn(ids: readonly number[]): string | null {

@@ -40,6 +40,12 @@ export async function append(db: Quorlite, id: number, isInteractive: boolean): 
     });
 }
 
+/** Appends a row in a transaction that reads another table, and then fails. */
+export async function appendInVain(db: Quorlite, id: number): Promise<void> {
+  await db.batch([CREATE, 'CREATE TABLE IF NOT EXISTS other (id NOT NULL)']);
+  await db.batch([[INSERT, [id]], 'SELECT count(*) FROM other', 'INSERT INTO other VALUES (NULL)']);
+}
+
 /** Appends a row, and returns the log index of that write with the ids of all rows there. */
 export async function appendAndRead(
   db: Quorlite,

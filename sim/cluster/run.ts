@@ -1,5 +1,6 @@
 /** Runs one plan: whole nodes under faults, driven through the SDK. */
 
+import { shortenBudgets } from '../budgets.ts';
 import { banNondeterminism } from '../globals.ts';
 import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
@@ -50,7 +51,12 @@ export async function run(
   const ban = banNondeterminism();
   const cluster = new Cluster(world);
   const states = new States();
-  const patches = [watchPhases(world), delayCatalogs(cluster), states.watch(world)];
+  const patches = [
+    watchPhases(world),
+    delayCatalogs(cluster),
+    states.watch(world),
+    giveUpAtRandom(world),
+  ];
   try {
     await world.run(story(cluster, states));
   } catch (error) {
@@ -62,6 +68,15 @@ export async function run(
   }
   const { violations, counts, hash, now: ranMs } = world;
   return { violations, counts, hash, ranMs };
+}
+
+function giveUpAtRandom(world: World): () => void {
+  const random = world.drawFor('budgets');
+  return shortenBudgets({
+    percent: world.plan.giveUpPercent,
+    random: () => random,
+    onGiveUp: (at) => world.count(`gave up at a ${at}`),
+  });
 }
 
 async function story(cluster: Cluster, states: States): Promise<void> {

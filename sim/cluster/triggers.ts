@@ -23,6 +23,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'header: ignores the epoch': hasStaleCatalogs,
   'header: a forwarded write has no epoch': (plan) => isBusy(plan) && plan.roles.length > 1,
   'header: a change of settings outlasts its timeout': ({ isCalm }) => isCalm,
+  'recorder: keeps the rows when a read rolls back': (plan) =>
+    isBusy(plan) && plan.giveUpPercent >= 20,
   'gate: a streamed read does not wait': hasConversions,
   'cursor: ignores the generation': isBusy,
   'sleep: nobody compares logs': endsInBlackout,

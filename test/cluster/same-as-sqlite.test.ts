@@ -1,15 +1,20 @@
 /**
- * Sends random requests to a cluster and to `node:sqlite`, and compares every result and error.
- * `PROPERTY_SEED` selects other histories, and `HISTORIES` sets their number.
+ * Sends random requests to a cluster and to `node:sqlite`, and compares every result and error. A
+ * copy that follows the cluster's change stream must stay equal to the reference too.
+ * `PROPERTY_SEED` selects other histories, and `HISTORIES` sets their number. `HISTORY` starts at
+ * the path that a failure has printed, and `SHRINK=0` reports a failure without shortening it.
  */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
 import fc from 'fast-check';
 
+import { type GiveUp, shortenBudgets } from '../../sim/budgets.ts';
 import { below, type Random, Sfc32 } from '../../src/base/pure/prng.ts';
+import { TransactionReader } from '../../src/database/changes/transactions.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { NO_BOUNDS, type Reply } from '../../src/database/requests/request.ts';
 import { SHORT_TEXT_LENGTH } from '../../src/sqlite/execute/statements.ts';
@@ -18,6 +23,7 @@ import { formatToNumber, PLAIN_FORMAT } from '../../src/sqlite/result/format.ts'
 import { readTyped, type TypedResult } from '../../src/sqlite/result/typed-reader.ts';
 import { randomTexts } from '../logic/random-sql.ts';
 import { type Answer, isError, Reference, UNSPECIFIED } from '../logic/reference.ts';
+import { Subscriber } from '../logic/subscriber.ts';
 import { TestCluster, until } from './nodes.ts';
 import { requireEqual, workOf } from './sql.ts';
 
@@ -51,6 +57,8 @@ interface Request {
   readonly node: number;
   readonly texts: readonly string[];
   readonly moves: number | null;
+  /** Decides where the request gives up on the main thread. */
+  readonly seed?: number;
 }
 
 type Step =
@@ -58,9 +66,18 @@ type Step =
   | { readonly kind: 'lead' | 'snapshot' | 'checkpoint'; readonly node: number }
   | { readonly kind: 'record'; readonly changes: boolean };
 
+/** Draws the budgets of the current request. */
+let budgets: Random = new Sfc32(0, 0);
+
 test('random requests give the results of SQLite on every thread, node and leader', async (t) => {
+  const givenUp: Record<GiveUp, number> = { step: 0, 'page read': 0 };
+  t.after(shortenBudgets({ percent: 70, random: () => budgets, onGiveUp: (at) => givenUp[at]++ }));
   const transactionLimits = { idleMs: 50_000, totalMs: 600_000 };
   await using cluster = await TestCluster.start(NODES, { transactionLimits });
+  for (const node of cluster.nodes)
+    void node?.stopped.then(
+      (error) => error && t.diagnostic(`A node has stopped: ${inspect(error)}`),
+    );
   using reference = new Reference(join(cluster.root, 'reference.db'));
   const comparison = new Comparison(cluster, reference);
   const step = fc.noShrink(fc.noBias(fc.nat())).map((seed) => stepOf(new Sfc32(seed, 0)));
@@ -71,19 +88,24 @@ test('random requests give the results of SQLite on every thread, node and leade
     {
       seed: Number(process.env['PROPERTY_SEED'] ?? 1),
       numRuns: Number(process.env['HISTORIES'] ?? 25),
+      path: process.env['HISTORY'] ?? '',
+      endOnFailure: process.env['SHRINK'] === '0',
     },
   );
   await requireEqual(cluster.node(0).database);
-  const { results, errors } = comparison;
-  t.diagnostic(`${results} results and ${errors} errors were equal`);
+  const { results, errors, changes } = comparison;
+  t.diagnostic(`${results} results, ${errors} errors and ${changes} changes were equal`);
+  t.diagnostic(`requests gave up at ${givenUp.step} steps and ${givenUp['page read']} page reads`);
   assert.ok(results > errors && errors > 0, 'most statements must be valid, and some invalid');
+  assert.ok(changes > 0 && givenUp.step > 0 && givenUp['page read'] > 0);
 });
 
 function stepOf(random: Random): Step {
   const node = below(random, NODES);
   const request = (kind: 'batch' | 'write' | 'read'): Request => {
     const texts = randomTexts(random, kind);
-    return { node, texts, moves: below(random, 2) === 0 ? null : below(random, texts.length) };
+    const moves = below(random, 3) === 0 ? below(random, texts.length) : null;
+    return { node, texts, moves, seed: below(random, 1_000_000) };
   };
   const percent = below(random, 100);
   if (percent < 55) return { kind: 'write', ...request('write') };
@@ -99,10 +121,13 @@ function stepOf(random: Random): Step {
 class Comparison {
   results = 0;
   errors = 0;
+  changes = 0;
   readonly #cluster: TestCluster;
   readonly #reference: Reference;
   #transaction: string | null = null;
   #snapshot: { token: string; expected: ReturnType<Reference['snapshot']> } | null = null;
+  /** The copy, and the log index up to which it has the changes. Null while none are recorded. */
+  #following: { subscriber: Subscriber; after: number } | null = null;
 
   constructor(cluster: TestCluster, reference: Reference) {
     this.#cluster = cluster;
@@ -115,6 +140,7 @@ class Comparison {
       await this.#take({ kind: 'record', changes: false });
       this.#reference.write(EMPTY);
       await this.#execute({ node: 0, texts: EMPTY, moves: null }, false);
+      await this.#take({ kind: 'record', changes: true });
       for (const step of steps) await this.#take(step);
       for (let node = 0; node < NODES; node++)
         await this.#take({ kind: 'read', node, texts: CONTENT, moves: null });
@@ -131,8 +157,10 @@ class Comparison {
       case 'batch': {
         const isAtomic = step.kind === 'batch' && !reference.isOpen;
         const expected = reference[isAtomic ? 'writeAtomically' : 'write'](step.texts);
-        this.#compare(step, await this.#execute(step, isAtomic), expected);
+        const reply = await this.#execute(step, isAtomic);
+        this.#compare(step, reply, expected);
         assert.equal(this.#transaction !== null, reference.isOpen, 'whether a transaction is open');
+        if (!reference.isOpen) await this.#follow(step.node, reply.index);
         return;
       }
       case 'read': {
@@ -163,12 +191,38 @@ class Comparison {
         await this.#database(step.node).compact();
         return;
       case 'record':
-        // A change of settings waits for the open transaction.
-        this.#abandon();
-        await this.#cluster
-          .node(0)
-          .databases.configure('main', { changes: step.changes }, TIMEOUT_MS);
+        await this.#record(step.changes);
     }
+  }
+
+  async #record(changes: boolean): Promise<void> {
+    // A change of settings waits for the open transaction.
+    this.#abandon();
+    await this.#cluster.node(0).databases.configure('main', { changes }, TIMEOUT_MS);
+    if (changes && this.#following !== null) return;
+    this.#following?.subscriber[Symbol.dispose]();
+    this.#following = null;
+    if (!changes) return;
+    const { index: after } = await this.#query({ node: 0, texts: ['SELECT 1'], moves: null }, {});
+    this.#following = { subscriber: new Subscriber(this.#reference.committed), after };
+  }
+
+  /** Gives the copy the changes up to `index` that a node has, and compares it. */
+  async #follow(node: number, index: number): Promise<void> {
+    const following = this.#following;
+    if (following === null) return;
+    const reader = new TransactionReader({ index: 0, count: 0 }, () => true, true);
+    while (following.after < index) {
+      const request = { after: following.after, timeoutMs: 10 };
+      const { records, through } = await this.#database(node).changes(request);
+      const transactions = records.flatMap((record) => [...reader.read(record)]);
+      const changes = transactions.flatMap((transaction) => transaction.changes);
+      for (const change of changes) following.subscriber.take(change);
+      this.changes += changes.length;
+      following.after = through;
+    }
+    assert.ok(!reader.isInTransaction, 'the stream ends within a transaction');
+    following.subscriber.compare(this.#reference.committed);
   }
 
   async #execute(request: Request, isAtomic: boolean): Promise<Reply> {
@@ -238,7 +292,9 @@ class Comparison {
   }
 }
 
-function requestOf({ texts, moves }: Request): Work {
+/** Call it when the request is sent. */
+function requestOf({ texts, moves, seed = 0 }: Request): Work {
+  budgets = new Sfc32(seed, 1);
   const sent = moves === null ? texts : texts.toSpliced(moves, 0, TO_WORKER);
   return { ...workOf(sent, { rows: true }), format: FORMAT };
 }

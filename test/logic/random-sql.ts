@@ -98,6 +98,12 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     'UPDATE<conflict> <table> SET a = a + 1<where>',
     'DELETE FROM <table><where><returning>',
   ],
+  // A write that nearly always succeeds, and a read of other pages.
+  detour: [
+    'INSERT INTO t1(b) VALUES (<value>)\nSELECT count(*) FROM t2',
+    'INSERT INTO t2(b) VALUES (NULL)\nSELECT count(*) FROM t1',
+    'INSERT INTO <table>(b) VALUES (NULL)\n<select>',
+  ],
   select: [
     'SELECT * FROM <source>',
     'SELECT * FROM <view>',
@@ -178,6 +184,7 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     '<plain>; <plain>',
     '<replace>',
     '<change>\nSELECT changes(), last_insert_rowid()',
+    '<detour>\n<change>',
   ],
   write: [
     ...Array<string>(8).fill('<batch>'),
@@ -186,6 +193,8 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
     '<control>\n<write>',
     '<batch>\n<control>',
     'BEGIN\n<batch>\nCOMMIT',
+    'BEGIN\n<detour>\nROLLBACK\n<batch>',
+    'BEGIN\n<detour>\nROLLBACK',
     '<pragma>\nBEGIN\n<batch>',
     '<batch>\nCOMMIT',
     'COMMIT',

@@ -58,6 +58,11 @@ export class Reference implements Disposable {
     return this.#writer !== null;
   }
 
+  /** A connection that sees the committed data. */
+  get committed(): DatabaseSync {
+    return this.#keeper;
+  }
+
   /** Runs a request whose texts are independent, and which may leave a transaction open. */
   write(texts: readonly string[]): (Answer | null)[] {
     const connection = this.#writer ?? this.#connect();

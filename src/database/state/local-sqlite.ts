@@ -147,9 +147,9 @@ export class LocalSqlite {
       version: () => this.#reader.version,
     });
     this.#makeTrial = () => new Trial({ versions, base, sqlite, now });
-    this.#writeLimits = limitsOf(base, WRITE_STEPS, WRITE_RESULT_BYTES_MAX);
+    this.#writeLimits = limitsOf(WRITE_STEPS, WRITE_RESULT_BYTES_MAX);
     this.#openLimits = { ...this.#writeLimits, isRepeatable: true };
-    this.#readLimits = limitsOf(base, READ_STEPS, READ_RESULT_BYTES_MAX);
+    this.#readLimits = limitsOf(READ_STEPS, READ_RESULT_BYTES_MAX);
   }
 
   /**
@@ -347,14 +347,7 @@ function withTime(limits: Limits, ms: number): Limits {
   return { ...limits, budget: limits.budget && { ...limits.budget, ms } };
 }
 
-function limitsOf(base: TimeLimitedBase, steps: number, resultBytesMax: number): Limits {
-  const isSpent = (): boolean => base.isSpent;
-  const budget = {
-    ms: REQUEST_MS,
-    steps,
-    valueBytesMax: VALUE_BYTES_MAX,
-    resultBytesMax,
-    isSpent,
-  };
+function limitsOf(steps: number, resultBytesMax: number): Limits {
+  const budget = { ms: REQUEST_MS, steps, valueBytesMax: VALUE_BYTES_MAX, resultBytesMax };
   return { ...DEFAULT_LIMITS, budget };
 }

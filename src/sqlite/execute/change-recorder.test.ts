@@ -126,7 +126,6 @@ test('a request that exceeds its budget still records its committed changes', ()
     steps: 20_000,
     valueBytesMax: 1e6,
     resultBytesMax: 1e6,
-    isSpent: () => false,
   };
   const many = `INSERT INTO t WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c)
     SELECT n FROM c LIMIT 9999`;
@@ -270,4 +269,91 @@ test('a write is rolled back if the old values of a row cannot be read in time',
       assert.deepEqual(recorder.take(), []);
       assert.deepEqual(select(connection, 'SELECT length(a) FROM t'), [[5000n]]);
     }
+});
+
+test('rows are not recorded if a read makes SQLite roll their transaction back', () => {
+  let isLate = false;
+  const files = new PatchedFiles((name, file) => ({
+    read: (...where) => {
+      if (isLate && name === 'test.db' && where.includes(file.size() - 4096))
+        throw new OverBudget();
+      return file.read(...where);
+    },
+  }));
+  const connection = openEmpty({ files });
+  connection.exec('PRAGMA page_size = 4096; CREATE TABLE t(a); CREATE TABLE big(a)');
+  const recorder = new ChangeRecorder(1000);
+  const runner = new Runner(connection, { now: () => 0, recorder, version: () => NaN });
+  const run = (transaction: boolean, ...said: string[]): string => {
+    const work = { statements: said.map(statementOf), transaction, rows: true, format: FORMAT };
+    return runner.run({ ...work, mode: 'write' }, DEFAULT_LIMITS).kind;
+  };
+  for (const transaction of [false, true]) {
+    connection.exec('PRAGMA shrink_memory');
+    isLate = true;
+    const undone = ["INSERT INTO t VALUES ('undone')", 'SELECT count(*) FROM big'];
+    assert.equal(run(transaction, ...(transaction ? [] : ['BEGIN']), ...undone), 'unfinished');
+    isLate = false;
+    run(false, "INSERT INTO t VALUES ('kept')");
+    const items = recorder.take().flatMap((piece) => [...new ChangesReader(piece).items()]);
+    assert.deepEqual(
+      items.map((item) => (item?.kind === 'insert' ? item.after?.values : item)),
+      [['kept'], null],
+    );
+  }
+});
+
+test('the tables that ANALYZE creates are not recorded, since nobody else can create them', () => {
+  const database = new Followed();
+  database.run(['CREATE TABLE t(a UNIQUE)', 'INSERT INTO t VALUES (1)']);
+  database.take();
+  database.run(['ANALYZE', 'DROP TABLE sqlite_stat1', 'PRAGMA optimize = 0x10002']);
+  assert.deepEqual(database.take(), []);
+});
+
+test('a cached statement that did nothing is recorded when a rollback makes it do something', () => {
+  const database = new Followed();
+  database.run(['CREATE TABLE t(a)', 'CREATE INDEX i ON t(a)']);
+  database.take();
+  const drop = 'DROP INDEX IF EXISTS i';
+  database.run(['BEGIN', 'DROP INDEX i', drop, 'ROLLBACK', drop]);
+  assert.deepEqual(database.take(), [[{ kind: 'schema', sql: drop }]]);
+});
+
+test('a request gives up after any failed read, also one that SQLite ignores', () => {
+  const requests = [
+    ['INSERT INTO t VALUES (1)', 'CREATE TABLE u(a)', 'INSERT INTO t VALUES (2)'],
+    ['INSERT INTO t SELECT count(*) FROM pragma_table_list'],
+    ['INSERT INTO t SELECT * FROM pragma_integrity_check'],
+    ['PRAGMA integrity_check'],
+  ];
+  for (const said of requests)
+    for (const transaction of [false, true])
+      for (const recorder of [null, new ChangeRecorder(1000)]) {
+        let [readsLeft, hasFailed] = [Infinity, true];
+        const files = new PatchedFiles((_name, file) => ({
+          read: (...where) => {
+            if (readsLeft-- !== 0) return file.read(...where);
+            hasFailed = true;
+            throw new OverBudget();
+          },
+        }));
+        const connection = openEmpty({ files });
+        connection.exec('CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts5(a)');
+        const runner = new Runner(connection, { now: () => 0, recorder, version: () => NaN });
+        const work = { statements: said.map(statementOf), transaction, rows: true, format: FORMAT };
+        for (let reads = 0; hasFailed; reads++) {
+          connection.exec('DELETE FROM t; DROP TABLE IF EXISTS u');
+          // The next use of the virtual table then reads its configuration again.
+          connection.exec('PRAGMA writable_schema = RESET; PRAGMA shrink_memory');
+          hasFailed = false;
+          readsLeft = reads;
+          const { kind } = runner.run({ ...work, mode: 'write' }, DEFAULT_LIMITS);
+          readsLeft = Infinity;
+          const what = `read ${reads} of ${said.join('; ')}`;
+          assert.equal(kind, hasFailed ? 'unfinished' : 'done', what);
+          if (hasFailed && (transaction || said.length === 1))
+            assert.deepEqual(select(connection, 'SELECT * FROM t'), [], what);
+        }
+      }
 });

@@ -1,3 +1,4 @@
+import { assert, must } from '../../base/pure/assert.ts';
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { type ChangedTable, encodeTable } from '../rows/table.ts';
 import { ChangesWriter, type WrittenTable } from '../rows/writer.ts';
@@ -29,15 +30,23 @@ interface Savepoint {
   readonly length: number;
 }
 
+/** The connection whose changes are recorded. */
+export interface Recorded {
+  readonly connection: Connection;
+  /** Calls `read` without the client's access restrictions. */
+  readonly asOwner: <T>(read: () => T) => T;
+  /** Called when a rollback may have undone a change of the schema. */
+  readonly onSchemaUndone: () => void;
+}
+
 /**
- * Records the rows that a connection changes, per transaction. SQLite reports each row before
- * changing it, but does not report rollbacks. The recorder therefore truncates its output when a
- * statement, savepoint or transaction is rolled back.
+ * Records the rows that a connection changes, per transaction. Only SQLite's hooks end a
+ * transaction here, because any statement can make SQLite roll back, even one that only reads.
+ * SQLite has no hook for a statement or savepoint that is undone, so `failed` and `done` say that.
  */
 export class ChangeRecorder {
   readonly #writer: ChangesWriter;
-  #connection: Connection | null = null;
-  #asOwner: <T>(read: () => T) => T = (read) => read();
+  #recorded: Recorded | null = null;
   /** Table definitions by name, or null if they must be read again. */
   #tables: ReadonlyMap<string, WrittenTable> | null = null;
   #schemaVersion = '';
@@ -48,6 +57,8 @@ export class ChangeRecorder {
   /** The offset in the recorded bytes at which the current statement starts. */
   #statement = 0;
   #savepoints: Savepoint[] = [];
+  /** Whether the current transaction may have changed the schema. */
+  #hasSchemaChange = false;
 
   /** `pieceBytes` is the approximate size of each buffer in which recorded changes are returned. */
   constructor(pieceBytes: number) {
@@ -59,23 +70,21 @@ export class ChangeRecorder {
     return this.#writer.length > BYTES_MAX;
   }
 
-  /**
-   * Starts recording the changes of `connection`. Uncommitted changes recorded from an earlier
-   * connection are discarded. `asOwner` must run its callback without the client's access
-   * restrictions, because the recorder uses it to read the schema.
-   */
-  attach(connection: Connection, asOwner: <T>(read: () => T) => T): void {
-    this.rollback();
-    this.#connection = connection;
-    this.#asOwner = asOwner;
+  /** Starts recording the changes of a new connection. The previous one must be closed. */
+  attach(recorded: Recorded): void {
+    this.#recorded = recorded;
     this.#tables = null;
-    connection.setChangeListener((change) => {
-      this.#onChange(change);
+    recorded.connection.setChangeListener({
+      onChange: (change) => this.#onChange(change),
+      onCommit: () => this.#onCommit(),
+      onRollback: () => this.#onRollback(),
     });
   }
 
-  /** Returns the changes of the transactions completed since the last call. */
+  /** Returns the changes committed since the last call. No write may be uncommitted. */
   take(): readonly Uint8Array[] {
+    const open = this.#writer.length - this.#transaction;
+    assert(open === 0, () => `${open} bytes of recorded changes are not committed`);
     this.#transaction = 0;
     return this.#writer.take();
   }
@@ -87,72 +96,78 @@ export class ChangeRecorder {
 
   /** Call before a statement that may write. */
   begin(): void {
+    const { asOwner, connection } = this.#open();
+    // SQLite calls no hook when it commits a transaction that has not written.
+    if (this.#savepoints.length > 0 && !connection.inTransaction) this.#onEnd();
     if (this.#mayBeStale) {
-      if (this.#asOwner(() => this.#readVersion()) !== this.#schemaVersion) this.#tables = null;
+      if (asOwner(() => this.#readVersion()) !== this.#schemaVersion) this.#tables = null;
       this.#mayBeStale = false;
     }
-    this.#tables ??= this.#asOwner(() => this.#readTables());
+    this.#tables ??= asOwner(() => this.#readTables());
     this.#statement = this.#writer.length;
   }
 
   /**
-   * Call after a statement has succeeded, so that the recorder can track schema changes, savepoints
-   * and the end of the transaction.
+   * Call after a statement has succeeded. One that changes the user's schema must have run in a
+   * transaction, which must be rolled back if this method throws.
    */
   done(
     statement: Pick<Statement, 'sql'>,
-    { control, savepoint }: Pick<Observed, 'control' | 'savepoint'>,
+    savepoint: Observed['savepoint'],
     schemaChange: SchemaChange | null,
   ): void {
-    if (schemaChange !== null)
-      this.#asOwner(() => {
-        this.#noteSchema(statement.sql, schemaChange);
-      });
-    if (control === 'ROLLBACK') this.rollback();
-    else if (savepoint !== null) this.#onSavepoint(savepoint);
-    this.settle();
+    if (savepoint !== null) this.#onSavepoint(savepoint);
+    if (schemaChange === null) return;
+    const { asOwner, connection } = this.#open();
+    this.#hasSchemaChange = true;
+    this.#mayBeStale = schemaChange.isInternal;
+    if (schemaChange.isInternal) return;
+    assert(connection.inTransaction, () => 'A change of the schema was committed unrecorded');
+    asOwner(() => this.#noteSchema(statement.sql, schemaChange));
   }
 
-  /**
-   * Call after a statement has failed. Pass true for `keeps` if SQLite did not undo the rows that
-   * the statement had already changed, as with ON CONFLICT FAIL.
-   */
-  failed(keeps: boolean): void {
-    if (!keeps) this.#cut(this.#connection?.inTransaction === true ? this.#statement : 0);
-    this.settle();
+  /** Call when a statement has failed, and SQLite has undone the rows that it had changed. */
+  failed(): void {
+    this.#undo(this.#statement);
   }
 
-  /** If SQLite's transaction has ended, appends an end marker to the changes recorded for it. */
-  settle(): void {
-    if (this.#connection?.inTransaction === true) return;
-    this.#savepoints = [];
-    if (this.#writer.length === this.#transaction) return;
-    this.#writer.end();
+  #onCommit(): void {
+    if (this.#writer.length > this.#transaction) this.#writer.end();
     this.#transaction = this.#writer.length;
+    this.#onEnd();
   }
 
-  /** Discards the recorded changes of the current transaction, if any. */
-  rollback(): void {
-    this.#cut(0);
+  #onRollback(): void {
+    this.#undo(this.#transaction);
+    this.#onEnd();
+  }
+
+  #onEnd(): void {
+    this.#statement = this.#transaction;
     this.#savepoints = [];
+    this.#hasSchemaChange = false;
   }
 
-  /** Truncates the recording to `length`, but never before the start of the current transaction. */
-  #cut(length: number): void {
-    const end = Math.max(this.#transaction, length);
-    if (end === this.#writer.length) return;
-    this.#writer.cut(end);
-    // Drop the cached table definitions, because the rollback may have undone a schema change.
+  /** Truncates the recording to `length`. */
+  #undo(length: number): void {
+    this.#writer.cut(length);
+    if (!this.#hasSchemaChange) return;
     this.#tables = null;
+    this.#open().onSchemaUndone();
   }
 
   #onSavepoint({ operation, name }: NonNullable<Observed['savepoint']>): void {
-    const open = this.#savepoints.findLastIndex((known) => known.name === name);
-    if (operation === 'BEGIN') this.#savepoints.push({ name, length: this.#writer.length });
-    else if (operation === 'ROLLBACK') {
-      this.#cut(this.#savepoints[open]?.length ?? 0);
-      this.#savepoints.length = open + 1;
-    } else this.#savepoints.length = Math.max(0, open);
+    const savepoints = this.#savepoints;
+    if (operation === 'BEGIN') {
+      savepoints.push({ name, length: this.#writer.length });
+      return;
+    }
+    // The release of the outermost savepoint has committed.
+    if (!this.#open().connection.inTransaction) return;
+    const at = savepoints.findLastIndex((known) => known.name === name);
+    const { length } = must(savepoints[at], () => `The savepoint ${name} is not open`);
+    if (operation === 'ROLLBACK') this.#undo(length);
+    savepoints.length = operation === 'ROLLBACK' ? at + 1 : at;
   }
 
   #noteSchema(sql: string, { created, copies }: SchemaChange): void {
@@ -164,7 +179,7 @@ export class ChangeRecorder {
       return;
     }
     // SQLite does not report the rows of CREATE TABLE … AS, so read them from the new table.
-    const connection = this.#open();
+    const { connection } = this.#open();
     const name = created.replaceAll("'", "''");
     const select = `SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = '${name}'`;
     this.#writer.schema(textFrom(connection, select));
@@ -192,19 +207,18 @@ export class ChangeRecorder {
   }
 
   #readTables(): ReadonlyMap<string, WrittenTable> {
-    const connection = this.#open();
+    const { connection } = this.#open();
     this.#schemaVersion = this.#readVersion();
     const rows = JSON.parse(textFrom(connection, SELECT_TABLES)) as readonly TableRow[];
     return new Map(rows.map((row) => [row[0], { bytes: encodeTable(tableOf(row)), place: -1 }]));
   }
 
   #readVersion(): string {
-    return textFrom(this.#open(), 'PRAGMA schema_version');
+    return textFrom(this.#open().connection, 'PRAGMA schema_version');
   }
 
-  #open(): Connection {
-    if (this.#connection === null) throw new Error('The change recorder has no connection');
-    return this.#connection;
+  #open(): Recorded {
+    return must(this.#recorded, () => 'The change recorder has no connection');
   }
 }
 

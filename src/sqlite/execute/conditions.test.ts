@@ -92,7 +92,6 @@ test('run() evaluates conditions on earlier statements after a request is resume
     ms: 1_000,
     valueBytesMax: 1_000,
     resultBytesMax: 10_000,
-    isSpent: () => false,
   };
   const results = run(
     client,
@@ -115,7 +114,6 @@ test('run() does not evaluate a condition again when it resumes within an SQL te
     ms: 1_000,
     valueBytesMax: 1_000,
     resultBytesMax: 10_000,
-    isSpent: () => false,
   };
   const statements = [['BEGIN'], [`COMMIT; ${LONG}`, not(AUTOCOMMIT)]] as const;
   assert.equal(succeeded(run(new Client(), statements, { ...DEFAULT_LIMITS, budget })), 'oo');

@@ -70,8 +70,13 @@ export class ConnectionState {
     this.now = now;
     this.watch = new Watch(connection, now);
     this.guard = new Guard(connection, this.watch);
-    recorder?.attach(connection, (read) => this.guard.asOwner(read));
     this.statements = new Statements(connection, this.guard, this.watch);
+    recorder?.attach({
+      connection,
+      asOwner: (read) => this.guard.asOwner(read),
+      // A cached statement that did nothing, such as DROP … IF EXISTS, may change the schema now.
+      onSchemaUndone: () => this.statements.recheckSchema(),
+    });
     this.valueBytesMax = connection.setLimit(LIMIT_LENGTH, -1);
     this.#valueBytes = this.valueBytesMax;
     this.#begin = connection.prepare('BEGIN').statement;
@@ -170,15 +175,12 @@ export class ConnectionState {
     } finally {
       this.watch.leave();
     }
-    this.recorder?.settle();
   }
 
   /** Rolls back the open transaction, unless SQLite has already done so. */
   rollback(): void {
     this.isAborted = false;
-    if (!this.connection.inTransaction) return;
-    this.connection.exec('ROLLBACK');
-    this.recorder?.rollback();
+    if (this.connection.inTransaction) this.connection.exec('ROLLBACK');
   }
 
   /** If the write request that has just ended ran ANALYZE, makes all connections use the result. */

@@ -3,8 +3,9 @@ import type { Counters } from '../request/session-state.ts';
 import type { ChangesResult, ResultColumn, RowsWriter } from '../result/rows-writer.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement as PreparedStatement } from '../wasm/statement.ts';
+import type { ChangeRecorder } from './change-recorder.ts';
 import type { ConnectionState } from './connection-state.ts';
-import { bindingOf } from './parameters.ts';
+import { type Binding, bindingOf } from './parameters.ts';
 import type { PragmaUse } from './pragmas.ts';
 import type { Compiled } from './statements.ts';
 import { OverBudget } from './watch.ts';
@@ -48,8 +49,8 @@ export class Executor {
    * @throws {OverBudget} if the request must move from the main thread to a worker thread
    */
   execute(compiled: Compiled, given: Statement, used: number): number {
-    const { instead, isRead, pragma, statement } = compiled;
-    const { connection, guard, watch } = this.#session;
+    const { isRead, schemaChange, statement } = compiled;
+    const { connection, recorder } = this.#session;
     if (this.#work.describes === true) {
       this.#describe(statement);
       return used;
@@ -62,31 +63,11 @@ export class Executor {
     this.#limitValues(compiled);
     const binding = bindingOf(statement.parameterNames, given, used);
     this.#changesBefore = connection.totalChanges;
-    const recorder = isRead ? null : this.#session.recorder;
-    if (compiled.schemaChange !== null) recorder?.recheckSchema();
-    recorder?.begin();
-    guard.schemaChange = compiled.schemaChange;
-    watch.enter(this.#limits, isRead, instead === undefined ? statement : null);
-    try {
-      statement.bind(binding.values);
-      if (pragma !== null && this.#pragma(pragma)) this.writeNone(this.#session.numbers);
-      else if (this.#givesRows(compiled)) this.#writeRows(compiled);
-      else {
-        if (instead === undefined) while (statement.step());
-        else guard.asOwner(instead.run);
-        this.writeNone(isRead ? this.#session.numbers : this.#session.countChanges());
-      }
-      // When the time budget runs out, page reads are aborted, and most statements then fail. But
-      // PRAGMA integrity_check succeeds and wrongly reports corruption. So check the budget here.
-      if (isRead && this.#limits.budget?.isSpent() === true) throw new OverBudget();
-    } catch (cause) {
-      recorder?.failed(statement.hasKeptChanges);
-      throw cause;
-    } finally {
-      watch.leave();
-      if (guard.schemaChange !== null) this.#session.statements.recheckSchema();
-    }
-    recorder?.done(instead ?? statement, compiled, guard.schemaChange);
+    if (recorder === null || isRead) this.#run(compiled, binding);
+    else if (schemaChange === null || connection.inTransaction)
+      this.#record(recorder, compiled, binding);
+    // The record of a new schema is made after the statement, and must commit with it.
+    else this.#inTransaction(() => this.#record(recorder, compiled, binding));
     return binding.used;
   }
 
@@ -102,6 +83,61 @@ export class Executor {
     }
     this.#writer.open(NO_COLUMNS);
     this.#writer.close(result);
+  }
+
+  #run(compiled: Compiled, { values }: Binding): void {
+    const { instead, isRead, pragma, statement } = compiled;
+    const { guard, watch } = this.#session;
+    guard.schemaChange = compiled.schemaChange;
+    watch.enter(this.#limits, isRead, instead === undefined ? statement : null);
+    try {
+      statement.bind(values);
+      if (pragma !== null && this.#pragma(pragma)) this.writeNone(this.#session.numbers);
+      else if (this.#givesRows(compiled)) this.#writeRows(compiled);
+      else {
+        if (instead === undefined) while (statement.step());
+        else guard.asOwner(instead.run);
+        this.writeNone(isRead ? this.#session.numbers : this.#session.countChanges());
+      }
+    } finally {
+      watch.leave();
+      if (guard.schemaChange !== null) this.#session.statements.recheckSchema();
+    }
+  }
+
+  /** Runs a statement that may write, and records its changes. */
+  #record(recorder: ChangeRecorder, compiled: Compiled, binding: Binding): void {
+    const { instead, savepoint, schemaChange, statement } = compiled;
+    if (schemaChange !== null) recorder.recheckSchema();
+    recorder.begin();
+    try {
+      this.#run(compiled, binding);
+    } catch (cause) {
+      // A statement that still runs was stopped by us, and SQLite keeps what it has changed.
+      if (!statement.hasKeptChanges && !statement.isRunning) recorder.failed();
+      throw cause;
+    }
+    try {
+      recorder.done(instead ?? statement, savepoint, this.#session.guard.schemaChange);
+    } catch (cause) {
+      this.#session.rollback();
+      throw cause;
+    }
+  }
+
+  #inTransaction(run: () => void): void {
+    const session = this.#session;
+    session.begin();
+    try {
+      run();
+      // SQLite prepares the COMMIT again for the new schema, which the guard would refuse.
+      session.guard.leave();
+      session.commit(this.#limits);
+      session.guard.enter();
+    } catch (cause) {
+      session.rollback();
+      throw cause;
+    }
   }
 
   /** Writes the parameters and columns of a statement. */

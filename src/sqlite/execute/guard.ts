@@ -86,7 +86,16 @@ export interface SchemaChange {
   readonly created: string | null;
   /** Whether the table is filled from a SELECT (CREATE TABLE … AS). */
   readonly copies: boolean;
+  /** Whether it concerns one of SQLite's own tables, such as the one that ANALYZE creates. */
+  readonly isInternal: boolean;
 }
+
+/** A change of the user's schema that creates no table. */
+export const OTHER_SCHEMA_CHANGE: SchemaChange = {
+  created: null,
+  copies: false,
+  isInternal: false,
+};
 
 /** The `Observed` value of a statement with no special effects. */
 export const NOTHING_OBSERVED: Readonly<Observed> = {
@@ -285,7 +294,8 @@ export class Guard {
 
   #noteSchemaChange(action: number, name: string): void {
     const created = action === ACTION.createTable ? name : null;
-    if (SCHEMA_CHANGES.has(action)) this.schemaChange ??= { created, copies: false };
+    if (SCHEMA_CHANGES.has(action))
+      this.schemaChange ??= { created, copies: false, isInternal: name.startsWith('sqlite_') };
     const known = this.schemaChange;
     if (action === ACTION.select && known !== null && known.created !== null)
       this.schemaChange = { ...known, copies: true };

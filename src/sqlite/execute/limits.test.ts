@@ -15,7 +15,6 @@ const PLENTY: Budget = {
   ms: 1e9,
   valueBytesMax: 1e9,
   resultBytesMax: 1e9,
-  isSpent: () => false,
 };
 
 test('run() stops a statement at its time limit and rolls it back', () => {
@@ -227,7 +226,6 @@ test('run() stops at a statement that exceeds the budget, and keeps earlier ones
   const budgets: readonly (readonly [string, Partial<Budget>])[] = [
     [heavy, { steps: 10_000 }],
     [heavy, { ms: -1 }],
-    ['PRAGMA integrity_check', { isSpent: () => true }],
     ['INSERT INTO t VALUES (zeroblob(2000))', { valueBytesMax: 1000 }],
     [`INSERT INTO t ${count('500')} SELECT n FROM c RETURNING a`, { resultBytesMax: 1000 }],
     [`DELETE FROM t /* ${'long '.repeat(5000)} */`, {}],

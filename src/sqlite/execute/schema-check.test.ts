@@ -48,8 +48,7 @@ test('run() reloads a large schema without spending the budget of the request', 
   const client = new Client();
   client.run(SCHEMA);
   new Client(client.files).run(Array.from({ length: 500 }, (_, n) => `CREATE TABLE t${n}(a)`));
-  const limits = { steps: 2000, ms: Infinity, valueBytesMax: 16_384, resultBytesMax: 65_536 };
-  const budget = { ...limits, isSpent: () => false };
+  const budget = { steps: 2000, ms: Infinity, valueBytesMax: 16_384, resultBytesMax: 65_536 };
   assert.equal(client.try(['SELECT * FROM u'], { mode: 'read', budget }).kind, 'done');
 });
 

@@ -9,7 +9,7 @@ import type { Statement } from '../wasm/statement.ts';
 import { alterColumn, standInOf } from './alter-column.ts';
 import { safeValueBytes } from './cost.ts';
 import { atomically, dropUnusable } from './edit-schema.ts';
-import { type Guard, NOTHING_OBSERVED, type Observed } from './guard.ts';
+import { type Guard, NOTHING_OBSERVED, type Observed, OTHER_SCHEMA_CHANGE } from './guard.ts';
 import { checkNewIndex } from './indexed-nulls.ts';
 import { SchemaCheck } from './schema-check.ts';
 import { schemaOf } from './schema.ts';
@@ -205,7 +205,7 @@ export class Statements {
       run: () => dropUnusable(connection, watch, { ...drop, cause }),
     };
     const standIn = this.#compileNative(NO_OPERATION, 0);
-    const schemaChange = { created: null, copies: false };
+    const schemaChange = OTHER_SCHEMA_CHANGE;
     return standIn && { ...standIn, instead, end: drop.end, isRead: false, schemaChange };
   }
 

@@ -142,7 +142,6 @@ const BUDGET = {
   steps: 100_000,
   valueBytesMax: 1000,
   resultBytesMax: 1000,
-  isSpent: (): boolean => false,
 };
 
 /** Sends a request that may leave a transaction open; returns whether it did. */

@@ -71,11 +71,6 @@ export interface Budget {
   /** The largest text or blob that statements may handle. */
   readonly valueBytesMax: number;
   readonly resultBytesMax: number;
-  /**
-   * Whether a page read was aborted because the budget ran out. This must be checked explicitly,
-   * because SQLite does not always report a failed read as an error.
-   */
-  readonly isSpent: () => boolean;
 }
 
 /**

@@ -6,6 +6,7 @@
 import { foldName } from '../../base/pure/text.ts';
 import type { ConnectionState } from '../execute/connection-state.ts';
 import { atomically, reloadSchema, writeSchema } from '../execute/edit-schema.ts';
+import { OTHER_SCHEMA_CHANGE } from '../execute/guard.ts';
 import { textFrom } from '../execute/schema.ts';
 import { literal } from '../text/names.ts';
 import { missingModule, parseVirtualTable } from '../text/virtual-table.ts';
@@ -86,7 +87,7 @@ export class DumpedSchema {
         reloadSchema(connection);
       });
       const sql = `PRAGMA writable_schema=ON; ${inserts} PRAGMA writable_schema=RESET;`;
-      recorder?.done({ sql }, { control: null, savepoint: null }, { created: null, copies: false });
+      recorder?.done({ sql }, null, OTHER_SCHEMA_CHANGE);
       this.hasDefined = true;
     });
     statements.recheckSchema();

@@ -59,6 +59,7 @@ export class Connection {
     this.#hooks = hooks;
     this.#db = db;
     this.#source = new SourceText(instance);
+    hooks.watch(db);
   }
 
   /**
@@ -82,6 +83,10 @@ export class Connection {
     const code = this.#instance.run(c.sqlite3_prepare_v2, db, text, -1, results, results + 4);
     if (code !== RESULT.ok) throw this.#instance.error(db, code);
     const address = heap.word(results);
+    if (this.#instance.hasThrown) {
+      c.sqlite3_finalize(address);
+      throw this.#instance.ignoredError();
+    }
     const end = this.#source.advance(heap.word(results + 4));
     if (address === 0) return { statement: null, end };
     const statement = new Statement(this.#instance, { db, address }, () =>
@@ -205,9 +210,9 @@ export class Connection {
   }
 
   /**
-   * Calls `listener` for each changed row, including changes by triggers and foreign keys; null
-   * removes the listener. Statements prepared earlier may not report their changes, and `CREATE
-   * TABLE … AS` never does.
+   * Tells `listener` of each changed row, including changes by triggers and foreign keys, and of
+   * the end of each transaction; null removes the listener. Statements prepared earlier may not
+   * report their changes, and `CREATE TABLE … AS` never does.
    */
   setChangeListener(listener: ChangeListener | null): void {
     this.#hooks.setChangeListener(this.#open(), listener);

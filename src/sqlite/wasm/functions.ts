@@ -31,6 +31,7 @@ export interface Functions extends Int64Functions {
   sqlite3_set_authorizer(db: number, callback: number, argument: number): number;
   sqlite3_progress_handler(db: number, steps: number, callback: number, argument: number): void;
   sqlite3_commit_hook(db: number, callback: number, argument: number): number;
+  sqlite3_rollback_hook(db: number, callback: number, argument: number): number;
   sqlite3_preupdate_hook(db: number, callback: number, argument: number): number;
   sqlite3_preupdate_count(db: number): number;
   readonly sqlite3_preupdate_old: GetChanged;

@@ -24,14 +24,22 @@ export interface Nested {
 /** Returns whether the statement must stop. */
 export type Progress = (nested?: Nested) => boolean;
 
-/** Called for each row before it is changed, in the order of the changes. */
-export type ChangeListener = (change: RowChange) => void;
+/** Learns from SQLite what a connection changes. Its methods must not use the connection. */
+export interface ChangeListener {
+  /** Called for each row before it is changed, in the order of the changes. */
+  onChange(change: RowChange): void;
+  /** Called when a transaction that has written is committed. */
+  onCommit(): void;
+  /** Called when a transaction is rolled back: on request, by an error, or by `close`. */
+  onRollback(): void;
+}
 
 const SIGNATURES = {
   authorize: 'iiiiii:i',
   progress: 'i:i',
   change: 'iiiiiJJ:',
   commit: 'i:i',
+  rollback: 'i:',
   compare: 'iiiii:i',
 } as const;
 
@@ -65,8 +73,19 @@ export class Hooks {
           return decide?.(action, first, second, database, trigger) ?? REFUSE;
         },
         progress: (db) => ((this.#progress.get(db)?.() ?? true) ? 1 : 0),
-        // A nonzero result turns the commit into a rollback.
-        commit: () => (instance.hasUnreadableRow ? 1 : 0),
+        commit: (db) => {
+          // A nonzero result turns the commit into a rollback.
+          if (instance.hasThrown) return 1;
+          const listener = this.#listeners.get(db);
+          // SQLite calls this hook before it writes. If that fails, the rollback hook follows.
+          if (listener !== undefined) instance.onReturn = () => listener.onCommit();
+          return 0;
+        },
+        rollback: (db) => {
+          instance.onReturn = null;
+          this.#listeners.get(db)?.onRollback();
+          return 0;
+        },
         compare: (...[, leftBytes = 0, left = 0, rightBytes = 0, right = 0]) =>
           heap.buffer.compare(heap.buffer, right, right + rightBytes, left, left + leftBytes),
         change: (...[, db = 0, kind = 0, database = 0, table = 0, before, after]) => {
@@ -74,12 +93,17 @@ export class Hooks {
           // The rowids are 64-bit integers, which WebAssembly passes as BigInts.
           change.rowidBefore = before as unknown as bigint;
           change.rowidAfter = after as unknown as bigint;
-          this.#listeners.get(db)?.(change);
+          this.#listeners.get(db)?.onChange(change);
           return 0;
         },
       },
       REFUSE,
     );
+  }
+
+  /** Keeps a new connection from committing after an error that SQLite has ignored. */
+  watch(db: number): void {
+    this.#instance.c.sqlite3_commit_hook(db, this.#pointers.commit, db);
   }
 
   setAuthorizer(db: number, decide: Authorizer | null): void {
@@ -104,8 +128,9 @@ export class Hooks {
   setChangeListener(db: number, listener: ChangeListener | null): void {
     if (listener === null) this.#listeners.delete(db);
     else this.#listeners.set(db, listener);
-    this.#instance.c.sqlite3_preupdate_hook(db, listener === null ? 0 : this.#pointers.change, db);
-    this.#instance.c.sqlite3_commit_hook(db, listener === null ? 0 : this.#pointers.commit, db);
+    const { c } = this.#instance;
+    c.sqlite3_preupdate_hook(db, listener === null ? 0 : this.#pointers.change, db);
+    c.sqlite3_rollback_hook(db, listener === null ? 0 : this.#pointers.rollback, db);
   }
 
   addBinaryCollation(db: number, name: string): void {
@@ -116,6 +141,7 @@ export class Hooks {
 
   /** Drops the callbacks of a connection that closes. */
   forget(db: number): void {
+    this.#listeners.get(db)?.onRollback();
     this.#authorizers.delete(db);
     this.#progress.delete(db);
     this.#listeners.delete(db);

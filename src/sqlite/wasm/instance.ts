@@ -17,18 +17,17 @@ export class Instance {
   c: Functions;
   /** Whether row values can be read directly from the heap, as `value-layout.ts` describes. */
   valuesAreReadable = false;
-  /**
-   * Whether our pre-update hook got an I/O error while reading a changed row. SQLite ignores that
-   * error, so our code must fail the statement. Each `run()` resets this flag.
-   */
-  hasUnreadableRow = false;
+  /** A callback can set this to a function that runs once, when the C function has returned. */
+  onReturn: (() => void) | null = null;
   /** Scratch space for two output pointers of a C function. */
   readonly results: number;
   readonly #table: WebAssembly.Table;
   readonly #stackStart: number;
   #failure: Error | null = null;
-  /** The first error that a callback has thrown since the latest call of `run()` began. */
+  /** The first error that a callback has thrown since the latest outermost `run()` began. */
   #thrown: Error | null = null;
+  /** The number of calls of `run()` that have not returned. A function may run a query. */
+  #depth = 0;
   #crashed = false;
   readonly #afterCrash = functionsAfterCrash(() => this.#failure);
 
@@ -53,6 +52,15 @@ export class Instance {
     return this.#failure;
   }
 
+  /**
+   * Whether a callback has thrown during the latest `run()`. The call must then fail whatever it
+   * returns, because SQLite ignores a failed read in some places: in the pre-update hook, and in
+   * `PRAGMA integrity_check` and `table_list`. It may even have rolled back the transaction.
+   */
+  get hasThrown(): boolean {
+    return this.#thrown !== null;
+  }
+
   /** Whether SQLite was aborted in the middle of a call, which leaves its heap inconsistent. */
   get crashed(): boolean {
     return this.#crashed;
@@ -72,11 +80,13 @@ export class Instance {
     call: (...parameters: Parameters) => number,
     ...parameters: Parameters
   ): number {
-    this.#thrown = null;
-    this.hasUnreadableRow = false;
+    if (this.#depth++ === 0) this.#thrown = null;
     try {
-      return call(...parameters);
+      const result = call(...parameters);
+      this.returned();
+      return result;
     } catch (cause) {
+      this.onReturn = null;
       if (this.#crashed) throw cause;
       // Record the crash before creating the error object. After a stack overflow, creating it may
       // overflow the stack again.
@@ -85,7 +95,17 @@ export class Instance {
       const error = new SqliteError(RESULT.internal, `SQLite crashed: ${String(cause)}`, { cause });
       this.#failure = error;
       throw error;
+    } finally {
+      this.#depth--;
     }
+  }
+
+  /** Calls `onReturn`. Call it after a C function that can commit, unless `run` has called that. */
+  returned(): void {
+    const { onReturn } = this;
+    if (onReturn === null) return;
+    this.onReturn = null;
+    onReturn();
   }
 
   /**
@@ -128,6 +148,11 @@ export class Instance {
     const message = this.heap.cString(this.c.sqlite3_errmsg(db));
     const cause = this.#thrown;
     return new SqliteError(code, message, cause === null ? undefined : { cause });
+  }
+
+  /** Builds the error of a call that SQLite took for successful, although `hasThrown`. */
+  ignoredError(): SqliteError {
+    return new SqliteError(RESULT.ioerr, 'disk I/O error', { cause: this.#thrown });
   }
 
   /** Allocates heap memory; release it with `c.free`. */

@@ -211,7 +211,7 @@ function query(
   { db, hooks }: { readonly db: number; readonly hooks: Hooks },
   { sql, values }: { readonly sql: string; readonly values: readonly Value[] },
 ): Value[][] {
-  const { c, heap, results, hasUnreadableRow } = instance;
+  const { c, heap, results } = instance;
   const text = instance.allocateText(sql);
   const code = instance.run(c.sqlite3_prepare_v2, db, text, -1, results, 0);
   c.free(text);
@@ -231,7 +231,5 @@ function query(
     return rows;
   } finally {
     statement.finalize();
-    // Running this query has reset the flag, which belongs to the calling statement.
-    instance.hasUnreadableRow = hasUnreadableRow;
   }
 }

@@ -7,6 +7,7 @@ import type { RowSource } from '../result/row-source.ts';
 import { readTypedValue } from '../result/typed-reader.ts';
 import { writeValues } from '../result/typed-values.ts';
 import { openEmpty } from './database.suite.ts';
+import type { RowChange } from './row-change.ts';
 
 function valuesOf(row: RowSource): Value[] {
   const writer = new ByteWriter(64);
@@ -22,13 +23,14 @@ test('a listener receives each changed row with its old and new values', () => {
     CREATE TRIGGER g AFTER DELETE ON t BEGIN INSERT INTO "ü" VALUES (old.id, old.a); END;
     CREATE TEMP TABLE mine(a)`);
   const seen: unknown[] = [];
-  connection.setChangeListener((change) => {
+  const onChange = (change: RowChange) => {
     const { kind, table, rowidBefore, rowidAfter, before, after } = change;
     if (table === '') return;
     const old = kind === 18 ? null : valuesOf(before);
     const now = kind === 9 ? null : valuesOf(after);
     seen.push([kind, table, rowidBefore, rowidAfter, old, now]);
-  });
+  };
+  connection.setChangeListener({ onChange, onCommit: () => {}, onRollback: () => {} });
   const changesOf = (sql: string): unknown[] => {
     connection.exec(sql);
     return seen.splice(0);

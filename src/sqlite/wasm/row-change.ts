@@ -1,5 +1,4 @@
 import { type RowSource, TYPE } from '../result/row-source.ts';
-import { RESULT } from './errors.ts';
 import type { GetChanged } from './functions.ts';
 import type { Instance } from './instance.ts';
 import { FLAG, TYPE_OF_FLAGS, VALUE } from './value-layout.ts';
@@ -139,8 +138,6 @@ class ChangedRow implements RowSource {
     if (column === this.#column) return this.#value;
     const { heap, results } = this.#instance;
     const code = this.#get(this.#connection, column, results);
-    // SQLite would ignore this I/O error, so set a flag that makes the statement fail.
-    if ((code & 0xff) === RESULT.ioerr) this.#instance.hasUnreadableRow = true;
     this.#column = column;
     this.#value = code === 0 ? heap.word(results) : 0;
     return this.#value;

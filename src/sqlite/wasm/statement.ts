@@ -189,7 +189,8 @@ export class Statement implements RowSource {
     const address = this.#open();
     const { c } = this.#instance;
     const code = this.#instance.run(c.sqlite3_step, address);
-    if (this.#instance.hasUnreadableRow) this.#failUnreadable();
+    if (this.#instance.hasThrown && (code === RESULT.row || code === RESULT.done))
+      this.#failIgnored();
     if (code === RESULT.row) {
       if (this.#values === 0) this.columnCount = c.sqlite3_column_count(address);
       this.#values = this.#instance.valuesAreReadable ? c.sqlite3_column_value(address, 0) : 0;
@@ -211,21 +212,21 @@ export class Statement implements RowSource {
   }
 
   /**
-   * Fails the statement because an I/O error occurred while a row-change callback was reading a
-   * row. SQLite itself ignores such errors. In autocommit mode, the statement is rolled back
-   * automatically. Inside a transaction, the caller must roll back.
+   * Fails the statement for an error that SQLite has ignored. In autocommit mode, the statement is
+   * rolled back. Inside a transaction, the caller must roll back.
    */
-  #failUnreadable(): never {
-    const { cause } = this.#instance.error(this.#db, RESULT.ioerr);
+  #failIgnored(): never {
+    const error = this.#instance.ignoredError();
     this.hasKeptChanges = false;
     this.reset();
-    throw new SqliteError(RESULT.ioerr, 'disk I/O error', { cause });
+    throw error;
   }
 
   /** Resets the statement, so that it can be bound and executed again. */
   reset(): void {
     this.#values = 0;
     this.#instance.c.sqlite3_reset(this.#open());
+    this.#instance.returned();
     this.#parameters.shrink();
   }
 
@@ -233,6 +234,7 @@ export class Statement implements RowSource {
   finalize(): void {
     if (this.#address === 0) return;
     this.#instance.c.sqlite3_finalize(this.#address);
+    this.#instance.returned();
     this.#parameters.free();
     this.#values = 0;
     this.#address = 0;

@@ -153,14 +153,14 @@ test('the current time comes from the clock option, and local time is UTC', () =
   ]);
 });
 
-test('if the clock throws, the time is NULL and the failure is recorded', () => {
+test('if the clock throws, the statement fails and the failure is recorded', () => {
   const sqlite = startSqlite({
     clock: () => {
       throw new Error('no time');
     },
   });
   const connection = sqlite.open('test.db', { readOnly: false });
-  assert.deepEqual(select(connection, "SELECT datetime('now')"), [[null]]);
+  assert.throws(() => select(connection, "SELECT datetime('now')"), /disk I\/O error/);
   assert.equal(sqlite.failure?.message, 'no time');
 });
 
