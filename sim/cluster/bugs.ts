@@ -15,12 +15,13 @@ const POSITIONS = 'server/replicas/positions.ts';
 const RECONCILER = 'cluster/catalog/reconciler.ts';
 const RECORDER = 'sqlite/execute/change-recorder.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
+const SESSION = 'database/session/session.ts';
 const SHORT = 'database/state/short-transaction.ts';
 const STATE = 'sqlite/execute/connection-state.ts';
 const SQL = 'cluster/catalog/transitions.ts';
 
 const ROLL_BACK_BY_HAND =
-  "if (this.connection.inTransaction) { this.connection.exec('ROLLBACK'); this.recorder?.forget(); }";
+  "if (this.connection.inTransaction) this.connection.exec('ROLLBACK'), this.recorder?.forget();";
 
 /** The edits of each bug, by its name. */
 export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
@@ -98,6 +99,10 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   'session: shares cached statements': [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
   'session: a forwarded request has none': [['sqlite/request/decode.ts', '    ...session,\n', '']],
+  'session: forgets a lost transaction': [[SESSION, 'if (levels.length > 0)\n', 'if (false)\n']],
+  'session: a lost transaction outlasts its RELEASE': [
+    [SESSION, 'levels.length === 0 || levels.join()', 'true || levels.join()'],
+  ],
   'transaction: shows uncommitted rows': [
     [SHORT, 'same !== null && Buffer.compare(same, results) === 0', 'isOpen'],
   ],
@@ -157,8 +162,8 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [RECORDER, 'onRollback: () => this.#onRollback(),', 'onRollback: () => {},'],
     [
       RECORDER,
-      '  failed(): void {',
-      '  forget(): void { this.#onRollback(); }\n  failed(): void {',
+      '  #onCommit(): void {',
+      '  forget(): void { this.#onRollback(); }\n  #onCommit(): void {',
     ],
     [RECORDER, 'assert(open === 0,', 'assert(true,'],
   ],

@@ -6,6 +6,7 @@ import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';
 import { Cluster } from './cluster.ts';
+import { Connection, PAIR_TABLE } from './connection.ts';
 import { Faults } from './faults.ts';
 import { checkHistories } from './histories.ts';
 import { Ledger, LEDGER_TABLE } from './ledger.ts';
@@ -94,6 +95,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
     new Limits(cluster),
     ...['session1', 'session2'].map((client) => new Session(cluster, client)),
     new Ledger(cluster),
+    new Connection(cluster),
     new Migrations(cluster),
     new UserChanges(cluster),
     new Past(cluster, states),
@@ -130,6 +132,6 @@ async function setUp(cluster: Cluster): Promise<void> {
   for (const name of [...RECORDED.slice(1), LIMITED, MIGRATED, SHARED])
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
   await insist(first, 'create tables', ({ db }) =>
-    db.database(SHARED).execute(`${SESSION_TABLES}; ${LEDGER_TABLE}`),
+    db.database(SHARED).execute(`${SESSION_TABLES}; ${LEDGER_TABLE}; ${PAIR_TABLE}`),
   );
 }

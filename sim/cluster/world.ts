@@ -17,6 +17,7 @@ export type Invariant =
   | 'archive'
   | 'available'
   | 'calm'
+  | 'connection'
   | 'copies'
   | 'equal'
   | 'files'

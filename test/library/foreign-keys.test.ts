@@ -76,6 +76,31 @@ test('DROP TABLE cascades only after the own ON of a stream, also in a transacti
   assert.equal(await children(), 0);
 });
 
+test("an ON that only undoes the session's own OFF keeps the rows of a rebuild", async () => {
+  const [off, on] = ['PRAGMA foreign_keys = OFF', 'PRAGMA foreign_keys = ON'];
+  const cases = [
+    [[off, on], 2],
+    [[off, off, on, off, on], 2],
+    [[off, on, on], 0],
+    [[on, off, on], 0],
+  ] as const;
+  for (const [pragmas, kept] of cases) {
+    const [overHrana, inLibrary] = [await fresh(), await fresh()];
+    await overHrana.stream(...pragmas, 'BEGIN', ...REBUILD, 'COMMIT');
+    const client = toLibsql(inLibrary.db);
+    for (const sql of [...pragmas, ...REBUILD]) await client.execute(sql);
+    const children = [await overHrana.children(), await inLibrary.children()];
+    assert.deepEqual(children, [kept, kept], pragmas.join());
+  }
+  const { db, children } = await fresh();
+  const client = toLibsql(db);
+  await client.migrate(REBUILD);
+  await client.batch(REBUILD);
+  assert.equal(await children(), 2);
+  await client.execute('DELETE FROM parent');
+  assert.equal(await children(), 0);
+});
+
 test('where nothing is stored, libSQL has foreign keys on, and all others off', async () => {
   const { name, db, stream } = await fresh();
   await using remote = connect({ nodes: [url] });

@@ -29,6 +29,11 @@ const ABORTED: Answer = {
   code: 'SQLITE_ABORT',
 };
 
+const NOT_COMMITTED: Answer = {
+  error: 'cannot commit - an earlier error rolled back the transaction',
+  code: 'SQLITE_ABORT',
+};
+
 /**
  * The connections whose last statement has set `changes()`. Any other statement may alter the
  * value, by making FTS5 write its pending data.
@@ -44,6 +49,8 @@ export class Reference implements Disposable {
   #writer: DatabaseSync | null = null;
   /** Whether SQLite rolled back the client's transaction, and the client has not yet done so. */
   #isAborted = false;
+  /** The savepoints of the client's transaction, after an empty name if BEGIN has begun it. */
+  #savepoints: string[] = [];
   /** Keeps the WAL file from being removed after every request. */
   readonly #keeper: DatabaseSync;
 
@@ -109,8 +116,15 @@ export class Reference implements Disposable {
 
   #writeText(connection: DatabaseSync, text: string): Answer | null {
     if (this.#isAborted) {
-      this.#isAborted = text !== 'ROLLBACK';
-      if (!this.#isAborted) return { values: [] };
+      const isCommit =
+        /^(?:COMMIT|END)$/.test(text) ||
+        (text.startsWith('RELEASE') && this.#savepoints.lastIndexOf(text.slice(8)) === 0);
+      this.#isAborted = text !== 'ROLLBACK' && !isCommit;
+      if (isCommit) return NOT_COMMITTED;
+      if (text.startsWith('ROLLBACK')) {
+        this.#noteSavepoint(text);
+        return { values: [] };
+      }
       // A statement that cannot be prepared reports that error instead.
       const explained = text.startsWith('EXPLAIN') ? text : `EXPLAIN ${text}`;
       const answer = text.startsWith('PRAGMA') ? null : run(connection, split(explained)[0] ?? '');
@@ -118,12 +132,26 @@ export class Reference implements Disposable {
     }
     const wasOpen = connection.isTransaction;
     const answer = run(connection, text);
-    if (!wasOpen) this.#store(connection, text);
-    if (!isError(answer)) return answer;
+    if (!wasOpen) {
+      this.#store(connection, text);
+      this.#savepoints = text.startsWith('BEGIN') ? [''] : [];
+    }
+    if (!isError(answer)) {
+      this.#noteSavepoint(text);
+      return answer;
+    }
     const isCommit = /^(?:COMMIT|END|RELEASE)/.test(text);
     if (isCommit && answer.code === FOREIGN_KEY) connection.exec('ROLLBACK');
     else this.#isAborted = wasOpen && !connection.isTransaction;
     return answer;
+  }
+
+  #noteSavepoint(text: string): void {
+    const [, verb, name = ''] = /^(SAVEPOINT|RELEASE|ROLLBACK TO) (\w+)$/.exec(text) ?? [];
+    const at = this.#savepoints.lastIndexOf(name);
+    if (verb === 'SAVEPOINT') this.#savepoints.push(name);
+    else if (verb !== undefined && at >= 0)
+      this.#savepoints.length = verb === 'RELEASE' ? at : at + 1;
   }
 
   #store(connection: DatabaseSync, text: string): void {

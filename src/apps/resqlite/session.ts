@@ -1,16 +1,15 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { controlOf, type Levels, levelsAfter, NO_LEVELS } from '../../sqlite/text/control.ts';
 import { StatementSplitter } from '../../sqlite/text/splitter.ts';
 import type { ClientRequest } from './client.ts';
 import { REMOVE_COMMAND, SQL_BYTES_MAX } from './protocol.ts';
-
-const COMMENTS = /--.*|\/\*[^]*?\*\//g;
-const ENDS_TRANSACTION = /^(?:COMMIT\b|END\b|ROLLBACK\b(?![^]*\bTO\b))/i;
 
 /** Turns lines of input into requests. A transaction becomes one request when it ends. */
 export class Session {
   readonly #splitter = new StatementSplitter();
   /** The SQL text since BEGIN. Once it is too large to send, further statements are not added. */
   #transaction = '';
+  #levels: Levels = NO_LEVELS;
 
   /** Whether the input so far ends in the middle of a statement. */
   get isContinued(): boolean {
@@ -37,9 +36,11 @@ export class Session {
 
   #take(statement: string): (ClientRequest | Error)[] {
     let sql = statement;
-    if (this.#transaction !== '' || /^BEGIN\b/i.test(sql)) {
+    const control = controlOf(sql);
+    if (control !== null) this.#levels = levelsAfter(this.#levels, control);
+    if (this.#transaction !== '' || this.#levels.length > 0) {
       if (this.#transaction.length <= SQL_BYTES_MAX) this.#transaction += sql;
-      if (!ENDS_TRANSACTION.test(sql.replaceAll(COMMENTS, ' '))) return [];
+      if (this.#levels.length > 0) return [];
       sql = this.#transaction;
       this.#transaction = '';
     }

@@ -118,6 +118,7 @@ async function runCancellable(
     try {
       return await runOpen(port, question);
     } catch (error) {
+      port.session.rollBack();
       const isOver = error instanceof QuorliteError && error.code === 'transaction-ended';
       if (!isOver || tries === TRIES_MAX) throw error;
     }

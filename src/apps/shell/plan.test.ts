@@ -120,3 +120,8 @@ test('ScriptPlan rejects an unmatched BEGIN or COMMIT', () => {
   refused(['BEGIN', 'INSERT', 'BEGIN'], 3, /within the transaction begun on line 1/);
   refused(['INSERT', 'BEGIN', 'INSERT'], 2, /has no COMMIT, so none of its statements were sent/);
 });
+
+test('a comment does not make a ROLLBACK one to a savepoint', () => {
+  const script = ['BEGIN;', 'DELETE FROM t;', 'ROLLBACK /* go back to start */;', 'SELECT 1;'];
+  assert.deepEqual(plan(script), ['batch 4']);
+});

@@ -12,7 +12,8 @@
  */
 
 import { foldName } from '../../base/pure/text.ts';
-import { tokensIn, unquote } from '../../sqlite/text/names.ts';
+import { controlOf, type Levels, levelsAfter, NO_LEVELS } from '../../sqlite/text/control.ts';
+import { tokensIn } from '../../sqlite/text/names.ts';
 import { HeldStatements, needsLoad, type PlacedStatement } from './held-statements.ts';
 
 export type { PlacedStatement } from './held-statements.ts';
@@ -60,7 +61,7 @@ const LENGTH_MAX = 256 * 1024;
 const READS_MAX = 50;
 
 /** Statements that behave differently, or do not work, inside a transaction. */
-const ALONE = new Set(['pragma', 'vacuum', 'attach', 'detach', 'savepoint', 'release']);
+const ALONE = new Set(['pragma', 'vacuum', 'attach', 'detach']);
 const READS = new Set(['select', 'values', 'explain']);
 
 /** Requests are joined until they have this many statements, or this much SQL. */
@@ -76,8 +77,7 @@ export class ScriptPlan {
   #reads = 0;
   #begin: PlacedStatement | null = null;
   #transaction = new HeldStatements(0);
-  /** The open savepoints, if the first of them has begun the transaction. */
-  #savepoints: string[] = [];
+  #levels: Levels = NO_LEVELS;
   /** The requests that are held back, and the size of the script since the first. */
   #joined: { readonly requests: PlainRequest[]; count: number; length: number } | null = null;
 
@@ -114,9 +114,11 @@ export class ScriptPlan {
 
   #plan(statement: PlacedStatement): readonly PlannedRequest[] {
     const role = roleOf(statement.sql);
+    if (this.#begin === null && needsLoad(statement.sql)) return this.#addLoad(statement, role);
+    const control = controlOf(statement.sql);
+    if (control !== null) this.#levels = levelsAfter(this.#levels, control);
     if (this.#begin !== null) return this.#addInside(this.#begin, statement, role);
-    if (needsLoad(statement.sql)) return this.#addLoad(statement, role);
-    if (role === 'begin' || /^savepoint\b/i.test(statement.sql)) {
+    if (role === 'begin' || control?.kind === 'savepoint') {
       this.#begin = statement;
       this.#transaction = new HeldStatements(statement.line);
       if (role !== 'begin') this.#addInside(statement, statement, role);
@@ -185,20 +187,8 @@ export class ScriptPlan {
       case 'read':
       case 'write':
         this.#transaction.add(statement);
-        return role === 'alone' && this.#releases(begin, statement) ? this.#commit(begin) : [];
+        return this.#levels.length === 0 ? this.#commit(begin) : [];
     }
-  }
-
-  /** Follows the savepoints, and returns whether `statement` releases the one that is `begin`. */
-  #releases(begin: PlacedStatement, { sql }: PlacedStatement): boolean {
-    if (roleOf(begin.sql) === 'begin') return false;
-    const words = tokensIn(sql.replace(/;$/, '')).map(({ text }) => foldName(unquote(text)));
-    const [verb, name = ''] = [words[0], words.at(-1)];
-    const at = this.#savepoints.lastIndexOf(name);
-    if (verb === 'savepoint') this.#savepoints.push(name);
-    else if (verb === 'release' && at >= 0) this.#savepoints.length = at;
-    else if (verb === 'rollback' && at >= 0) this.#savepoints.length = at + 1;
-    return this.#savepoints.length === 0;
   }
 
   #commit(begin: PlacedStatement): readonly PlannedRequest[] {
@@ -217,7 +207,9 @@ export class ScriptPlan {
 
   #takeTransaction(): HeldStatements {
     const held = this.#transaction;
-    [this.#begin, this.#transaction, this.#savepoints] = [null, new HeldStatements(0), []];
+    this.#begin = null;
+    this.#transaction = new HeldStatements(0);
+    this.#levels = NO_LEVELS;
     return held;
   }
 
@@ -248,28 +240,24 @@ export class ScriptPlan {
 
 /** Classifies a statement. `sql` must not start with white space or a comment. */
 export function roleOf(sql: string): StatementRole {
+  const control = controlOf(sql);
+  if (control !== null) return 'savepoint' in control ? 'alone' : control.kind;
   const word = /^[A-Za-z]+/.exec(sql);
   const first = word?.[0].toLowerCase() ?? '';
   if (first === 'with') return READS.has(verbAfterWith(sql)) ? 'read' : 'write';
-  if (first === 'begin') return 'begin';
-  if (first === 'commit' || first === 'end') return 'commit';
-  // ROLLBACK TO a savepoint leaves the transaction open.
-  if (first === 'rollback') return /\bto\b/i.test(sql) ? 'alone' : 'rollback';
   if (ALONE.has(first)) return 'alone';
   return READS.has(first) ? 'read' : 'write';
 }
 
-/** Matches SQL tokens: strings, quoted identifiers, comments, parentheses and words. */
-const TOKENS = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--.*|\/\*[^]*?\*\/|[()]|[a-z_]\w*/gi;
 const VERBS = /^(?:select|values|insert|replace|update|delete)$/i;
 
 /** Returns the main verb after a WITH clause, such as `select`; empty if there is none. */
 function verbAfterWith(sql: string): string {
   let depth = 0;
-  for (const [token] of sql.matchAll(TOKENS)) {
+  for (const { text: token } of tokensIn(sql)) {
     if (token === '(') depth++;
     else if (token === ')') depth--;
-    else if (depth === 0 && VERBS.test(token)) return token.toLowerCase();
+    else if (depth === 0 && VERBS.test(token)) return foldName(token);
   }
   return '';
 }

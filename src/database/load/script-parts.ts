@@ -44,9 +44,12 @@ export async function runOnLeader(
     const work = workOfPart({ bytes, isLast, convertsFts }, session.transaction === null);
     const common = { work, timeoutMs, caller, forward: true, mayStayOpen: true };
     const { statements } = work;
-    const reply = await session.ask({ statements, isRead: false }, ({ transaction }) =>
-      database.execute(transaction === null ? common : { ...common, transaction }),
-    );
+    const reply = await session.ask({
+      statements,
+      mayStayOpen: true,
+      send: ({ transaction }) =>
+        database.execute(transaction === null ? common : { ...common, transaction }),
+    });
     return decodeOutcome(reply.body);
   };
   try {

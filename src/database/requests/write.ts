@@ -12,7 +12,7 @@ import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
-import { controlsIn } from '../../sqlite/text/control.ts';
+import { onlyControl } from '../../sqlite/text/control.ts';
 import { mayCommitParts } from '../state/long-work.ts';
 import type { ExecutionOptions } from '../state/machine-options.ts';
 import { ROLLBACK } from '../state/rollback.ts';
@@ -403,7 +403,7 @@ export class WriteService {
 
 function isRollback({ statements }: Work): boolean {
   const [first] = statements;
-  return statements.length === 1 && controlsIn(first?.sql ?? '').join() === 'rollback';
+  return first !== undefined && statements.length === 1 && onlyControl(first) === 'rollback';
 }
 
 function replyOf(

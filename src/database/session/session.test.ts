@@ -3,40 +3,47 @@ import { test } from 'node:test';
 
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import { DEFER_KEYS, SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
-import { Session } from './session.ts';
+import { type Carried, Session } from './session.ts';
 
-function requestOf(sql: string) {
-  return { statements: [{ sql, positional: [], named: [] }], isRead: false };
+function requestOf(sql: string, send: () => Promise<Carried>) {
+  return { statements: [{ sql, positional: [], named: [] }], mayStayOpen: true, send };
 }
 
 /** Fails `sql` in an open transaction. Returns the error's code, and what became of the token. */
 async function fail(sql: string, code: ErrorCode): Promise<string> {
   const abandoned: string[] = [];
   const session = new Session({ abandon: (token) => void abandoned.push(token) });
-  await session.ask(requestOf('BEGIN'), () => Promise.resolve({ transaction: 'token' }));
+  await session.ask(requestOf('BEGIN', () => Promise.resolve({ transaction: 'token' })));
   const error = await session
-    .ask(requestOf(sql), () => Promise.reject(new QuorliteError(code, 'no')))
+    .ask(requestOf(sql, () => Promise.reject(new QuorliteError(code, 'no'))))
     .catch((cause: unknown) => cause as QuorliteError);
-  assert.deepEqual(abandoned, session.transaction === null ? ['token'] : []);
-  return `${error.code} ${session.transaction === null ? 'ended' : 'open'}`;
+  assert.deepEqual(abandoned, session.transaction?.kind === 'open' ? [] : ['token']);
+  return `${error.code} ${session.transaction?.kind ?? 'ended'}`;
 }
 
 test('Session reports an unknown outcome only for a request that can commit', async () => {
   const unknown = 'unknown-outcome';
-  assert.equal(await fail('SELECT CASE WHEN 1 THEN 2 END', unknown), 'transaction-ended ended');
+  assert.equal(await fail('SELECT CASE WHEN 1 THEN 2 END', unknown), 'transaction-ended lost');
   assert.equal(await fail('/* now */ END', unknown), 'unknown-outcome ended');
 });
 
 test('Session keeps its transaction only if a request was rejected before it ran', async () => {
   assert.equal(await fail('SELECT 1', 'too-large'), 'too-large open');
-  assert.equal(await fail('SELECT 1', 'timeout'), 'timeout ended');
+  assert.equal(await fail('SELECT 1', 'timeout'), 'timeout lost');
+});
+
+test('a failed request ends its transaction only if it would have done so anyway', async () => {
+  assert.equal(await fail('ROLLBACK', 'timeout'), 'timeout ended');
+  assert.equal(await fail('DELETE FROM t; COMMIT', 'timeout'), 'timeout lost');
+  assert.equal(await fail('ROLLBACK; BEGIN', 'timeout'), 'timeout lost');
+  assert.equal(await fail('RELEASE a', 'timeout'), 'timeout lost');
 });
 
 test('Session.branch() shares the PRAGMAs, but not the transaction', async () => {
   const session = new Session({ abandon: () => {}, state: SQLITE_SESSION });
   const branch = session.branch();
   const state = { ...SQLITE_SESSION, foreignKeys: true, switches: [DEFER_KEYS] };
-  await branch.ask(requestOf('BEGIN'), () => Promise.resolve({ transaction: 't', session: state }));
+  await branch.ask(requestOf('BEGIN', () => Promise.resolve({ transaction: 't', session: state })));
   assert.deepEqual([session.transaction, session.state], [null, state]);
   branch.rollBack();
   assert.deepEqual(session.state, { ...state, switches: [] });

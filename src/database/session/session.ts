@@ -1,18 +1,31 @@
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
-import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
+import { type ErrorCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { DEFER_KEYS, mergeSession, type SessionState } from '../../sqlite/request/session-state.ts';
-import { commitNothing } from '../../sqlite/text/control.ts';
+import {
+  BEGUN,
+  commitNothing,
+  controlsIn,
+  type Levels,
+  levelsAfter,
+  NO_LEVELS,
+  onlyControl,
+  startsWith,
+} from '../../sqlite/text/control.ts';
+import { describeLost, type Played, playLost, type Verdict } from './lost-transaction.ts';
 
 /** Errors that reject a request before it runs, and so leave its transaction unchanged. */
 const REJECTED: ReadonlySet<ErrorCode> = new Set(['invalid-request', 'too-large']);
 
-/** The open transaction of a session. */
-export interface SessionTransaction {
-  /** The token that continues the transaction. It is valid for one request. */
-  readonly name: string;
-  readonly isReadOnly: boolean;
-}
+/** A client carries its levels with each request. Longer ones count as those of BEGIN. */
+const LEVELS_LENGTH_MAX = 10_000;
+
+/** The transaction that the client of a session has begun. */
+export type SessionTransaction =
+  /** `name` is the token that continues the transaction. It is valid for one request. */
+  | { readonly kind: 'open'; readonly levels: Levels; readonly name: string }
+  /** The cluster has rolled it back, and the client has not ended it yet. */
+  | { readonly kind: 'lost'; readonly levels: Levels; readonly reason: string };
 
 /** What a session adds to each request, and takes from each reply. */
 export interface Carried {
@@ -33,16 +46,24 @@ export interface SessionOptions {
 }
 
 /** A request of a session. */
-export interface SessionRequest {
+export interface SessionRequest<Reply> {
   readonly statements: readonly Statement[];
-  /** Whether a transaction that the request leaves open is read-only. */
-  readonly isRead: boolean;
+  readonly mayStayOpen: boolean;
+  /** Whether the statements are only described, and not run. */
+  readonly describes?: boolean;
+  /** Sends statements that give as many results as `statements`. */
+  readonly send: (carried: Carried, statements: readonly Statement[]) => Promise<Reply>;
+  /** Makes the reply to statements that needed no database. Without it, they fail too. */
+  readonly succeed?: ((verdicts: readonly Verdict[]) => Reply) | undefined;
 }
 
 /**
- * What a SQLite connection holds between statements: its transaction, PRAGMAs and counters. Only
- * replies change them. The caller sends the requests, to a database of this node or to another
- * node. Requests in a transaction must not overlap.
+ * What a SQLite connection holds between statements: its transaction, PRAGMAs and counters. The
+ * caller sends the requests, to a database of this node or to another node. Requests in a
+ * transaction must not overlap.
+ *
+ * No failure ends a session. One that loses its transaction runs nothing until its client has ended
+ * that transaction, so that the second half of it cannot commit.
  */
 export class Session {
   readonly #abandon: SessionOptions['abandon'];
@@ -59,7 +80,7 @@ export class Session {
     return this.#shared.state;
   }
 
-  /** The open transaction, or null in autocommit mode. */
+  /** The transaction, or null in autocommit mode. */
   get transaction(): SessionTransaction | null {
     return this.#transaction;
   }
@@ -72,42 +93,126 @@ export class Session {
   }
 
   /**
-   * Runs a request through `send`. If it fails after it may have started, the transaction is rolled
-   * back.
+   * Runs a request. If it fails after it may have started, the transaction is lost.
    *
    * @throws {QuorliteError} what `send` throws, but `transaction-ended` instead of an unknown
-   *   outcome if the request cannot have committed anything
+   *   outcome if the request cannot have committed anything; `transaction-ended` in a lost
+   *   transaction
    */
-  async ask<Reply extends Carried>(
-    { statements, isRead }: SessionRequest,
-    send: (carried: Carried) => Promise<Reply>,
-  ): Promise<Reply> {
-    const [shared, transaction] = [this.#shared, this.#transaction?.name ?? null];
+  async ask<Reply extends Carried>(request: SessionRequest<Reply>): Promise<Reply> {
+    const held = this.#transaction;
+    let { statements } = request;
+    if (held?.kind === 'lost') {
+      const resumed = this.#resume(request);
+      if (resumed === null) return this.#refuse(request, held.reason);
+      statements = resumed;
+    } else if (held === null && request.succeed !== undefined && this.#isSpareRollback(request))
+      return request.succeed(['ok']);
+    const transaction = held?.kind === 'open' ? held.name : null;
+    const shared = this.#shared;
     const before = shared.state;
     try {
-      const reply = await send({ transaction, session: before });
+      const reply = await request.send({ transaction, session: before }, statements);
       const { transaction: name, session: after } = reply;
-      this.#transaction = name === null ? null : { name, isReadOnly: isRead };
+      this.#follow(request, name);
       if (before !== undefined && after !== undefined)
         shared.state = mergeSession(shared.state ?? before, { before, after });
       return reply;
     } catch (cause) {
       if (wasRejected(cause)) throw cause;
-      this.rollBack();
-      if (!isOutcomeUnknown(cause) || !commitNothing(statements, transaction !== null)) throw cause;
+      const isOver = isOutcomeUnknown(cause) && commitNothing(statements, transaction !== null);
       const text = 'The transaction was rolled back because the leader was lost';
-      throw new QuorliteError('transaction-ended', text, { cause });
+      return this.#fail(
+        request,
+        isOver ? new QuorliteError('transaction-ended', text, { cause }) : cause,
+      );
     }
   }
 
-  /** Rolls back the open transaction, if any, without waiting for the result. */
+  /**
+   * Loses the transaction that is open, or that a request would have left open. Call it if that
+   * request was not run, and later ones may have been sent without regard to that.
+   */
+  lose(request: Omit<SessionRequest<unknown>, 'send'>, reason: string): Played {
+    const held = this.#transaction;
+    const { statements, mayStayOpen, describes = false } = request;
+    const played = (describes ? describeLost : playLost)(statements, this.#levels);
+    const levels = mayStayOpen ? played.levels : NO_LEVELS;
+    this.rollBack();
+    if (levels.length > 0)
+      this.#transaction = {
+        kind: 'lost',
+        levels,
+        reason: held?.kind === 'lost' ? held.reason : reason,
+      };
+    return played;
+  }
+
+  /** Ends the transaction, if any. Does not wait until it is rolled back. */
   rollBack(): void {
-    if (this.#transaction === null) return;
-    this.#abandon(this.#transaction.name);
+    const held = this.#transaction;
     this.#transaction = null;
+    if (held?.kind !== 'open') return;
+    this.#abandon(held.name);
     const { state } = this.#shared;
     const switches = state?.switches.filter((name) => name !== DEFER_KEYS) ?? [];
     this.#shared.state = state && { ...state, switches };
+  }
+
+  get #levels(): Levels {
+    return this.#transaction?.levels ?? NO_LEVELS;
+  }
+
+  /**
+   * Whether this is a ROLLBACK that succeeds without a transaction. ORMs send one after a COMMIT
+   * that has failed, and never release their connection if it fails too. libSQL's client has closed
+   * its stream by then, so the new one cannot know of that COMMIT.
+   */
+  #isSpareRollback({ statements, describes }: SessionRequest<unknown>): boolean {
+    const [only] = statements;
+    if (only === undefined || statements.length > 1 || only.condition !== undefined) return false;
+    return this.state?.isLibsql === true && describes !== true && onlyControl(only) === 'rollback';
+  }
+
+  /** Ends a lost transaction if statements follow its ROLLBACK, and returns what to send. */
+  #resume({ statements, describes }: SessionRequest<unknown>): readonly Statement[] | null {
+    const [first, ...rest] = statements;
+    if (first === undefined || describes === true || !startsWith(first.sql, 'rollback'))
+      return null;
+    if (rest.length === 0 && onlyControl(first) !== null) return null;
+    if (playLost([first], this.#levels).verdicts[0] === 'skipped') return null;
+    this.#transaction = null;
+    // Give the database something to roll back, so that each statement gets its result.
+    const { sql, positional, named } = first;
+    return [{ sql: `BEGIN; ${sql}`, positional, named }, ...rest];
+  }
+
+  /** Takes the transaction from a reply. */
+  #follow({ statements, describes }: SessionRequest<unknown>, name: string | null): void {
+    let levels = this.#levels;
+    if (name !== null && describes !== true)
+      for (const { sql } of statements)
+        for (const control of controlsIn(sql))
+          if (control !== null) levels = levelsAfter(levels, control);
+    // A statement that has failed or was skipped can make the levels wrong.
+    if (levels.length === 0 || levels.join().length > LEVELS_LENGTH_MAX) levels = BEGUN;
+    this.#transaction = name === null ? null : { kind: 'open', levels, name };
+  }
+
+  #refuse<Reply>(request: SessionRequest<Reply>, reason: string): Reply {
+    const { levels } = playLost(request.statements, this.#levels);
+    const remedy = levels.length > 0 ? 'Send ROLLBACK, and run it again' : 'Run it again';
+    const text = `The transaction was rolled back by an earlier error (${reason}). ${remedy}`;
+    return this.#fail(request, new QuorliteError('transaction-ended', text));
+  }
+
+  /** Answers a request that no database has run. @throws `error` if a statement needed one */
+  #fail<Reply>(request: SessionRequest<Reply>, error: unknown): Reply {
+    const { verdicts, levels } = this.lose(request, messageOf(error));
+    const isDone = verdicts.includes('ok') && !verdicts.includes('error');
+    const isLeftOpen = levels.length > 0 && !request.mayStayOpen;
+    if (!isDone || isLeftOpen || request.succeed === undefined) throw error;
+    return request.succeed(verdicts);
   }
 }
 

@@ -6,7 +6,7 @@ import type { BackupContent } from '../../sqlite/request/backup.ts';
 import { withSession } from '../../sqlite/request/session-state.ts';
 import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
 import { formatFromNumber } from '../../sqlite/result/format.ts';
-import { controlsIn, mayEnd } from '../../sqlite/text/control.ts';
+import { mayEnd, startsWith } from '../../sqlite/text/control.ts';
 import type { PackedBody } from './entry.ts';
 
 /** A read that runs on a worker thread because it is too slow or unsuitable for the main thread. */
@@ -126,7 +126,7 @@ export function failedWrite(job: LongWrite, { message }: Error): Written {
  */
 export function leavesOpen({ work, continues }: Pick<LongWrite, 'work' | 'continues'>): boolean {
   const { statements } = work;
-  const isInside = continues || controlsIn(statements[0]?.sql ?? '')[0] === 'begin';
+  const isInside = continues || startsWith(statements[0]?.sql ?? '', 'begin');
   return isInside && !statements.some(mayEnd);
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { controlOf } from '../../sqlite/text/control.ts';
 import { tokensIn } from '../../sqlite/text/names.ts';
 import { type ScriptStatement, splitScript } from '../../sqlite/text/splitter.ts';
 
@@ -64,9 +65,9 @@ export function statementsOf({ name, text }: MigrationFile): ScriptStatement[] {
   const statements = splitScript(text);
   if (statements.length > STATEMENTS_MAX) throw tooLarge(name, `${STATEMENTS_MAX} statements`);
   return statements.filter((statement) => {
-    if (!/^(?:begin|commit|end|rollback)\b/i.test(statement.text)) return true;
+    const control = controlOf(statement.text);
+    if (control === null || 'savepoint' in control) return true;
     const words = tokensIn(statement.text).map((token) => token.text.toLowerCase());
-    if (words[0] === 'rollback' && words.includes('to')) return true;
     if (OWN_TRANSACTION.test(words.join(' '))) return false;
     const reason = 'a file is one transaction, and may only have a plain BEGIN and COMMIT';
     throw unusable(name, `${reason}. Remove "${statement.text.slice(0, 40)}"`);

@@ -137,7 +137,7 @@ export function untilError(statements: readonly Statement[]): readonly Statement
 }
 
 function hasCommit({ sql }: Statement): boolean {
-  return controlsIn(sql).includes('commit');
+  return controlsIn(sql).some((control) => control?.kind === 'commit');
 }
 
 function ended(why: string, cause: QuorliteError): QuorliteError {

@@ -31,7 +31,10 @@ export class SessionPort {
   }
 
   #ask(how: 'execute' | 'query', question: SqlRequest): Promise<SqlResponse> {
-    const request = { statements: question.statements, isRead: how === 'query' };
-    return this.session.ask(request, (carried) => this.#port[how]({ ...question, ...carried }));
+    return this.session.ask({
+      statements: question.statements,
+      mayStayOpen: question.mayStayOpen,
+      send: (carried, statements) => this.#port[how]({ ...question, ...carried, statements }),
+    });
   }
 }

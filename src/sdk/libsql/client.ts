@@ -1,5 +1,5 @@
 import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
-import { controlsIn } from '../../sqlite/text/control.ts';
+import { startsWith } from '../../sqlite/text/control.ts';
 import { BEGIN, COMMIT, OpenTransaction, untilError } from '../api/open-transaction.ts';
 import { sqlRequestOf } from '../api/options.ts';
 import { type Parts, partsOf, type Quorlite } from '../api/quorlite.ts';
@@ -54,7 +54,7 @@ export class LibsqlClient extends LibsqlQueries {
       const { outcomes } = await session.query({ ...question, isAtomic });
       // A batch refuses a ROLLBACK, and so is rolled back.
       const failed = statements[outcomes.findIndex(({ kind }) => kind === 'error')];
-      if (isAtomic && controlsIn(failed?.sql ?? '')[0] === 'rollback') throw transactionClosed();
+      if (isAtomic && startsWith(failed?.sql ?? '', 'rollback')) throw transactionClosed();
       return doneOf(outcomes);
     }, intMode);
     this.#parts = parts;

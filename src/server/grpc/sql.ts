@@ -5,6 +5,7 @@ import type { ServiceName } from '../../base/net/proto.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { queryInPieces } from '../../database/requests/pieces.ts';
 import type { ReadRequest, Reply } from '../../database/requests/request.ts';
+import type { Statement } from '../../sqlite/request/command.ts';
 import { SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
 import { PieceReader } from '../../sqlite/result/typed-reader.ts';
 import { checkReadsAll, Subscriber } from '../changes/subscriber.ts';
@@ -115,12 +116,9 @@ async function* transaction(
   try {
     for await (const request of requests) {
       const statement = statementOf(request.statement);
-      if (stream === undefined) {
-        stream = streamOf({ ...opened, session: SQLITE_SESSION }, request.acknowledge);
-        const sql = request.read_only ? 'BEGIN READONLY' : 'BEGIN IMMEDIATE';
-        succeeded(await runOn(stream, [{ sql, positional: [], named: [] }], open));
-      }
-      const result = succeeded(await runOn(stream, [statement], open));
+      const statements = stream === undefined ? withBegin(request, statement) : [statement];
+      stream ??= streamOf({ ...opened, session: SQLITE_SESSION }, request.acknowledge);
+      const result = succeeded(await runOn(stream, statements, open));
       yield encodeResults([result], stream.seen.index);
       if (stream.transaction === null) return;
     }
@@ -129,6 +127,15 @@ async function* transaction(
   } finally {
     stream?.close();
   }
+}
+
+function withBegin({ read_only }: TransactionRequest, first: Statement): readonly Statement[] {
+  const begin = {
+    sql: read_only ? 'BEGIN READONLY' : 'BEGIN IMMEDIATE',
+    positional: [],
+    named: [],
+  };
+  return [begin, { ...first, condition: { kind: 'ok', step: 0 } }];
 }
 
 async function* changes(

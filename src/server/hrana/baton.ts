@@ -6,6 +6,7 @@
  * guess that name, so they cannot forge a baton for the transaction.
  */
 
+import { onlyReads } from '../../database/requests/open-transactions.ts';
 import type { SessionTransaction } from '../../database/session/session.ts';
 import {
   LIBSQL_SESSION,
@@ -13,10 +14,14 @@ import {
   type SessionState,
   sessionText,
 } from '../../sqlite/request/session-state.ts';
+import { BEGUN, type Levels } from '../../sqlite/text/control.ts';
 import type { Context } from './answer.ts';
 import { malformed } from './error.ts';
 import { arrayOf, idOf, type JsonObject, objectOf, textOf } from './json.ts';
 import { StoredTexts } from './stored-texts.ts';
+
+/** The reason for the loss of a transaction is cut to this length. */
+const REASON_LENGTH_MAX = 300;
 
 /** What a stream begins with. */
 export interface Carried {
@@ -32,10 +37,10 @@ export interface Carried {
 
 /** Encodes the JSON fields with which a client continues its stream. */
 export function headOf({ stream, texts }: Context, isOwn: boolean): string {
-  const { isClosed, transaction } = stream;
-  const isOver = isClosed || (isOwn && transaction === null);
+  const isOver = stream.isClosed || (isOwn && stream.transaction === null);
   const session =
     stream.session === undefined || (isOver && !isOwn) ? undefined : sessionText(stream.session);
+  const transaction = stream.transaction && fieldsOf(stream.transaction);
   const state = { transaction, entries: texts.entries, session: isOwn ? undefined : session };
   const baton = isOver ? 'null' : `"${Buffer.from(JSON.stringify(state)).toString('base64url')}"`;
   // `base_url` could direct the client to a node. It is null because any node continues a stream.
@@ -61,11 +66,26 @@ export function carriedBy(body: JsonObject): Carried {
   const fresh = isOwn ? undefined : LIBSQL_SESSION;
   const session = text === undefined ? fresh : parseSession(textOf(text, 'session'));
   if (session === null) throw malformed('the state of the session is invalid');
-  if (baton === null || fields['transaction'] === null)
-    return { transaction: null, texts, session, isOwn };
-  const { name, isReadOnly } = objectOf(fields['transaction'], 'baton');
-  const transaction = { name: textOf(name, 'baton'), isReadOnly: isReadOnly === true };
+  const hasNone = baton === null || fields['transaction'] === null;
+  const transaction = hasNone ? null : transactionOf(objectOf(fields['transaction'], 'baton'));
   return { transaction, texts, session, isOwn };
+}
+
+/** Nodes of release 0.3 need `isReadOnly`, and fail the statements of an unknown name. */
+function fieldsOf(held: SessionTransaction): object {
+  const { levels } = held;
+  if (held.kind === 'open') return { name: held.name, isReadOnly: onlyReads(held.name), levels };
+  return { name: 'lost', levels, reason: held.reason.slice(0, REASON_LENGTH_MAX) };
+}
+
+function transactionOf({ name, levels: given = BEGUN, reason }: JsonObject): SessionTransaction {
+  const levels = levelsOf(given);
+  if (reason !== undefined) return { kind: 'lost', levels, reason: textOf(reason, 'baton') };
+  return { kind: 'open', levels, name: textOf(name, 'baton') };
+}
+
+function levelsOf(given: unknown): Levels {
+  return arrayOf(given, 'baton').map((name) => (name === null ? null : textOf(name, 'baton')));
 }
 
 /** The client of every release sends one batch with the extension `atomic`. */

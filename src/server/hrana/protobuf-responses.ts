@@ -40,6 +40,7 @@ const ENTRY: ResponseMessage = {
   'type:step_end': [2, { affected_row_count: [1, 'integer'], last_insert_rowid: [0, 'ignored'] }],
   'type:step_error': [3, { step: [1, 'integer'], error: [2, ERROR] }],
   row: [4, 'row'],
+  'type:error': [0, { error: [5, ERROR] }],
 };
 
 const EXECUTE: ResponseMessage = { result: [1, RESULT] };

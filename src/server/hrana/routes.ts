@@ -50,12 +50,10 @@ const RESULTS_MAX = 2;
  */
 const YIELD_MS = 10;
 
-const RESULTS_TOO_LARGE = failed(
+const RESULTS_TOO_LARGE = new HranaError(
   'RESPONSE_TOO_LARGE',
-  new Error(
-    'This operation was not executed: the results of earlier operations in the same HTTP request ' +
-      'already exceed the response size limit',
-  ),
+  'This operation was not executed: the results of earlier operations in the same HTTP request ' +
+    'already exceed the response size limit',
 );
 
 /** Handles one HTTP request on a stream and returns the response body. */
@@ -121,6 +119,7 @@ function streamHandler(
         access: () => access,
         inFlight,
         transaction,
+        isBrittle: isOwn || pushes || isAlone(body),
         session: pushes ? pushSession(parameters.foreignKeys) : session,
         read,
         key,
@@ -136,6 +135,12 @@ function streamHandler(
       answers.pieces(response, status, { contentType: JSON_ENCODING.contentType, error }, json);
     }
   };
+}
+
+/** Whether a request both begins and ends its stream. */
+function isAlone({ baton = null, requests }: JsonObject): boolean {
+  const last: unknown = Array.isArray(requests) ? requests.at(-1) : undefined;
+  return baton === null && (last as JsonObject | null | undefined)?.['type'] === 'close';
 }
 
 function refusalOf(cause: unknown): {
@@ -167,15 +172,10 @@ export async function runPipeline(
       yieldAtMs = performance.now() + YIELD_MS;
     }
     const mayStayOpen = requests[at + 1]?.['type'] !== 'close';
-    const isRefused = bytes > RESULTS_MAX * memoryShare('result') && request['type'] !== 'close';
-    // Closing the stream rolls back any open transaction. Otherwise the client could commit the
-    // transaction even though some of its statements were refused.
-    if (isRefused) context.stream.close();
-    const { isError, json } = isRefused
-      ? RESULTS_TOO_LARGE
-      : await answer(context, request, mayStayOpen).catch((cause: unknown) =>
-          failRequest(context.stream, cause),
-        );
+    if (bytes > RESULTS_MAX * memoryShare('result')) context.stream.refuse(RESULTS_TOO_LARGE);
+    const { isError, json } = await answer(context, request, mayStayOpen).catch((cause: unknown) =>
+      failRequest(context.stream, cause),
+    );
     for (const chunk of json) bytes += chunk.length;
     const head = isError ? '{"type":"error","error":' : '{"type":"ok","response":';
     results.push([at === 0 ? head : `,${head}`, ...json, '}']);
@@ -184,15 +184,13 @@ export async function runPipeline(
 }
 
 /**
- * Handles the database's rejection of one request in a pipeline. Normally this function throws, so
- * that the whole pipeline fails with an HTTP error.
- *
- * If the pipeline may already have written data, the function returns an error for the one request
- * instead. An HTTP error could make the client retry the pipeline, which would repeat the write.
+ * Makes the database's rejection of a request the error of that request, since an HTTP error ends a
+ * stream. Throws for a stream that ends anyway, so that its client or a proxy can try another
+ * node, unless that could repeat a write.
  */
 function failRequest(stream: Stream, cause: unknown): Answer {
-  if (!(cause instanceof QuorliteError) || !stream.mayHaveWritten) throw cause;
-  stream.close();
+  if (!(cause instanceof QuorliteError) || (stream.isBrittle && !stream.mayHaveWritten))
+    throw cause;
   return failed(libsqlCodeOf(cause), cause);
 }
 
@@ -209,6 +207,11 @@ function runAlone(type: string): Respond {
 /** `POST /v3/cursor`: runs a batch and returns its results as one JSON entry per line. */
 async function runCursor(context: Context, body: JsonObject, isOwn: boolean): Promise<Json> {
   const batch = readBatch(body['batch'], context.texts);
-  const results = await context.stream.run(batch, { mayStayOpen: true, kind: 'cursor' });
-  return [`{${headOf(context, isOwn)}}\n`, ...entriesOf(results)];
+  const entries = await context.stream
+    .run(batch, { mayStayOpen: true, kind: 'cursor' })
+    .then(entriesOf, (cause: unknown) => {
+      const { json } = failRequest(context.stream, cause);
+      return ['{"type":"error","error":', ...json, '}\n'];
+    });
+  return [`{${headOf(context, isOwn)}}\n`, ...entries];
 }

@@ -1,11 +1,20 @@
+import { messageOf } from '../../base/pure/errors.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { onlyReads } from '../../database/requests/open-transactions.ts';
 import type { ReadRequest, Reply } from '../../database/requests/request.ts';
-import { type Carried, Session, type SessionTransaction } from '../../database/session/session.ts';
+import type { Verdict } from '../../database/session/lost-transaction.ts';
+import {
+  type Carried,
+  Session,
+  type SessionTransaction,
+  wasRejected,
+} from '../../database/session/session.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
-import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
+import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
+import { formatToNumber, PLAIN_FORMAT, type ResultFormat } from '../../sqlite/result/format.ts';
 import { type HranaResult, readHranaResults } from '../../sqlite/result/hrana-results.ts';
 import { insideOf, mayBegin, mayEnd } from '../../sqlite/text/control.ts';
 import { checkPermissions } from '../gate.ts';
@@ -25,8 +34,10 @@ export interface StreamOptions {
   /** Returns the client's current permissions. @throws {QuorliteError} `unauthorized` */
   readonly access: () => Access | Promise<Access>;
   readonly inFlight: InFlight;
-  /** The open transaction to continue, or null. */
+  /** The transaction to continue, or null. */
   readonly transaction: SessionTransaction | null;
+  /** Whether the client ends the stream at its first failure. A BEGIN then reports its own. */
+  readonly isBrittle?: boolean;
   /** The state of the stream's session. Absent if each request stands alone. */
   readonly session?: SessionState | undefined;
   /** The `Idempotency-Key` for the stream's writes, or null. */
@@ -64,12 +75,17 @@ interface AuthorizedBatch extends Batch {
   readonly rights?: TableRights;
 }
 
-/** A sequence of requests from one client, which can share a transaction. */
+const NO_CHANGE = { changed: false, lastInsertId: 0n, rowsAffected: 0, seconds: 0 } as const;
+const NO_DESCRIPTION = { parameters: [], columns: [], isExplain: false, isReadOnly: true } as const;
+
+/** A sequence of requests from one client, which can share a transaction. No failure closes it. */
 export class Stream {
   readonly #options: StreamOptions;
   readonly #session: Session;
   #isClosed = false;
   #mayHaveWritten = false;
+  /** The error of all further requests. */
+  #refusal: Error | null = null;
   /** Zero-based number of the current request. */
   #number = -1;
   #seen: Pick<Reply, 'index' | 'servedBy'> = { index: 0, servedBy: '' };
@@ -85,7 +101,7 @@ export class Stream {
     return this.#session.state;
   }
 
-  /** The open transaction, or null in autocommit mode. */
+  /** See `Session.transaction`. */
   get transaction(): SessionTransaction | null {
     return this.#session.transaction;
   }
@@ -100,6 +116,11 @@ export class Stream {
     return this.#mayHaveWritten;
   }
 
+  /** See `StreamOptions.isBrittle`. */
+  get isBrittle(): boolean {
+    return this.#options.isBrittle === true;
+  }
+
   /** Whether the stream has been closed. */
   get isClosed(): boolean {
     return this.#isClosed;
@@ -109,8 +130,7 @@ export class Stream {
    * Runs a batch and returns the result of each statement.
    *
    * @throws {HranaError} if the stream is closed
-   * @throws {QuorliteError} if the database rejects the batch. In a transaction this also closes
-   *   the stream, so that later statements do not run outside the transaction
+   * @throws {QuorliteError} if the database rejects the batch. A transaction is then lost
    */
   async run(batch: Batch, options: RunOptions): Promise<readonly HranaResult[]> {
     const results = [...readHranaResults((await this.ask(batch, options)).body)];
@@ -122,35 +142,33 @@ export class Stream {
   /** Runs a batch as `run` does, but returns the database's reply without decoding it. */
   async ask(batch: Batch, options: RunOptions): Promise<Reply> {
     if (this.#isClosed) throw new HranaError('STREAM_CLOSED', 'The stream is closed');
-    const statements = batch.statements.map(toSqlite);
-    const wasOpen = this.transaction !== null;
     this.#number++;
+    const describes = options.kind === 'describe';
+    const mustReport = this.isBrittle && !describes && batch.statements.some(mayBegin);
+    const request = {
+      statements: batch.statements.map(toSqlite),
+      mayStayOpen: options.mayStayOpen,
+      describes,
+      send: (carried: Carried, statements: readonly Statement[]) =>
+        this.#send({ batch, statements }, options, carried),
+      succeed: mustReport
+        ? undefined
+        : (verdicts: readonly Verdict[]) => this.#succeed(verdicts, options),
+    };
     try {
-      const { access: ask, name, inFlight } = this.#options;
-      const access = await ask();
-      // If the user may not write, run every batch as a read. A statement that writes then fails,
-      // but BEGIN and COMMIT still work.
-      const mayWrite = access.permits('execute', name);
-      const isRead =
-        !mayWrite || this.#isRead(batch.statements, options, access.rightsOn(name, 'execute'));
-      checkPermissions(access, [isRead ? 'query' : 'execute'], name);
-      const rights = access.rightsOn(name, isRead ? 'query' : 'execute');
-      const authorized = {
-        ...batch,
-        statements,
-        ...(rights === undefined ? undefined : { rights }),
-      };
-      const send = (carried: Carried): Promise<Reply> =>
-        isRead
-          ? this.#query(authorized, options, carried)
-          : this.#execute(authorized, options, carried);
-      const reply = await inFlight.run(() => this.#session.ask({ statements, isRead }, send));
+      const reply = await this.#session.ask(request);
       this.#seen = { index: reply.index, servedBy: reply.servedBy };
       return reply;
     } catch (cause) {
-      if (wasOpen || statements.some(mayBegin)) this.close();
+      // The client may have sent its COMMIT without waiting for this answer.
+      if (wasRejected(cause)) this.#session.lose(request, messageOf(cause));
       throw cause;
     }
+  }
+
+  /** Makes all further requests fail with `error`, as if the database had rejected them. */
+  refuse(error: Error): void {
+    this.#refusal = error;
   }
 
   /** Closes the stream and rolls back its open transaction. */
@@ -159,12 +177,47 @@ export class Stream {
     this.#isClosed = true;
   }
 
-  #isRead(
+  /** `statements` are those of `batch`, as SQLite gets them. */
+  async #send(
+    { batch, statements }: { readonly batch: Batch; readonly statements: readonly Statement[] },
+    options: RunOptions,
+    carried: Carried,
+  ): Promise<Reply> {
+    if (this.#refusal !== null) throw this.#refusal;
+    const { access: ask, name, inFlight } = this.#options;
+    const access = await ask();
+    // If the user may not write, run every batch as a read. A statement that writes then fails,
+    // but BEGIN and COMMIT still work.
+    const mayWrite = access.permits('execute', name);
+    const isRead =
+      !mayWrite ||
+      (carried.transaction === null
+        ? this.#beginsRead(batch.statements, options, access.rightsOn(name, 'execute'))
+        : onlyReads(carried.transaction));
+    checkPermissions(access, [isRead ? 'query' : 'execute'], name);
+    const rights = access.rightsOn(name, isRead ? 'query' : 'execute');
+    const authorized = { ...batch, statements, ...(rights === undefined ? undefined : { rights }) };
+    return inFlight.run(() =>
+      isRead
+        ? this.#query(authorized, options, carried)
+        : this.#execute(authorized, options, carried),
+    );
+  }
+
+  #succeed(verdicts: readonly Verdict[], options: RunOptions): Reply {
+    const writer = createRowsWriter(formatOf(options));
+    for (const verdict of verdicts)
+      if (verdict === 'skipped') writer.skipped();
+      else if (options.kind === 'describe') writer.describe(NO_DESCRIPTION);
+      else writer.changes(NO_CHANGE);
+    return { ...this.#seen, body: writer.finish(), transaction: null };
+  }
+
+  #beginsRead(
     statements: readonly Statement[],
     { kind }: RunOptions,
     rights: TableRights | undefined,
   ): boolean {
-    if (this.transaction !== null) return this.transaction.isReadOnly;
     if (kind === 'describe' || statements.some(beginsReadOnly)) return true;
     const inside = insideOf(statements);
     return inside !== null && this.#options.database.onlyReads(inside, rights);
@@ -189,7 +242,10 @@ export class Stream {
   async #execute(batch: AuthorizedBatch, options: RunOptions, carried: Carried): Promise<Reply> {
     const { database, read, key, transaction } = this.#options;
     const work = workOf(batch, options);
-    const part = { number: this.#number, transaction: transaction?.name ?? '' };
+    const part = {
+      number: this.#number,
+      transaction: transaction?.kind === 'open' ? transaction.name : '',
+    };
     const reply = await database.execute({
       ...transactionFields(carried, options.mayStayOpen),
       ...(key === null ? undefined : { key: requestKey(key, work, part) }),
@@ -216,12 +272,15 @@ function transactionFields(
 
 function workOf(
   { statements, wantsRows: rows, isAtomic = false, rights }: AuthorizedBatch,
-  { kind }: RunOptions,
+  options: RunOptions,
 ): ReadRequest['work'] {
-  const hrana = kind === 'cursor' ? 'hrana-cursor' : 'hrana';
-  const protocol = kind === 'typed' ? kind : hrana;
-  const format = formatToNumber({ ...PLAIN_FORMAT, protocol });
+  const format = formatToNumber(formatOf(options));
   const plain = { statements, transaction: isAtomic, rows, format };
   const work = rights === undefined ? plain : { ...plain, rights };
-  return kind === 'describe' ? { ...work, describes: true } : work;
+  return options.kind === 'describe' ? { ...work, describes: true } : work;
+}
+
+function formatOf({ kind }: RunOptions): ResultFormat {
+  const hrana = kind === 'cursor' ? 'hrana-cursor' : 'hrana';
+  return { ...PLAIN_FORMAT, protocol: kind === 'typed' ? kind : hrana };
 }

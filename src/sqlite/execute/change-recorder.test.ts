@@ -311,7 +311,7 @@ test('the tables that ANALYZE creates are not recorded, since nobody else can cr
   assert.deepEqual(database.take(), []);
 });
 
-test('a cached statement that did nothing is recorded when a rollback makes it do something', () => {
+test('a cached statement without effect is recorded once a rollback gives it one', () => {
   const database = new Followed();
   database.run(['CREATE TABLE t(a)', 'CREATE INDEX i ON t(a)']);
   database.take();
@@ -356,4 +356,15 @@ test('a request gives up after any failed read, also one that SQLite ignores', (
             assert.deepEqual(select(connection, 'SELECT * FROM t'), [], what);
         }
       }
+});
+
+test('a REPLACE that fails before it overwrites its row has deleted nothing', () => {
+  const database = new Followed();
+  database.run([
+    'CREATE TABLE s(a INTEGER PRIMARY KEY, b INT) STRICT',
+    'INSERT INTO s VALUES (1, 1)',
+  ]);
+  const replace = "INSERT OR REPLACE INTO s VALUES (1, 'x')";
+  assert.match(JSON.stringify(database.run(['BEGIN', replace, 'COMMIT'])), /cannot store TEXT/);
+  database.follow(replace);
 });

@@ -2,10 +2,12 @@ import { assert, must } from '../../base/pure/assert.ts';
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { type ChangedTable, encodeTable } from '../rows/table.ts';
 import { ChangesWriter, type WrittenTable } from '../rows/writer.ts';
+import type { Control } from '../text/control.ts';
+import { quoted } from '../text/names.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { CHANGE, type RowChange } from '../wasm/row-change.ts';
 import type { Statement } from '../wasm/statement.ts';
-import type { Observed, SchemaChange } from './guard.ts';
+import type { SchemaChange } from './guard.ts';
 import { textFrom } from './schema.ts';
 
 /** Size limit for the recorded changes of one request. Further rows are not recorded. */
@@ -13,7 +15,7 @@ const BYTES_MAX = 268_435_456;
 
 /** Selects the user's tables, without the shadow tables of virtual tables. */
 const SELECT_TABLES = `
-  SELECT json_group_array(json_array(name, json((
+  SELECT json_group_array(json_array(name, wr, json((
     SELECT json_group_array(json_array(name, pk, hidden))
     FROM ${BUILT_IN}.pragma_table_xinfo(l.name, 'main')
   )))) FROM ${BUILT_IN}.pragma_table_list AS l
@@ -21,8 +23,20 @@ const SELECT_TABLES = `
 
 type TableRow = readonly [
   name: string,
+  isWithoutRowid: number,
   columns: readonly (readonly [name: string, pk: number, hidden: number])[],
 ];
+
+interface RecordedTable extends WrittenTable {
+  readonly hasRowid: boolean;
+}
+
+/** A recorded delete, and how many bytes of changes were recorded before it. */
+interface Deletion {
+  readonly table: string;
+  readonly rowid: bigint;
+  readonly length: number;
+}
 
 /** An open savepoint. `length` is how many bytes of changes were recorded before it was created. */
 interface Savepoint {
@@ -48,7 +62,7 @@ export class ChangeRecorder {
   readonly #writer: ChangesWriter;
   #recorded: Recorded | null = null;
   /** Table definitions by name, or null if they must be read again. */
-  #tables: ReadonlyMap<string, WrittenTable> | null = null;
+  #tables: ReadonlyMap<string, RecordedTable> | null = null;
   #schemaVersion = '';
   /** Whether the schema may have changed since the table definitions were cached. */
   #mayBeStale = false;
@@ -56,6 +70,8 @@ export class ChangeRecorder {
   #transaction = 0;
   /** The offset in the recorded bytes at which the current statement starts. */
   #statement = 0;
+  /** The latest change of the current statement, if it deletes a row that has a rowid. */
+  #deletion: Deletion | null = null;
   #savepoints: Savepoint[] = [];
   /** Whether the current transaction may have changed the schema. */
   #hasSchemaChange = false;
@@ -105,6 +121,7 @@ export class ChangeRecorder {
     }
     this.#tables ??= asOwner(() => this.#readTables());
     this.#statement = this.#writer.length;
+    this.#deletion = null;
   }
 
   /**
@@ -113,10 +130,11 @@ export class ChangeRecorder {
    */
   done(
     statement: Pick<Statement, 'sql'>,
-    savepoint: Observed['savepoint'],
+    control: Control | null,
     schemaChange: SchemaChange | null,
   ): void {
-    if (savepoint !== null) this.#onSavepoint(savepoint);
+    if (control !== null && 'savepoint' in control)
+      this.#onSavepoint(control.kind, control.savepoint);
     if (schemaChange === null) return;
     const { asOwner, connection } = this.#open();
     this.#hasSchemaChange = true;
@@ -126,9 +144,18 @@ export class ChangeRecorder {
     asOwner(() => this.#noteSchema(statement.sql, schemaChange));
   }
 
-  /** Call when a statement has failed, and SQLite has undone the rows that it had changed. */
-  failed(): void {
-    this.#undo(this.#statement);
+  /** Call when a statement has failed. With `keeps`, SQLite has not undone what it had changed. */
+  failed(keeps: boolean): void {
+    const deletion = this.#deletion;
+    if (!keeps) this.#undo(this.#statement);
+    // REPLACE reports a delete, and then overwrites the row. It can fail between the two.
+    else if (deletion !== null && this.#exists(deletion)) this.#writer.cut(deletion.length);
+  }
+
+  #exists({ table, rowid }: Deletion): boolean {
+    const { asOwner, connection } = this.#open();
+    const select = `SELECT count(*) FROM main.${quoted(table)} WHERE _rowid_ = ${rowid}`;
+    return asOwner(() => textFrom(connection, select)) !== '0';
   }
 
   #onCommit(): void {
@@ -144,6 +171,7 @@ export class ChangeRecorder {
 
   #onEnd(): void {
     this.#statement = this.#transaction;
+    this.#deletion = null;
     this.#savepoints = [];
     this.#hasSchemaChange = false;
   }
@@ -156,9 +184,9 @@ export class ChangeRecorder {
     this.#open().onSchemaUndone();
   }
 
-  #onSavepoint({ operation, name }: NonNullable<Observed['savepoint']>): void {
+  #onSavepoint(kind: Control['kind'], name: string): void {
     const savepoints = this.#savepoints;
-    if (operation === 'BEGIN') {
+    if (kind === 'savepoint') {
       savepoints.push({ name, length: this.#writer.length });
       return;
     }
@@ -166,8 +194,8 @@ export class ChangeRecorder {
     if (!this.#open().connection.inTransaction) return;
     const at = savepoints.findLastIndex((known) => known.name === name);
     const { length } = must(savepoints[at], () => `The savepoint ${name} is not open`);
-    if (operation === 'ROLLBACK') this.#undo(length);
-    savepoints.length = operation === 'ROLLBACK' ? at + 1 : at;
+    if (kind === 'rollback-to') this.#undo(length);
+    savepoints.length = kind === 'rollback-to' ? at + 1 : at;
   }
 
   #noteSchema(sql: string, { created, copies }: SchemaChange): void {
@@ -194,6 +222,10 @@ export class ChangeRecorder {
   #onChange(change: RowChange): void {
     const table = this.#tables?.get(change.table);
     if (table === undefined || this.isFull) return;
+    this.#deletion =
+      change.kind === CHANGE.delete && table.hasRowid
+        ? { table: change.table, rowid: change.rowidBefore, length: this.#writer.length }
+        : null;
     switch (change.kind) {
       case CHANGE.insert:
         this.#writer.insert(table, change.rowidAfter, change.after);
@@ -206,11 +238,16 @@ export class ChangeRecorder {
     }
   }
 
-  #readTables(): ReadonlyMap<string, WrittenTable> {
+  #readTables(): ReadonlyMap<string, RecordedTable> {
     const { connection } = this.#open();
     this.#schemaVersion = this.#readVersion();
     const rows = JSON.parse(textFrom(connection, SELECT_TABLES)) as readonly TableRow[];
-    return new Map(rows.map((row) => [row[0], { bytes: encodeTable(tableOf(row)), place: -1 }]));
+    return new Map(
+      rows.map((row) => {
+        const [name, isWithoutRowid] = row;
+        return [name, { bytes: encodeTable(tableOf(row)), place: -1, hasRowid: !isWithoutRowid }];
+      }),
+    );
   }
 
   #readVersion(): string {
@@ -222,7 +259,7 @@ export class ChangeRecorder {
   }
 }
 
-function tableOf([name, columns]: TableRow): ChangedTable {
+function tableOf([name, , columns]: TableRow): ChangedTable {
   return {
     name,
     columns: columns.map(([column, keyPlace, hidden]) => {

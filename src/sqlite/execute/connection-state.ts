@@ -5,6 +5,7 @@ import {
   type SessionState,
 } from '../request/session-state.ts';
 import type { TableRights } from '../request/table-rights.ts';
+import { type Control, type Levels, levelsAfter, NO_LEVELS } from '../text/control.ts';
 import type { Connection } from '../wasm/connection.ts';
 import type { Statement } from '../wasm/statement.ts';
 import type { ChangeRecorder } from './change-recorder.ts';
@@ -39,8 +40,10 @@ export class ConnectionState {
   readonly statements: Statements;
   /** A monotonic clock in milliseconds, for measuring durations. */
   readonly now: () => number;
-  /** Set when an error has aborted the client's transaction; the client must send ROLLBACK. */
+  /** Set when an error has aborted the client's transaction; the client must end it. */
   isAborted = false;
+  /** The levels of the client's transaction, while it is open or aborted. */
+  levels: Levels = NO_LEVELS;
   /** Last inserted rowid and change count after the most recent client write. */
   numbers: Counters = NO_CHANGES;
   /** Records changed rows; null if recording is off. */
@@ -111,7 +114,7 @@ export class ConnectionState {
    */
   set(change: Partial<Settings>, isWrite: boolean): boolean {
     const before = this.settings;
-    if (this.#session !== null) this.#session = { ...this.#session, ...change };
+    if (this.#session !== null) this.#session = withPragmas(this.#session, change);
     // Programs of release 0.2 rely on an ON for all clients, also if a session sends it.
     const isFirstOn = change.foreignKeys === true && before.foreignKeys === null;
     if (isWrite && (this.#session === null || isFirstOn)) this.settings = { ...before, ...change };
@@ -127,7 +130,7 @@ export class ConnectionState {
    * statement in a new session, so their OFF is gone when they rebuild a table.
    */
   get sparesChildRows(): boolean {
-    return this.#session?.isLibsql === true && this.#session.foreignKeys === null;
+    return this.#session?.isLibsql === true && this.#session.keepsChildRows;
   }
 
   /** Calls `run`, whose statements must not be cached, with foreign keys off. */
@@ -175,6 +178,11 @@ export class ConnectionState {
     } finally {
       this.watch.leave();
     }
+  }
+
+  /** Whether this statement ends the client's transaction. */
+  isEndedBy(control: Control | null): boolean {
+    return control !== null && levelsAfter(this.levels, control).length === 0;
   }
 
   /** Rolls back the open transaction, unless SQLite has already done so. */
@@ -286,5 +294,11 @@ export class ConnectionState {
 
 function restricted(session: SessionState): SessionState {
   const switches = session.switches.filter((name) => name === DEFER_KEYS);
-  return { ...session, foreignKeys: null, recursiveTriggers: null, switches };
+  return { ...session, foreignKeys: null, keepsChildRows: true, recursiveTriggers: null, switches };
+}
+
+/** Tools turn foreign keys off and on again around a migration. Such an ON asks for nothing new. */
+function withPragmas(session: SessionState, change: Partial<Settings>): SessionState {
+  const asksForKeys = change.foreignKeys === true && session.foreignKeys !== false;
+  return { ...session, ...change, keepsChildRows: session.keepsChildRows && !asksForKeys };
 }

@@ -107,18 +107,18 @@ export class Executor {
 
   /** Runs a statement that may write, and records its changes. */
   #record(recorder: ChangeRecorder, compiled: Compiled, binding: Binding): void {
-    const { instead, savepoint, schemaChange, statement } = compiled;
+    const { control, instead, schemaChange, statement } = compiled;
     if (schemaChange !== null) recorder.recheckSchema();
     recorder.begin();
     try {
       this.#run(compiled, binding);
     } catch (cause) {
       // A statement that still runs was stopped by us, and SQLite keeps what it has changed.
-      if (!statement.hasKeptChanges && !statement.isRunning) recorder.failed();
+      recorder.failed(statement.hasKeptChanges || statement.isRunning);
       throw cause;
     }
     try {
-      recorder.done(instead ?? statement, savepoint, this.#session.guard.schemaChange);
+      recorder.done(instead ?? statement, control, this.#session.guard.schemaChange);
     } catch (cause) {
       this.#session.rollback();
       throw cause;
@@ -146,13 +146,16 @@ export class Executor {
     this.#writer.describe({ parameters, columns, isExplain, isReadOnly });
   }
 
-  /** After an error has aborted the transaction, rejects every statement except ROLLBACK. */
+  /** After an error has aborted the transaction, only statements that roll back succeed. */
   #requireRollback({ control }: Compiled): void {
-    if (control !== 'ROLLBACK') {
-      const message = 'an earlier error rolled back the transaction; send ROLLBACK to continue';
+    if (control?.kind !== 'rollback' && control?.kind !== 'rollback-to') {
+      const cause = 'an earlier error rolled back the transaction';
+      const message = this.#session.isEndedBy(control)
+        ? `cannot commit - ${cause}`
+        : `${cause}; send ROLLBACK to continue`;
       throw new SqliteError(RESULT.abort, message);
     }
-    this.#session.isAborted = false;
+    if (control.kind === 'rollback') this.#session.isAborted = false;
     this.writeNone(this.#session.numbers);
   }
 
@@ -165,9 +168,9 @@ export class Executor {
     if (isRead && pragma === null) return;
     if (mode === 'read' && !isRead && (pragma === null || pragma.kind === 'native'))
       throw new SqliteError(RESULT.readonly, 'cannot write in a read-only request');
-    if (transaction && (control === 'COMMIT' || control === 'ROLLBACK')) {
+    if (transaction && (control?.kind === 'commit' || control?.kind === 'rollback')) {
       const reason = 'the request runs as one transaction, which ends automatically';
-      throw new SqliteError(RESULT.error, `cannot ${control.toLowerCase()} - ${reason}`);
+      throw new SqliteError(RESULT.error, `cannot ${control.kind} - ${reason}`);
     }
     // Throwing `OverBudget` moves the request from the main thread to a worker thread, which has
     // its own connection. Do that before running either of these kinds of statement:

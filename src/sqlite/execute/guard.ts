@@ -6,6 +6,7 @@
 import { foldName } from '../../base/pure/text.ts';
 import type { TableRights } from '../request/table-rights.ts';
 import type { ResultColumn } from '../result/rows-writer.ts';
+import type { Control } from '../text/control.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { type PragmaUse, usePragma } from './pragmas.ts';
@@ -38,6 +39,10 @@ const ACTION = {
  */
 const SCHEMA_CHANGES: ReadonlySet<number> = new Set([1, 2, 7, 8, 10, 11, 16, 17, 26, 29, 30]);
 
+/** The kind of each operation that SQLite reports for a transaction, and for a savepoint. */
+const TRANSACTION = { BEGIN: 'begin', COMMIT: 'commit', ROLLBACK: 'rollback' } as const;
+const SAVEPOINT = { BEGIN: 'savepoint', RELEASE: 'release', ROLLBACK: 'rollback-to' } as const;
+
 /** Matches both names under which SQLite may report the schema table of the `temp` database. */
 const SCHEMA_TABLE = /^sqlite_(?:temp_)?master$/;
 
@@ -66,17 +71,11 @@ export const STACK_BYTES_MAX = 262_144;
 
 /** Facts that the authorizer collected while SQLite prepared a statement. */
 export interface Observed {
-  /** The transaction command: BEGIN, COMMIT, ROLLBACK, or SAVEPOINT for any savepoint command. */
-  control: string | null;
+  control: Control | null;
   pragma: PragmaUse | null;
   /** Whether the statement creates a temporary object, which only this connection sees. */
   createsTemporary: boolean;
   dropsTable: boolean;
-  /**
-   * The savepoint command, or null for any other statement. `operation` is BEGIN, RELEASE or
-   * ROLLBACK. ASCII letters in `name` are lowercased.
-   */
-  savepoint: { readonly operation: string; readonly name: string } | null;
   schemaChange: SchemaChange | null;
 }
 
@@ -103,7 +102,6 @@ export const NOTHING_OBSERVED: Readonly<Observed> = {
   pragma: null,
   createsTemporary: false,
   dropsTable: false,
-  savepoint: null,
   schemaChange: null,
 };
 
@@ -280,11 +278,13 @@ export class Guard {
     if (action === ACTION.analyze) return this.#analyze();
     if (observed === null) return this.#decideDuringExecution();
     if (action === ACTION.dropTable) observed.dropsTable = true;
-    if (action === ACTION.transaction) observed.control = first;
-    if (action === ACTION.savepoint) {
-      observed.control = 'SAVEPOINT';
-      observed.savepoint = { operation: first, name: foldName(second ?? '') };
-    }
+    if (action === ACTION.transaction)
+      observed.control = { kind: TRANSACTION[first as keyof typeof TRANSACTION] };
+    if (action === ACTION.savepoint)
+      observed.control = {
+        kind: SAVEPOINT[first as keyof typeof SAVEPOINT],
+        savepoint: foldName(second ?? ''),
+      };
     // Detect a new temporary object by the insert into the temporary schema table. SQLite has
     // action codes for CREATE TEMP, but does not use them for CREATE TABLE temp.t.
     if (action === ACTION.insert && database === 'temp' && SCHEMA_TABLE.test(first))

@@ -43,7 +43,7 @@ test('run() interrupts a statement when stop() returns a reason, and reports the
   const results = client.run([...statements, 'COMMIT'], { stop });
   assert.deepEqual(results.slice(2), [
     { error: 'the node is stopping' },
-    { error: 'an earlier error rolled back the transaction; send ROLLBACK to continue' },
+    { error: 'cannot commit - an earlier error rolled back the transaction' },
   ]);
   assert.deepEqual(client.rows('SELECT a FROM t'), []);
 });

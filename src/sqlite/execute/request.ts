@@ -15,6 +15,7 @@ import { type Counters, NO_CHANGES, OPEN_MARK, withSession } from '../request/se
 import { createRowsWriter } from '../result/create-writer.ts';
 import { formatFromNumber } from '../result/format.ts';
 import type { RowsWriter, StatementFailure } from '../result/rows-writer.ts';
+import { levelsAfter, NO_LEVELS } from '../text/control.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { ConnectionState } from './connection-state.ts';
 import { Executor } from './executor.ts';
@@ -276,14 +277,14 @@ export class Request {
   /** Runs a statement of a read in which BEGIN, COMMIT and ROLLBACK only note the client's wish. */
   #runInRead(compiled: Compiled, given: Statement): void {
     const { control, end } = compiled;
-    const isControl = control !== null && control !== 'SAVEPOINT';
+    const isControl = control !== null && !('savepoint' in control);
+    const begins = control?.kind === 'begin';
     // The whole request reads the snapshot of the transaction, which is outdated after its end.
     const isLate = this.#work.isInside === true && this.#opened === null;
     if (!isControl && !isLate) return this.#runStatement(compiled, given);
     this.#session.statements.release(compiled);
-    if (isLate && (!isControl || control === 'BEGIN'))
-      throw new SqliteError(RESULT.error, AFTER_END);
-    this.#opened = control === 'BEGIN' ? EARLIER : null;
+    if (isLate && (!isControl || begins)) throw new SqliteError(RESULT.error, AFTER_END);
+    this.#opened = begins ? EARLIER : null;
     this.#from = end;
     this.#executor.writeNone(NO_CHANGES);
   }
@@ -309,7 +310,10 @@ export class Request {
     }
     this.#from = compiled.end;
     if (this.#isAtomic || compiled.isRead) return;
-    if (!this.#session.connection.inTransaction) this.#opened = null;
+    const session = this.#session;
+    if (this.#opened === null) session.levels = NO_LEVELS;
+    if (compiled.control !== null) session.levels = levelsAfter(session.levels, compiled.control);
+    if (!session.connection.inTransaction && !session.isAborted) this.#opened = null;
     else this.#opened ??= { text: this.#text, length: this.#length };
   }
 
@@ -351,7 +355,8 @@ export class Request {
       return;
     }
     const isForeignKey = cause instanceof SqliteError && cause.code === FOREIGN_KEY;
-    const isCommit = isForeignKey && compiled !== null && compiled.control !== null;
+    const mayBeCommit = isForeignKey || this.#session.isAborted;
+    const isCommit = mayBeCommit && this.#session.isEndedBy(compiled?.control ?? null);
     if (isCommit || this.#opened?.text === this.#text) this.#session.rollback();
     else if (this.#opened !== null && !this.#session.connection.inTransaction) {
       this.#session.isAborted = true;

@@ -88,7 +88,7 @@ test('run() ends a transaction that OR ROLLBACK or RAISE(ROLLBACK) rolled back',
     "INSERT OR ROLLBACK INTO t(a) VALUES ('taken')",
     'COMMIT',
   ]);
-  assert.match(JSON.stringify(results[3]), /send ROLLBACK to continue/);
+  assert.match(JSON.stringify(results[3]), /cannot commit - an earlier error/);
   const statements = ["INSERT INTO t(a) VALUES ('mine')", "INSERT INTO t(a) VALUES ('bad')"];
   assert.deepEqual(client.run(statements, { transaction: true })[1], { error: 'not this one' });
   assert.deepEqual(client.rows('SELECT a FROM t'), [['taken']]);
@@ -179,7 +179,7 @@ test('run() rejects every statement until ROLLBACK when SQLite has ended a trans
     options,
   );
   assert.match(JSON.stringify(results), /UNIQUE.*send ROLLBACK/);
-  assert.match(JSON.stringify(client.run(['COMMIT'], options)), /send ROLLBACK/);
+  assert.match(JSON.stringify(client.run(['SAVEPOINT s'], options)), /send ROLLBACK/);
   assert.equal(isOpenAfter(client, ['ROLLBACK', 'INSERT INTO t(a) VALUES (3)']), false);
   assert.deepEqual(client.rows('SELECT a FROM t'), [[3]]);
 });

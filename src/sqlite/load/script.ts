@@ -14,6 +14,7 @@ import type { ScriptOutcome, ScriptPart } from '../request/script-part.ts';
 import { DEFER_KEYS, NO_CHANGES, SQLITE_SESSION } from '../request/session-state.ts';
 import { createRowsWriter } from '../result/create-writer.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../result/format.ts';
+import { type Control, type Levels, levelsAfter, NO_LEVELS } from '../text/control.ts';
 import { tokensIn } from '../text/names.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { DumpedSchema, missingModules, schemaRows } from './dumped-schema.ts';
@@ -51,8 +52,7 @@ export class Script {
   #executor: Executor;
   /** The line at which the script's open transaction began, or 0. */
   #begunAt = 0;
-  /** The open savepoints of the script. BEGIN counts as one without a name. */
-  #savepoints: (string | null)[] = [];
+  #levels: Levels = NO_LEVELS;
   /** The line since which a foreign key has been violated, or 0. */
   #violatedAt = 0;
   /** The first line with bytes that are not UTF-8, or 0. */
@@ -160,7 +160,7 @@ export class Script {
           this.#state.set(pragma.change, false);
         statements.clear();
       } else if (pragma?.kind === 'request' && pragma.name === DEFER_KEYS) return;
-      else if (control !== null && !isOwn) this.#control(compiled, sql);
+      else if (control !== null && !isOwn) this.#control(control, sql);
       else this.#executor.execute(compiled, { sql, positional: [], named: [] }, 0);
     } finally {
       this.#writer.rewind(0);
@@ -182,32 +182,29 @@ export class Script {
     }
   }
 
-  #control({ control, savepoint }: Compiled, sql: string): void {
+  #control(control: Control, sql: string): void {
     const run = (own: string): void => this.#execute(own, false, true);
+    const { kind } = control;
     const wasOpen = this.#begunAt > 0;
-    const begins = control === 'BEGIN' || (savepoint?.operation === 'BEGIN' && !wasOpen);
-    if (begins === wasOpen && savepoint === null)
+    const begins = kind === 'begin' || (kind === 'savepoint' && !wasOpen);
+    if (begins === wasOpen && !('savepoint' in control))
       throw refused(
         begins
           ? 'cannot start a transaction within a transaction'
-          : `cannot ${control?.toLowerCase()} - no transaction is active`,
+          : `cannot ${kind} - no transaction is active`,
       );
     if (begins) {
       run(`SAVEPOINT ${SAVEPOINT}`);
       this.#begunAt = this.#reader.line;
     }
-    const savepoints = this.#savepoints;
-    if (savepoint === null) this.#savepoints = begins ? [null] : [];
-    else {
-      if (savepoint.name === SAVEPOINT.slice(1, -1))
+    if ('savepoint' in control) {
+      if (control.savepoint === SAVEPOINT.slice(1, -1))
         throw refused('the savepoint name is reserved');
       run(sql);
-      const { name, operation } = savepoint;
-      if (operation === 'BEGIN') savepoints.push(name);
-      else savepoints.length = savepoints.lastIndexOf(name) + Number(operation === 'ROLLBACK');
     }
-    if (this.#savepoints.length > 0) return;
-    if (control === 'ROLLBACK') {
+    this.#levels = levelsAfter(this.#levels, control);
+    if (this.#levels.length > 0) return;
+    if (kind === 'rollback') {
       run(`ROLLBACK TO ${SAVEPOINT}`);
       this.#last = 'rollback';
     }

@@ -3,7 +3,8 @@
  * the node's connections, so this state travels with each request, and any node can continue it.
  *
  *     varint flags        1 libSQL's defaults; 2 and 4 foreign_keys on and off; 8 and 16
- *                         recursive_triggers on and off; from 32 on, one for each of `SWITCHES`
+ *                         recursive_triggers on and off; from 32 on, one for each of `SWITCHES`;
+ *                         1024 `keepsChildRows` although foreign_keys is set
  *     i64    last_insert_rowid()
  *     varint changes()
  *     varint total_changes()
@@ -41,6 +42,8 @@ export interface SessionState {
   readonly isLibsql: boolean;
   /** The session's own `PRAGMA foreign_keys`, or null to use the database's. */
   readonly foreignKeys: boolean | null;
+  /** Whether the session has never turned foreign keys on, except to undo its own OFF. */
+  readonly keepsChildRows: boolean;
   readonly recursiveTriggers: boolean | null;
   /** Those of `SWITCHES` that are on. */
   readonly switches: readonly string[];
@@ -51,6 +54,7 @@ export interface SessionState {
 export const SQLITE_SESSION: SessionState = {
   isLibsql: false,
   foreignKeys: null,
+  keepsChildRows: true,
   recursiveTriggers: null,
   switches: [],
   counters: NO_CHANGES,
@@ -59,7 +63,13 @@ export const SQLITE_SESSION: SessionState = {
 /** A new session with the defaults of libSQL. */
 export const LIBSQL_SESSION: SessionState = { ...SQLITE_SESSION, isLibsql: true };
 
-const FLAG = { libsql: 1, foreignKeys: 2, recursiveTriggers: 8, switches: 32 } as const;
+const FLAG = {
+  libsql: 1,
+  foreignKeys: 2,
+  recursiveTriggers: 8,
+  switches: 32,
+  keepsChildRows: 1024,
+} as const;
 
 /** Begins results that carry a session's new state. No result format begins with this byte. */
 const STATE_MARK = 0xff;
@@ -77,9 +87,11 @@ export function writeSession(writer: ByteWriter, state: SessionState): ByteWrite
 export function readSession(reader: ByteReader): SessionState {
   const flags = reader.varint();
   const choice = (on: number): boolean | null => (flags & (3 * on) ? (flags & on) !== 0 : null);
+  const foreignKeys = choice(FLAG.foreignKeys);
   return {
     isLibsql: (flags & FLAG.libsql) !== 0,
-    foreignKeys: choice(FLAG.foreignKeys),
+    foreignKeys,
+    keepsChildRows: foreignKeys === null || (flags & FLAG.keepsChildRows) !== 0,
     recursiveTriggers: choice(FLAG.recursiveTriggers),
     switches: SWITCHES.filter((_, at) => (flags & (FLAG.switches << at)) !== 0),
     counters: {
@@ -144,9 +156,11 @@ export function mergeSession(
   return { ...(flagsOf(before) === flagsOf(after) ? now : after), counters };
 }
 
-function flagsOf({ isLibsql, foreignKeys, recursiveTriggers, switches }: SessionState): number {
+function flagsOf(state: SessionState): number {
+  const { isLibsql, foreignKeys, keepsChildRows, recursiveTriggers, switches } = state;
   let flags = isLibsql ? FLAG.libsql : 0;
   if (foreignKeys !== null) flags |= FLAG.foreignKeys * (foreignKeys ? 1 : 2);
+  if (foreignKeys !== null && keepsChildRows) flags |= FLAG.keepsChildRows;
   if (recursiveTriggers !== null) flags |= FLAG.recursiveTriggers * (recursiveTriggers ? 1 : 2);
   for (const name of switches) flags |= FLAG.switches << SWITCHES.indexOf(name);
   return flags;
