@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { execFile, spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+
+import { ROOT } from '../../scripts/root.ts';
+import { skip } from '../compat/clients.ts';
+import { NODE_ORMS, writeThroughFaults } from '../compat/orm-faults.ts';
+import { RECIPES } from '../docs/run.ts';
+import { LibraryCluster } from '../library/nodes.ts';
+
+assert.equal(skip, false);
+const { status } = spawnSync('python3', ['-c', 'import sqlalchemy_libsql']);
+assert.equal(status, 0, 'This test needs SQLAlchemy: pip install sqlalchemy-libsql');
+
+test('the recipe for SQLAlchemy runs as written', async () => {
+  await using cluster = await LibraryCluster.start(1);
+  await cluster.node(0).databases.create('shop');
+  await cluster.node(0).database('shop').execute("CREATE TABLE product AS SELECT 'Tea' AS name");
+  const [recipe = ''] =
+    /^from sqlalchemy.*?(?=^END)/ms.exec(readFileSync(join(ROOT, RECIPES), 'utf8')) ?? [];
+  const program = recipe.replace('127.0.0.1:4001', cluster.urls[0] ?? '');
+  assert.equal((await promisify(execFile)('python3', ['-c', program])).stdout, "['Tea']\n");
+});
+
+test('four ORMs write through ten kills and ten stops of the leader', (t) => {
+  const writer = join(import.meta.dirname, 'sites/orm_writer.py');
+  return writeThroughFaults(t, { ...NODE_ORMS, sqlalchemy: (url) => ['python3', writer, url] }, 10);
+});
