@@ -63,7 +63,7 @@ test('the request fields acknowledge and max_lag are passed to the database', as
   await leader.call(METHOD.transaction, { ...one('COMMIT'), acknowledge: 'head' });
   assert.deepEqual(
     writes.calls.map((call) => call.arguments[0].acknowledge),
-    ['head', 'tail', 'head', 'head'],
+    ['head', 'tail', 'head'],
   );
   await assert.rejects(leader.call(METHOD.execute, { statement, acknowledge: 'all' }), {
     code: status.INVALID_ARGUMENT,

@@ -119,7 +119,8 @@ function streamHandler(
         access: () => access,
         inFlight,
         transaction,
-        isBrittle: isOwn || pushes || isAlone(body),
+        // A client with a key repeats a request that has an error status.
+        isBrittle: isOwn || pushes || key !== null || isAlone(body),
         session: pushes ? pushSession(parameters.foreignKeys) : session,
         read,
         key,

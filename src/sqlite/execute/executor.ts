@@ -114,7 +114,7 @@ export class Executor {
       this.#run(compiled, binding);
     } catch (cause) {
       // A statement that still runs was stopped by us, and SQLite keeps what it has changed.
-      recorder.failed(statement.hasKeptChanges || statement.isRunning);
+      recorder.failed(instead === undefined && (statement.hasKeptChanges || statement.isRunning));
       throw cause;
     }
     try {
