@@ -22,6 +22,10 @@ export function describeFailure(
   session: ConnectionState,
   budget: Budget | null,
 ): StatementFailure {
+  // SQLite rolls back in the middle of such a statement. FTS5 can then keep wrong totals in memory,
+  // and would damage its index with the next write.
+  const severe = cause instanceof SqliteError ? cause.primary : null;
+  if (severe === RESULT.ioerr || severe === RESULT.nomem) session.isSpoiled = true;
   // The time budget ran out while SQLite was reading a page. Unwrap the original exception.
   if (cause instanceof SqliteError && cause.cause instanceof OverBudget) throw cause.cause;
   if (!(cause instanceof SqliteError) || cause.cause !== undefined) throw cause;
