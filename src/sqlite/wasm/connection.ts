@@ -209,6 +209,11 @@ export class Connection {
     this.#hooks.setProgress(this.#open(), steps, ask);
   }
 
+  /** When a file is locked, SQLite tries again if `triesAgain` returns true. It must not throw. */
+  setBusyHandler(triesAgain: () => boolean): void {
+    this.#hooks.setBusyHandler(this.#open(), triesAgain);
+  }
+
   /**
    * Tells `listener` of each changed row, including changes by triggers and foreign keys, and of
    * the end of each transaction; null removes the listener. Statements prepared earlier may not

@@ -18,6 +18,9 @@ export interface Heap {
 /** File lock levels; see https://www.sqlite.org/lockingv3.html. */
 export const LOCK = { none: 0, shared: 1, reserved: 2, pending: 3, exclusive: 4 } as const;
 
+/** Flags with which SQLite opens a file; see https://www.sqlite.org/c3ref/c_open_autoproxy.html. */
+export const OPEN = { readOnly: 1, readWrite: 2, create: 4, uri: 0x40, database: 0x100 } as const;
+
 /**
  * An open file. Offsets and lengths are in bytes. The parameters `to` and `from` are addresses in
  * SQLite's WebAssembly memory (the heap).
@@ -35,17 +38,28 @@ export interface VirtualFile {
   /** Returns false if another connection holds the lock (SQLITE_BUSY). */
   lock(level: number): boolean;
   unlock(level: number): void;
+  /**
+   * Called when a commit or a rollback has written all its pages, whatever `PRAGMA synchronous` is
+   * (SQLITE_FCNTL_SYNC). Returning false makes the commit fail with SQLITE_BUSY.
+   */
+  written?(): boolean;
   /** Called after a write transaction commits, even an empty one (SQLITE_FCNTL_COMMIT_PHASETWO). */
   committed(): void;
-  /** Called for every PRAGMA on this file. Returns an error message to reject it, or null. */
-  pragma(name: string, value: string | null): string | null;
+  /**
+   * Called for every PRAGMA on this file. Returns an error message to reject it, an answer to give
+   * in its place, or null to let SQLite run it.
+   */
+  pragma(name: string, value: string | null): string | { readonly answer: string } | null;
   close(): void;
 }
 
 /** The file system that SQLite uses. */
 export interface FileSystem {
-  /** Returns null on failure (SQLITE_CANTOPEN). `name` is null for a temporary file. */
-  open(name: string | null, heap: Heap): VirtualFile | null;
+  /**
+   * Returns null on failure (SQLITE_CANTOPEN). `name` is null for a temporary file. `flags` has the
+   * bits of `OPEN`.
+   */
+  open(name: string | null, heap: Heap, flags: number): VirtualFile | null;
   /**
    * Checks whether a file exists. SQLite calls it before each read transaction to look for journal
    * files. A file system that never has journal files can set it to null, which is faster.

@@ -30,6 +30,7 @@ export interface Functions extends Int64Functions {
   sqlite3_create_collation(...parameters: [db: number, name: number, 1, 0, call: number]): number;
   sqlite3_set_authorizer(db: number, callback: number, argument: number): number;
   sqlite3_progress_handler(db: number, steps: number, callback: number, argument: number): void;
+  sqlite3_busy_handler(db: number, callback: number, argument: number): number;
   sqlite3_commit_hook(db: number, callback: number, argument: number): number;
   sqlite3_rollback_hook(db: number, callback: number, argument: number): number;
   sqlite3_preupdate_hook(db: number, callback: number, argument: number): number;
@@ -43,7 +44,7 @@ export interface Functions extends Int64Functions {
     ...parameters: [db: number, sql: number, bytes: number, statement: number, tail: number]
   ) => number;
   readonly sqlite3_step: (statement: number) => number;
-  sqlite3_reset(statement: number): number;
+  readonly sqlite3_reset: (statement: number) => number;
   sqlite3_finalize(statement: number): number;
   sqlite3_sql(statement: number): number;
   sqlite3_stmt_readonly(statement: number): number;

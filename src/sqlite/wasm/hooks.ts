@@ -37,6 +37,7 @@ export interface ChangeListener {
 const SIGNATURES = {
   authorize: 'iiiiii:i',
   progress: 'i:i',
+  busy: 'ii:i',
   change: 'iiiiiJJ:',
   commit: 'i:i',
   rollback: 'i:',
@@ -56,6 +57,7 @@ export class Hooks {
   /** Keyed by the connection's address, which SQLite passes to the callback. */
   readonly #authorizers = new Map<number, Authorizer>();
   readonly #progress = new Map<number, Progress>();
+  readonly #busy = new Map<number, () => boolean>();
   readonly #listeners = new Map<number, ChangeListener>();
 
   constructor(instance: Instance) {
@@ -73,6 +75,7 @@ export class Hooks {
           return decide?.(action, first, second, database, trigger) ?? REFUSE;
         },
         progress: (db) => ((this.#progress.get(db)?.() ?? true) ? 1 : 0),
+        busy: (db) => (this.#busy.get(db)?.() === true ? 1 : 0),
         commit: (db) => {
           // A nonzero result turns the commit into a rollback.
           if (instance.hasThrown) return 1;
@@ -120,6 +123,11 @@ export class Hooks {
     this.#instance.c.sqlite3_progress_handler(db, steps, pointer, db);
   }
 
+  setBusyHandler(db: number, triesAgain: () => boolean): void {
+    this.#busy.set(db, triesAgain);
+    this.#instance.c.sqlite3_busy_handler(db, this.#pointers.busy, db);
+  }
+
   /** Asks the progress handler of `db`, for a function that runs for long or runs `nested`. */
   mustStop(db: number, nested?: Nested): boolean {
     return this.#progress.get(db)?.(nested) ?? false;
@@ -144,6 +152,7 @@ export class Hooks {
     this.#listeners.get(db)?.onRollback();
     this.#authorizers.delete(db);
     this.#progress.delete(db);
+    this.#busy.delete(db);
     this.#listeners.delete(db);
   }
 }

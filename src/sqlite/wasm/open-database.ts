@@ -1,4 +1,5 @@
 import { RESULT } from './errors.ts';
+import { OPEN } from './files.ts';
 import type { Instance } from './instance.ts';
 
 /** How a database is opened. */
@@ -10,10 +11,11 @@ export interface OpenOptions {
    * Default true.
    */
   readonly defensive?: boolean;
+  /** Whether opening fails if the database does not exist. */
+  readonly mustExist?: boolean;
+  /** Whether a name that begins with `file:` is a URI. */
+  readonly takesUri?: boolean;
 }
-
-const OPEN_READ_ONLY = 1;
-const OPEN_READ_WRITE_CREATE = 2 | 4;
 
 /** Options of sqlite3_db_config; see https://www.sqlite.org/c3ref/c_dbconfig_defensive.html. */
 const CONFIG_DEFENSIVE = 1010;
@@ -33,7 +35,9 @@ const PATTERN_BYTES_MAX = 4096;
 export function openDatabase(instance: Instance, name: string, options: OpenOptions): number {
   const { c, heap, results } = instance;
   const text = instance.allocateText(name);
-  const flags = options.readOnly ? OPEN_READ_ONLY : OPEN_READ_WRITE_CREATE;
+  const writable = OPEN.readWrite | (options.mustExist === true ? 0 : OPEN.create);
+  const uri = options.takesUri === true ? OPEN.uri : 0;
+  const flags = (options.readOnly ? OPEN.readOnly : writable) | uri;
   const code = instance.run(c.sqlite3_open_v2, text, results, flags, 0);
   c.free(text);
   const db = heap.word(results);

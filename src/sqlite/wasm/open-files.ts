@@ -36,6 +36,7 @@ const DEVICE_CHARACTERISTICS = 0x1000 | 0x8000;
 
 /** Operations of xFileControl; see https://www.sqlite.org/c3ref/c_fcntl_begin_atomic_write.html. */
 const CONTROL_PRAGMA = 14;
+const CONTROL_SYNC = 21;
 const CONTROL_COMMIT_PHASETWO = 22;
 
 /** An internal PRAGMA. SQLite passes this name to xFileControl before each write transaction. */
@@ -119,6 +120,8 @@ export class OpenFiles {
       },
       xFileControl: (address, operation, argument) => {
         if (operation === CONTROL_PRAGMA) return this.#onPragma(at(address), argument);
+        if (operation === CONTROL_SYNC)
+          return at(address).written?.() === false ? RESULT.busy : RESULT.ok;
         if (operation !== CONTROL_COMMIT_PHASETWO) return RESULT.notfound;
         at(address).committed();
         return RESULT.ok;
@@ -129,17 +132,19 @@ export class OpenFiles {
   }
 
   /**
-   * Lets `file` reject a PRAGMA. `argument` points to an array of three string pointers: the error
-   * message (an output), the PRAGMA's name, and its value or null.
+   * Lets `file` reject or answer a PRAGMA. `argument` points to an array of three string pointers:
+   * the error message or answer (an output), the PRAGMA's name, and its value or null.
    */
   #onPragma(file: VirtualFile, argument: number): number {
     const { heap } = this.#instance;
     const nameAt = heap.word(argument + 4);
     if (nameAt === this.#hint) return RESULT.notfound;
-    const refusal = file.pragma(heap.cString(nameAt), heap.cStringOrNull(heap.word(argument + 8)));
-    if (refusal === null) return RESULT.notfound;
-    heap.int32[argument >> 2] = this.#sqliteText(refusal);
-    return RESULT.error;
+    const reply = file.pragma(heap.cString(nameAt), heap.cStringOrNull(heap.word(argument + 8)));
+    if (reply === null) return RESULT.notfound;
+    const isRefused = typeof reply === 'string';
+    const text = this.#sqliteText(isRefused ? reply : reply.answer);
+    heap.int32[argument >> 2] = text;
+    return isRefused ? RESULT.error : RESULT.ok;
   }
 
   /** Allocates a C string that SQLite will free. Returns 0 (a null pointer) if out of memory. */

@@ -222,6 +222,19 @@ export class Statement implements RowSource {
     throw error;
   }
 
+  /**
+   * Like `reset`, for a statement that may have written and not returned all its rows. In
+   * autocommit mode, that commits.
+   *
+   * @throws {SqliteError} if the commit fails
+   */
+  finish(): void {
+    const code = this.#instance.run(this.#instance.c.sqlite3_reset, this.#open());
+    const error = code === RESULT.ok ? null : this.#instance.error(this.#db, code);
+    this.reset();
+    if (error !== null) throw error;
+  }
+
   /** Resets the statement, so that it can be bound and executed again. */
   reset(): void {
     this.#values = 0;

@@ -71,7 +71,7 @@ function callbacks(
       const [, name = 0, file = 0, flags = 0, flagsUsed = 0] = parameters;
       // Clear the methods pointer, so that SQLite does not call xClose if opening fails.
       heap.int32[file >> 2] = 0;
-      const opened = files.open(heap.cStringOrNull(name), heap);
+      const opened = files.open(heap.cStringOrNull(name), heap, flags);
       if (opened === null) return RESULT.cantopen;
       openFiles.open(file, opened);
       if (flagsUsed !== 0) heap.int32[flagsUsed >> 2] = flags;
