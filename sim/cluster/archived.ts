@@ -6,7 +6,7 @@ import { messageOf } from '../../src/base/pure/errors.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
 import { chooseByName, groupsIn } from '../../src/cluster/archive/restore.ts';
-import { numberOf } from '../../src/cluster/archive/vault.ts';
+import { numberOf } from '../../src/cluster/archive/sealed-store.ts';
 import type { DatabaseRecord } from '../../src/cluster/catalog/records.ts';
 import type { DatabaseInfo } from '../../src/cluster/catalog/registry.ts';
 import { settingsAnew } from '../../src/cluster/history/publish.ts';

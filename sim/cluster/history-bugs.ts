@@ -2,13 +2,13 @@
 
 import type { Edit } from './bugs.ts';
 
-const FOLLOWER = 'cluster/archive/follower.ts';
+const BACKLOG = 'cluster/archive/backlog.ts';
+const CHANGES = 'cluster/archive/catalog-changes.ts';
 const LOG = 'cluster/archive/log-writer.ts';
 const PAST = 'database/history/past.ts';
 const RECORDER = 'database/history/recorder.ts';
 const REPLAY = 'database/history/replay.ts';
 const RESTORE = 'cluster/archive/restore-cluster.ts';
-const TENURE = 'cluster/archive/tenure.ts';
 
 /** The edits of each bug, by its name. */
 export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
@@ -39,18 +39,18 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['cluster/catalog/database-node.ts', 'opened().history.retire(group, directory)', '{}'],
   ],
   'archive: a writer ignores that another was first': [
-    [LOG, '!(await vault.create(name, object))', '(await vault.create(name, object)) === null'],
+    [LOG, '!(await store.create(name, object))', '(await store.create(name, object)) === null'],
   ],
-  'archive: misses a rename': [[TENURE, '...before, name, lineage', 'name, ...before, lineage']],
+  'archive: misses a rename': [[CHANGES, '...before, name, lineage', 'name, ...before, lineage']],
   'archive: misses the last entries before a load': [
     [
-      TENURE,
+      CHANGES,
       'lineage, begins, endedMs, renames',
       "...(endedMs && { ending: 'whole' }), lineage, begins, endedMs, renames",
     ],
   ],
   'archive: a new base skips the entries of its upload': [
-    [FOLLOWER, 'first: before.number + 1', 'first: last + 1'],
+    [BACKLOG, 'first: renews.number + 1', 'first: log.last + 1'],
   ],
   'archive: deletes entries that it needs': [[LOG, 'log?.first ?? least', 'log?.last ?? least']],
   'archive: deletes the base of an idle database': [[LOG, ' || bases.has(id)', '']],
@@ -59,15 +59,19 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   'archive: deletes no log objects': [[LOG, ", await numbers('log')]", ']']],
   'archive: a new key loses the earlier data keys': [
-    ['cluster/archive/vault.ts', '[...dataKeys, Buffer', '[Buffer'],
+    ['cluster/archive/sealed-store.ts', '[...dataKeys, Buffer', '[Buffer'],
   ],
   'archive: a takeover does not end the earlier databases': [
     [
-      TENURE,
-      '!records.has(key) &&',
-      'key.startsWith(this.#cluster.slice(0, 12)) && !records.has(key) &&',
+      CHANGES,
+      'known?.ending === null) {',
+      'key === keyOf(cluster, group) && known?.ending === null) {',
     ],
   ],
+  'archive: overlooks a database that wakes': [
+    ['replication/host/groups/groups.ts', 'this.onWoken(id);', ''],
+  ],
+  'archive: overlooks a change of settings': [[CHANGES, ' && a.stored === b.stored', '']],
   'archive: a restore leaves out the users': [[RESTORE, '...added, ', '']],
   'archive: an interrupted restore counts as done': [
     [RESTORE, "restore: 'begun'", "restore: 'done'"],

@@ -4,6 +4,7 @@ import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
+import { BROKEN_WRITER } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
 import { type AssembledNode, assembleNode } from '../../src/node/assemble.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
@@ -235,6 +236,7 @@ export class Machine {
       const text = `${message} ${JSON.stringify(fields ?? {})}`;
       this.#world.note(this.id, text);
       if (message.startsWith('The archive has a gap')) this.#options.bucket.gaps++;
+      if (message === BROKEN_WRITER) this.#world.violate('archive', `${this.id}: ${text}`);
       if (message === WRONG_HEADER) this.#world.violate('header', `${this.id}: ${text}`);
     };
     return { ...silentLogger, warn: line, error: line };

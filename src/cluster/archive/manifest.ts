@@ -3,6 +3,7 @@
  * the whole manifest as of one log object. docs/formats.md describes the objects.
  */
 
+import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Point } from '../../database/history/block.ts';
@@ -119,6 +120,11 @@ export function groupOf(key: string): GroupId {
   return Number(key.slice(key.indexOf('-') + 1));
 }
 
+/** Returns the span that gets the next entries of a group, which must have a base. */
+export function lastSpanOf({ name, spans }: Archived): Span {
+  return must(spans.at(-1), () => `The archive has no base of ${name}`);
+}
+
 /** Returns what a part is sealed with. */
 export function labelOf({ key, after, end }: Pick<Part, 'key' | 'after' | 'end'>): string {
   return `${key} ${after} ${end.index}`;
@@ -140,8 +146,8 @@ export function advance(manifest: Manifest, step: Step): void {
     if (archived === null) Reflect.deleteProperty(databases, key);
     else databases[key] = archived;
   for (const { key, end, bytes } of parts) {
-    const archived = databases[key] as Archived;
-    const span = archived.spans.at(-1) as Span;
+    const archived = must(databases[key], () => `The manifest lacks ${key}`);
+    const span = lastSpanOf(archived);
     const log = { first: number, sinceMs: timeMs, ...span.log, last: number };
     const spans = [
       ...archived.spans.slice(0, -1),

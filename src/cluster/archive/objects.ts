@@ -8,7 +8,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Base } from './manifest.ts';
-import type { Vault } from './vault.ts';
+import type { SealedStore } from './sealed-store.ts';
 
 /** The first request for a header reads this much. */
 const HEADER_BYTES = 32_768;
@@ -22,9 +22,9 @@ const AHEAD = 4;
 
 const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** What writing needs. */
-export interface Writer {
-  readonly vault: Vault;
+/** Where objects are written, and what encodes them. */
+export interface Output {
+  readonly store: SealedStore;
   readonly random: Random;
   readonly compress: Compress;
 }
@@ -37,35 +37,38 @@ export const compress: Compress = (bytes) => promisify(zlib.zstdCompress)(bytes,
 
 /** Returns a log object or a summary: the length of the sealed header, that, and the parts. */
 export function encodeObject(
-  { vault, random }: Writer,
+  { store, random }: Output,
   name: string,
   header: object,
   parts: readonly Uint8Array[],
 ): Uint8Array {
   const packed = zlib.zstdCompressSync(encodeText(JSON.stringify(header)));
-  const sealed = Buffer.concat(vault.seal([packed], name, random));
+  const sealed = Buffer.concat(store.seal([packed], name, random));
   return Buffer.concat([new ByteWriter(4).u32(sealed.length).view(), sealed, ...parts]);
 }
 
 /** Returns the header of an object, and where it ends. @throws {QuorliteError} `corrupt`, `disk` */
-export async function readHeader<T>(vault: Vault, name: string): Promise<[header: T, end: number]> {
-  let bytes = await vault.get(name, { offset: 0, bytes: HEADER_BYTES });
+export async function readHeader<T>(
+  store: SealedStore,
+  name: string,
+): Promise<[header: T, end: number]> {
+  let bytes = await store.get(name, { offset: 0, bytes: HEADER_BYTES });
   const end = 4 + Math.min(new ByteReader(bytes).u32(), HEADER_BYTES_MAX);
-  if (end > HEADER_BYTES) bytes = await vault.get(name, { offset: 0, bytes: end });
-  const packed = vault.unseal(bytes.subarray(4, end), name, name);
+  if (end > HEADER_BYTES) bytes = await store.get(name, { offset: 0, bytes: end });
+  const packed = store.unseal(bytes.subarray(4, end), name, name);
   return [JSON.parse(decodeText(zlib.zstdDecompressSync(packed))) as T, end];
 }
 
 /** Uploads the pages of a base. */
-export async function writeBase(writer: Writer, id: string, pages: BaseFile): Promise<void> {
+export async function writeBase(output: Output, id: string, pages: BaseFile): Promise<void> {
   const uploads = ahead(
     chunksOf({ id, pageCount: pages.pageCount }),
     async ({ name, first, count }) => {
       const bytes = new Uint8Array(count * PAGE_BYTES);
       for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
-      const sealed = writer.vault.seal([await writer.compress(bytes)], name, writer.random);
+      const sealed = output.store.seal([await output.compress(bytes)], name, output.random);
       // The name is random, so only an earlier attempt of this request can have taken it.
-      await writer.vault.create(name, Buffer.concat(sealed));
+      await output.store.create(name, Buffer.concat(sealed));
     },
   );
   for await (const _ of uploads);
@@ -73,17 +76,17 @@ export async function writeBase(writer: Writer, id: string, pages: BaseFile): Pr
 
 /** Downloads a base, and passes each piece to `fill` with the number of its first page. */
 export async function readBase(
-  vault: Vault,
+  store: SealedStore,
   base: Base,
   fill: (first: number, bytes: Uint8Array) => void,
 ): Promise<void> {
   const downloads = ahead(chunksOf(base), async (chunk) => ({
     ...chunk,
-    sealed: await vault.get(chunk.name),
+    sealed: await store.get(chunk.name),
   }));
   for await (const { name, first, count, sealed } of downloads) {
     const size = { maxOutputLength: count * PAGE_BYTES, chunkSize: count * PAGE_BYTES + 64 };
-    const bytes = zlib.zstdDecompressSync(vault.unseal(sealed, name, name), size);
+    const bytes = zlib.zstdDecompressSync(store.unseal(sealed, name, name), size);
     if (bytes.length !== count * PAGE_BYTES)
       throw new QuorliteError('corrupt', `the object ${name} has the wrong size`);
     fill(first, bytes);

@@ -1,7 +1,10 @@
 /** The catalog's table `archive`. It ties a cluster to the archive that it writes or comes from. */
 
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { ClusterId } from '../../base/pure/ids.ts';
 import type { Change } from '../catalog/ask.ts';
 import type { CatalogTable } from '../catalog/table.ts';
+import type { Reader } from './reader.ts';
 
 const TABLE =
   'CREATE TABLE IF NOT EXISTS archive (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT';
@@ -22,4 +25,22 @@ export async function readNotes(table: CatalogTable): Promise<Notes> {
 export function noted(notes: Notes): Change[] {
   const set = (pair: [string, string]): Change => ['REPLACE INTO archive VALUES (?, ?)', ...pair];
   return [[TABLE], ...Object.entries(notes).map(set)];
+}
+
+/** @throws {QuorliteError} `wrong-cluster` or `corrupt` unless `own` may continue the archive */
+export function checkOwner({ manifest, damage }: Reader, own: ClusterId, notes: Notes): void {
+  const { cluster, number } = manifest;
+  const remedy = 'Give this cluster a URL of its own';
+  if (damage !== null) throw new QuorliteError('corrupt', `${damage}. Use a new URL`);
+  if (cluster === null || cluster === own) return;
+  if (cluster !== notes.cluster)
+    throw new QuorliteError('wrong-cluster', `it belongs to the cluster ${cluster}. ${remedy}`);
+  if (Number(notes.number || number) !== number) {
+    const text = `the cluster ${cluster}, from which this one was restored, still writes to it`;
+    throw new QuorliteError('wrong-cluster', `${text}. ${remedy}`);
+  }
+  if (notes.restore === 'begun') {
+    const text = 'this cluster has only a part of it. Finish the restore with --restore-from';
+    throw new QuorliteError('wrong-cluster', text);
+  }
 }

@@ -11,14 +11,14 @@ import {
   type Summary,
 } from './manifest.ts';
 import { ahead, readHeader } from './objects.ts';
-import { numbered, type Vault } from './vault.ts';
+import { numbered, type SealedStore } from './sealed-store.ts';
 
 /** How many headers are read at the same time. */
 const HEADERS_AHEAD = 32;
 
 /** The newest state of an archive, and the way to its entries. */
 export class Reader {
-  readonly vault: Vault;
+  readonly store: SealedStore;
   manifest: Manifest = emptyManifest();
   /** The log object of the summary from which `manifest` was read, or 0. */
   summarized = 0;
@@ -30,17 +30,17 @@ export class Reader {
   readonly warnings: string[] = [];
   #summaries: number[] = [];
 
-  constructor(vault: Vault) {
-    this.vault = vault;
+  constructor(store: SealedStore) {
+    this.store = store;
   }
 
   /** Reads the newest summary and the log objects after it. @throws {QuorliteError} `disk` */
-  static async open(vault: Vault): Promise<Reader> {
-    const reader = new Reader(vault);
+  static async open(store: SealedStore): Promise<Reader> {
+    const reader = new Reader(store);
     const newest = await reader.#readSummary();
     const after = numbered('log', reader.summarized);
-    const last = (await vault.numbers('log', { after })).at(-1) ?? 0;
-    const read = (number: number) => readHeader<Step>(vault, numbered('log', number));
+    const last = (await store.numbers('log', { after })).at(-1) ?? 0;
+    const read = (number: number) => readHeader<Step>(store, numbered('log', number));
     try {
       for await (const [step, end] of ahead(
         range(reader.summarized + 1, last),
@@ -66,11 +66,11 @@ export class Reader {
 
   /** Returns the number of the newest summary, even if that is damaged. */
   async #readSummary(): Promise<number> {
-    this.#summaries = await this.vault.numbers('index');
+    this.#summaries = await this.store.numbers('index');
     const newest = this.#summaries.at(-1) ?? 0;
     for (const number of this.#summaries.toReversed()) {
       try {
-        const [{ manifest }] = await readHeader<Summary>(this.vault, numbered('index', number));
+        const [{ manifest }] = await readHeader<Summary>(this.store, numbered('index', number));
         [this.manifest, this.summarized] = [manifest, number];
         break;
       } catch (error) {
@@ -95,17 +95,17 @@ export class Reader {
 
   /** Returns the parts of the log objects from `first` to `last`, and maybe of earlier ones. */
   async #partsFrom(first: number): Promise<Chapter> {
-    const { vault } = this;
+    const { store } = this;
     if (first > this.summarized) return { parts: this.recent, last: Infinity, copies: null };
     const last = this.#summaries.find((number) => number >= first) ?? this.summarized;
     const name = numbered('index', last);
-    const [{ since, parts }, end] = await readHeader<Summary>(vault, name);
+    const [{ since, parts }, end] = await readHeader<Summary>(store, name);
     let whole: Promise<Uint8Array> | null = null;
     const read = (): Promise<Uint8Array> =>
-      (whole ??= vault.get(name).then((all) => all.subarray(end)));
+      (whole ??= store.get(name).then((all) => all.subarray(end)));
     if (since < first) return { parts, last, copies: { name, read } };
     // A summary is missing, but the log has the same parts.
-    const found = await readHeader<Step>(vault, numbered('log', first));
+    const found = await readHeader<Step>(store, numbered('log', first));
     return { parts: placed(...found), last: first, copies: null };
   }
 
@@ -113,10 +113,10 @@ export class Reader {
     const { copy, offset, bytes } = part;
     if (copy !== undefined && copies !== null) {
       const sealed = (await copies.read()).subarray(copy, copy + bytes);
-      return this.vault.unseal(sealed, labelOf(part), copies.name);
+      return this.store.unseal(sealed, labelOf(part), copies.name);
     }
     const name = numbered('log', part.number);
-    return this.vault.unseal(await this.vault.get(name, { offset, bytes }), labelOf(part), name);
+    return this.store.unseal(await this.store.get(name, { offset, bytes }), labelOf(part), name);
   }
 }
 

@@ -33,7 +33,7 @@ import {
   periodsText,
   rebuildFrom,
 } from './restore.ts';
-import type { Access } from './vault.ts';
+import type { Access } from './sealed-store.ts';
 
 const LOOK_MS = 50;
 

@@ -9,7 +9,7 @@ import { holdersAt, lineagesOf } from '../history/lineage.ts';
 import type { Archived, Manifest, Span } from './manifest.ts';
 import { readBase } from './objects.ts';
 import { Reader } from './reader.ts';
-import { type Access, Vault } from './vault.ts';
+import { type Access, SealedStore } from './sealed-store.ts';
 
 /** A database of a manifest, with its key. */
 export type Keyed = Archived & { readonly key: string };
@@ -26,7 +26,7 @@ export interface Choice {
 /** Opens an archive to read it. @throws {QuorliteError} that names the archive */
 export function openArchive(access: Access): Promise<Reader> {
   return explained(`Cannot read the archive ${access.store.place}`, async () =>
-    Reader.open(await Vault.open(access, null)),
+    Reader.open(await SealedStore.open(access, null)),
   );
 }
 
@@ -129,7 +129,7 @@ export async function rebuildFrom(
   const replay = new Replay(pages, span.point, moment);
   let hasBase = false;
   try {
-    await readBase(reader.vault, span, (first, bytes) => pages.fill(first, bytes));
+    await readBase(reader.store, span, (first, bytes) => pages.fill(first, bytes));
     [pages.pageCount, hasBase] = [span.pageCount, true];
     for await (const block of replay.isDone ? [] : reader.blocks(archived.key, span)) {
       replay.take(block);

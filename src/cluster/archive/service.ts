@@ -7,8 +7,8 @@ import { Archiver, type ArchiveStatus } from './archiver.ts';
 import { type Compress, compress } from './objects.ts';
 import { openStore } from './open-store.ts';
 import { restoreCluster } from './restore-cluster.ts';
+import { parseKeys } from './sealed-store.ts';
 import type { OpenStore } from './store.ts';
-import { parseKeys } from './vault.ts';
 
 /** How long a node that stops may take to upload its last entries. */
 const LAST_UPLOAD_MS = 3000;

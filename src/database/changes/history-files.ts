@@ -63,7 +63,7 @@ export interface HistoryPlace {
  * The history files of one database. Their blocks cover a contiguous range of the log.
  * @internal
  */
-export class HistoryFiles {
+export class ChangeFiles {
   readonly #place: HistoryPlace;
   #blocks: Block[] = [];
 

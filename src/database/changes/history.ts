@@ -1,7 +1,7 @@
 import type { Task } from '../../base/disk/task.ts';
 import { lastWhere } from '../../base/pure/search.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { HistoryFiles, type HistoryPart, type HistoryPlace } from './history-files.ts';
+import { ChangeFiles, type HistoryPart, type HistoryPlace } from './history-files.ts';
 import type { ChangeRecord } from './record.ts';
 
 /**
@@ -27,7 +27,7 @@ export interface HistoryLimits {
  * history is discarded, and the history begins again with the next entry.
  */
 export class ChangeHistory {
-  readonly #files: HistoryFiles;
+  readonly #files: ChangeFiles;
   /** The changes not yet written to files, from log index `#saved + 1` to `#through`. */
   #recent: ChangeRecord[] = [];
   /** The indexes, from `#saved` on, of records whose transaction continues in the next record. */
@@ -43,7 +43,7 @@ export class ChangeHistory {
    * @throws {QuorliteError} `disk`
    */
   constructor(place: HistoryPlace, index: Index) {
-    this.#files = new HistoryFiles(place);
+    this.#files = new ChangeFiles(place);
     const found = this.#files.through ?? 0;
     if (found < index) this.#files.clear();
     // The history files may already cover log entries after `index`. The database will apply those

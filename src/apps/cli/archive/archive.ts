@@ -20,7 +20,7 @@ import {
   periodsOf,
   rebuildFrom,
 } from '../../../cluster/archive/restore.ts';
-import { parseKeys } from '../../../cluster/archive/vault.ts';
+import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
 import type { Point } from '../../../database/history/block.ts';
 import { LATEST, momentText, parseMoment, timeText } from '../../../database/history/moment.ts';
 import { PageFile } from '../../../database/history/page-file.ts';

@@ -84,6 +84,8 @@ const WAITING_MAX = 256;
 export class Groups {
   /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
+  /** A replaceable callback for each group that wakes. A sleeping group's log does not change. */
+  onWoken: (group: GroupId) => void = () => {};
   readonly repairs: Repairs;
   readonly #port: GroupsPort;
   readonly #idle: IdleGroups;
@@ -318,6 +320,7 @@ export class Groups {
     hosted.isWanted = false;
     this.#deliver(hosted);
     this.#idle.lookSoon();
+    this.onWoken(id);
   }
 
   /** Pings the nodes that vote in the cluster, so that they open the group and elect a leader. */

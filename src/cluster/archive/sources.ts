@@ -18,7 +18,7 @@ import type { DatabaseRecord } from '../catalog/records.ts';
 import { rebuildIn, withSource } from '../history/local-history.ts';
 import { Peers } from '../history/peers.ts';
 import type { Base, End } from './manifest.ts';
-import { writeBase, type Writer } from './objects.ts';
+import { writeBase, type Output } from './objects.ts';
 import { splitBlocks } from './reader.ts';
 
 /** One database gets about this much of one log object. */
@@ -36,16 +36,20 @@ const BASE_MS = 86_400_000;
  */
 const RESTS = ['more', 'none', 'ended', 'gap', 'other'] as const;
 
-/** The entries that follow the end of the archive. */
+/** The entries that follow `after`, up to `end`. */
 export interface Entries {
+  readonly after: End;
   readonly blocks: readonly Uint8Array[];
   readonly end: End;
   readonly rest: (typeof RESTS)[number];
 }
 
+/** The state that a base should have. `first` falls back on `latest`. */
+export type BaseAt = End | 'first' | 'latest';
+
 type Question =
   | { readonly kind: 'entries'; readonly group: GroupId; readonly after: End }
-  | { readonly kind: 'base'; readonly group: GroupId; readonly at: End | 'first' | 'latest' };
+  | { readonly kind: 'base'; readonly group: GroupId; readonly at: BaseAt };
 
 /**
  * Returns the blocks of this node that lead from `after` towards `last`, which null leaves open.
@@ -60,7 +64,7 @@ export function entriesAfter(
   let [end, bytes] = [after, 0];
   for (const stored of store.blocks(group, after.index)) {
     const { kind, from, to } = stored;
-    if (bytes >= PART_BYTES) return { blocks, end, rest: 'more' };
+    if (bytes >= PART_BYTES) return { after, blocks, end, rest: 'more' };
     if (kind !== 'entries' || from.index > end.index || to.index <= end.index) continue;
     const block = to.index <= (last?.index ?? Infinity) ? stored.read() : null;
     if (block === null) continue;
@@ -70,12 +74,12 @@ export function entriesAfter(
         ? entriesOf(block).find(({ index }) => index === end.index)
         : undefined;
     if ((shared === undefined ? from.digest : digestOf(shared.data)) !== end.digest)
-      return { blocks, end, rest: 'other' };
+      return { after, blocks, end, rest: 'other' };
     blocks.push(block);
     [end, bytes] = [to, bytes + block.length];
   }
-  if (last === null || end.index < last.index) return { blocks, end, rest: 'gap' };
-  return { blocks, end, rest: end.digest === last.digest ? 'none' : 'other' };
+  if (last === null || end.index < last.index) return { after, blocks, end, rest: 'gap' };
+  return { after, blocks, end, rest: end.digest === last.digest ? 'none' : 'other' };
 }
 
 /** The error for an archive that has this cluster's id, but content that the cluster never had. */
@@ -85,14 +89,15 @@ export function copied(): QuorliteError {
   return new QuorliteError('wrong-cluster', `${text}. Give this cluster a URL of its own`);
 }
 
-/** Serves the node that writes the archive, on that node and on all others. */
-export class Supply {
+/** The histories of all nodes, as the writer of the archive sees them. Every node answers here. */
+export class Sources {
   readonly #parts: Parts;
   readonly #peers: Peers<Question>;
-  readonly #writer: () => Promise<Writer>;
+  readonly #output: () => Promise<Output>;
 
-  constructor(parts: Parts, writer: () => Promise<Writer>) {
-    [this.#parts, this.#writer] = [parts, writer];
+  constructor(parts: Parts, output: () => Promise<Output>) {
+    this.#parts = parts;
+    this.#output = output;
     this.#peers = new Peers(parts.node, TOPIC.archive, async (question) => {
       await parts.agent.catchUp(STEP_MS);
       return this.#answer(question);
@@ -106,15 +111,15 @@ export class Supply {
       const end = blocks.map((block) => decodeHead(block)?.to).at(-1) ?? after;
       const rest = RESTS[new ByteReader(answer).u8()] ?? 'gap';
       if (rest === 'gap' && blocks.length === 0) throw new QuorliteError('not-kept', 'a gap');
-      return { blocks, end, rest: rest === 'gap' ? 'more' : rest };
+      return { after, blocks, end, rest: rest === 'gap' ? 'more' : rest };
     }).catch((error: unknown) => {
-      if (isLacking(error)) return { blocks: [], end: after, rest: 'gap' } as const;
+      if (isLacking(error)) return { after, blocks: [], end: after, rest: 'gap' } as const;
       throw error;
     });
   }
 
   /** Uploads a base. Returns null if no node has that state. */
-  base(group: GroupId, at: End | 'first' | 'latest'): Promise<Base | null> {
+  base(group: GroupId, at: BaseAt): Promise<Base | null> {
     const read = (answer: Uint8Array): Base => JSON.parse(decodeText(answer)) as Base;
     return this.#anywhere({ kind: 'base', group, at }, BASE_MS, read).catch((error: unknown) => {
       if (!isLacking(error)) throw error;
@@ -165,7 +170,7 @@ export class Supply {
     return Buffer.concat([Uint8Array.of(RESTS.indexOf(told)), ...blocks]);
   }
 
-  async #upload(record: DatabaseRecord, at: End | 'first' | 'latest'): Promise<Base> {
+  async #upload(record: DatabaseRecord, at: BaseAt): Promise<Base> {
     const [{ clock, random, node }, { begins }] = [this.#parts, record];
     // A node that has lost some history can only start from a new checkpoint.
     const machine = at === 'latest' ? node.machines.get(record.id) : undefined;
@@ -182,7 +187,7 @@ export class Supply {
     if (typeof at !== 'string' && at.digest !== point.digest)
       throw new QuorliteError('not-kept', 'that entry does not end a transaction');
     const id = `${nowMs}-${hexadecimal(random, 12)}`;
-    if (pages.pageCount > 0) await writeBase(await this.#writer(), id, pages);
+    if (pages.pageCount > 0) await writeBase(await this.#output(), id, pages);
     return { id, point, pageCount: pages.pageCount };
   }
 }

@@ -56,7 +56,7 @@ export function numberOf(name: string): number {
 }
 
 /** An open archive. A failure of its store becomes the error `disk`. */
-export class Vault {
+export class SealedStore {
   readonly #store: Store;
   readonly #id: string;
   readonly #dataKeys: readonly Uint8Array[];
@@ -70,8 +70,8 @@ export class Vault {
    *
    * @throws {QuorliteError} `configuration` for a wrong key; `corrupt`, `wrong-version`, `disk`
    */
-  static async open({ store, keys }: Access, random: Random | null): Promise<Vault> {
-    const plain = new Vault(store, '', []);
+  static async open({ store, keys }: Access, random: Random | null): Promise<SealedStore> {
+    const plain = new SealedStore(store, '', []);
     for (;;) {
       const names = await plain.numbers('keys');
       const newest = names.at(-1);
@@ -81,7 +81,7 @@ export class Vault {
         // An earlier object would let an earlier key open the archive.
         for (const old of random === null ? [] : names.slice(0, -1))
           await plain.remove(numbered('keys', old)).catch(() => {});
-        return new Vault(store, found.id, dataKeys);
+        return new SealedStore(store, found.id, dataKeys);
       }
       const hasLog = found === null && (await plain.numbers('log')).length > 0;
       if (hasLog && (await plain.numbers('keys')).length > 0) continue;
@@ -149,8 +149,8 @@ export class Vault {
   }
 }
 
-async function readKeys(vault: Vault, name: string): Promise<KeysObject> {
-  const text = decodeText(await vault.get(name));
+async function readKeys(store: SealedStore, name: string): Promise<KeysObject> {
+  const text = decodeText(await store.get(name));
   const [, format] = /^\{"format":(\d+),/.exec(text) ?? [];
   if (Number(format) > FORMAT)
     throw new QuorliteError('wrong-version', 'a newer quorlite has written it');

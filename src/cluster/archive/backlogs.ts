@@ -1,0 +1,267 @@
+/**
+ * Does the work that `nextWork` asks for. A turn visits only the groups that are awake, or of which
+ * the archive lacks something, so its cost does not grow with the number of databases.
+ */
+
+import { assert, must, unreachable } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { momentText } from '../../database/history/moment.ts';
+import type { Parts } from '../catalog/parts.ts';
+import {
+  type BaseState,
+  type EntriesState,
+  type LocalLog,
+  NEW_BACKLOG,
+  nextWork,
+  NO_BASE,
+  spanOf,
+  type Work,
+} from './backlog.ts';
+import { type Archived, type End, groupOf, lastSpanOf, type Manifest } from './manifest.ts';
+import { type BaseAt, type Entries, entriesAfter, type Sources } from './sources.ts';
+
+/** How many groups are woken or asked for at the same time, and how many bases are uploaded. */
+const ASKING_MAX = 16;
+const COPYING_MAX = 4;
+
+/** The pauses after a question without news, after failures, and after a renewal without a base. */
+const POLL_MS = 500;
+const ASK_AGAIN_MS = 1000;
+const COPY_AGAIN_MS = 5000;
+const RENEW_AGAIN_MS = 60_000;
+
+/** What outlasts one writer on a node. */
+export interface Shared {
+  readonly parts: Parts;
+  readonly sources: Sources;
+  /** The tasks that are running, also those of an earlier writer. */
+  readonly running: { asking: number; copying: number };
+  readonly onGap: () => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** What the next log object says about a group. */
+export interface Addition {
+  readonly change: Partial<Pick<Archived, 'spans' | 'ending'>> | null;
+  readonly entries: Entries | null;
+  /** Whether the next log object should follow at once. */
+  readonly hasMore: boolean;
+  /** Call it when the archive has the addition. Without that, it is made again. */
+  readonly confirm: () => void;
+}
+
+/** A group that has something for the next log object. `take` gets its row in that object. */
+export interface Ready {
+  readonly key: string;
+  readonly take: (archived: Archived) => Addition;
+}
+
+/** A group that may still get entries. */
+interface Followed {
+  readonly key: string;
+  readonly group: GroupId;
+  entries: EntriesState;
+  base: BaseState;
+  /** Since when the archive has lacked something, on the monotonic clock; null if it does not. */
+  behindSince: number | null;
+}
+
+/** The backlogs of all groups, for as long as this node writes the archive. */
+export class Backlogs {
+  /** Set if the archive has entries that this cluster never had. Nothing may be written then. */
+  refusal: QuorliteError | null = null;
+  readonly #shared: Shared;
+  readonly #manifest: Manifest;
+  readonly #all = new Map<string, Followed>();
+  /** The groups that the next turn visits. */
+  readonly #active = new Set<Followed>();
+
+  constructor(shared: Shared, manifest: Manifest) {
+    this.#shared = shared;
+    this.#manifest = manifest;
+  }
+
+  /** Since when the archive has lacked something of a database, or Infinity. */
+  get behindSince(): number {
+    let since = Infinity;
+    for (const { behindSince } of this.#active) since = Math.min(since, behindSince ?? since);
+    return since;
+  }
+
+  /** When the oldest base was begun that is not in the manifest yet, or Infinity. */
+  get baseBegunMs(): number {
+    let begunMs = Infinity;
+    for (const { base } of this.#active)
+      if ('begunMs' in base) begunMs = Math.min(begunMs, base.begunMs);
+    return begunMs;
+  }
+
+  /** Makes the next turn visit a group, if the manifest has it and it may still get entries. */
+  visit(key: string): void {
+    if (this.#manifest.databases[key]?.ending !== null) return;
+    const followed = this.#all.get(key) ?? {
+      ...NEW_BACKLOG,
+      key,
+      group: groupOf(key),
+      behindSince: null,
+    };
+    this.#all.set(key, followed);
+    this.#active.add(followed);
+  }
+
+  /** Starts the work that is due. Returns what can be added, the longest waiting first. */
+  turn(wornMs: number): Ready[] {
+    const now = this.#shared.parts.clock.now();
+    const ready: (Ready & { readonly since: number })[] = [];
+    for (const followed of this.#active) {
+      const { key, group } = followed;
+      const archived = this.#manifest.databases[key];
+      if (archived?.ending !== null) {
+        this.#all.delete(key);
+        this.#active.delete(followed);
+        continue;
+      }
+      const local = this.#localLog(group);
+      const due = nextWork(followed, { archived, local, now, wornMs });
+      const since = followed.behindSince ?? now;
+      followed.behindSince = since;
+      for (const work of due)
+        if (work.kind !== 'add') this.#start(followed, work, archived);
+        else ready.push({ key, since, take: (next) => this.#take(followed, work.what, next) });
+      const isAtRest = due[0]?.kind === 'complete' && followed.base.kind === 'none';
+      if (isAtRest && local.kind === 'asleep') this.#active.delete(followed);
+    }
+    return ready.sort((a, b) => a.since - b.since);
+  }
+
+  #localLog(group: GroupId): LocalLog {
+    const { opened, machines } = this.#shared.parts.node;
+    const replica = opened.host.groups.replica(group);
+    if (replica === null)
+      return { kind: 'asleep', lastIndex: opened.host.groups.closedLastIndex(group) };
+    const machine = machines.get(group);
+    if (machine === undefined || machine.recorder === null || replica.isOutside)
+      return { kind: 'absent' };
+    const isInTouch = replica.leadership.leader !== null && !replica.damaged;
+    return { kind: 'awake', last: machine.recorder.last, applied: machine.applied, isInTouch };
+  }
+
+  #start(followed: Followed, work: Exclude<Work, { kind: 'add' }>, archived: Archived): void {
+    const { running } = this.#shared;
+    switch (work.kind) {
+      case 'ask':
+        if (running.asking < ASKING_MAX) void this.#ask(followed, archived.name, work.after);
+        return;
+      case 'copy':
+        if (running.copying < COPYING_MAX) void this.#copy(followed, archived, work.at);
+        return;
+      case 'complete':
+        followed.behindSince = null;
+        if (followed.entries.kind === 'checked')
+          followed.entries = { ...followed.entries, sameThrough: work.sameThrough };
+        return;
+      default:
+        unreachable(work);
+    }
+  }
+
+  async #ask(followed: Followed, database: string, after: End): Promise<void> {
+    const { parts, sources, running, onGap } = this.#shared;
+    const { clock, logger } = parts;
+    const askedAt = clock.now();
+    followed.entries = { kind: 'asking' };
+    running.asking++;
+    try {
+      const entries = await sources.entries(followed.group, after);
+      if (entries.rest === 'gap') {
+        followed.entries = { kind: 'gap' };
+        onGap();
+        const text = 'The archive has a gap: no node has the next entries. It gets a new copy';
+        logger.warn?.(text, { database, after: momentText(after) });
+      } else if (entries.blocks.length === 0 && entries.rest === 'none') {
+        const local = this.#localLog(followed.group);
+        const isSame = local.kind === 'awake' && local.last.digest === after.digest;
+        const sameThrough = isSame ? local.applied : null;
+        followed.entries = { kind: 'checked', askAt: clock.now() + POLL_MS, sameThrough };
+        followed.behindSince = askedAt;
+      } else followed.entries = { kind: 'fetched', entries };
+    } catch (error) {
+      followed.entries = { kind: 'unchecked', askAt: clock.now() + ASK_AGAIN_MS };
+      this.#fail(error);
+    } finally {
+      running.asking--;
+    }
+  }
+
+  async #copy(followed: Followed, archived: Archived, at: BaseAt): Promise<void> {
+    const { parts, sources, running } = this.#shared;
+    const { clock, agent } = parts;
+    const begunMs = clock.calendar();
+    const { number } = this.#manifest;
+    const renews = typeof at === 'string' ? null : { number, bytes: lastSpanOf(archived).bytes };
+    followed.base = { kind: 'uploading', begunMs };
+    running.copying++;
+    try {
+      const base = await sources.base(followed.group, at);
+      if (base !== null) followed.base = { kind: 'uploaded', begunMs, base, renews };
+      else if (renews !== null)
+        followed.base = { kind: 'none', copyAt: 0, renewAt: clock.now() + RENEW_AGAIN_MS };
+      else if (!agent.catalog.databases.has(followed.group)) followed.base = { kind: 'lost' };
+      else throw new Error('no node can copy the database');
+    } catch (error) {
+      followed.base = { kind: 'none', copyAt: clock.now() + COPY_AGAIN_MS, renewAt: 0 };
+      this.#fail(error);
+    } finally {
+      running.copying--;
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (error instanceof QuorliteError && error.code === 'wrong-cluster') this.refusal = error;
+    else this.#shared.onFailure(error);
+  }
+
+  #take(followed: Followed, what: 'base' | 'fetched' | 'local', archived: Archived): Addition {
+    if (what === 'base') return this.#takeBase(followed, archived);
+    const takenAt = this.#shared.parts.clock.now();
+    const { entries: state } = followed;
+    const entries = state.kind === 'fetched' ? state.entries : this.#readLocal(followed, archived);
+    const confirm = (): void => {
+      if (state.kind === 'fetched')
+        followed.entries = { kind: 'checked', askAt: 0, sameThrough: null };
+      if (entries?.rest === 'none') followed.behindSince = takenAt;
+      if (entries?.rest === 'ended') followed.behindSince = null;
+    };
+    const change = entries?.rest === 'ended' ? ({ ending: 'whole' } as const) : null;
+    return { change, entries, hasMore: entries?.rest === 'more', confirm };
+  }
+
+  #readLocal(followed: Followed, archived: Archived): Entries | null {
+    const { machines, history } = this.#shared.parts.node;
+    // The same log object may be the first to say that the group has ended.
+    if (archived.endedMs !== null) return null;
+    const { group } = followed;
+    const recorder = must(machines.get(group)?.recorder, () => `Group ${group} is not awake`);
+    recorder.flush();
+    const entries = entriesAfter(history, group, lastSpanOf(archived).end, recorder.last);
+    if (entries.rest === 'gap' || entries.rest === 'other')
+      followed.entries = { kind: 'unchecked', askAt: 0 };
+    return entries;
+  }
+
+  #takeBase(followed: Followed, archived: Archived): Addition {
+    const { base } = followed;
+    const confirm = (): void => {
+      followed.base = NO_BASE;
+      if (base.kind === 'lost') followed.behindSince = null;
+      if (followed.entries.kind === 'gap') followed.entries = NEW_BACKLOG.entries;
+    };
+    if (base.kind === 'lost')
+      return { change: { ending: 'lost' }, entries: null, hasMore: false, confirm };
+    assert(base.kind === 'uploaded', () => `The base of ${followed.key} is ${base.kind}`);
+    const added = spanOf(base, archived, Math.floor(this.#shared.parts.clock.calendar()));
+    const change = { spans: [...archived.spans, added] };
+    return { change, entries: null, hasMore: true, confirm };
+  }
+}
