@@ -95,11 +95,15 @@ export function makeClientPort(parts: Parts): ClientPort {
     ...common,
     limits: LIMITS,
     random,
-    execute: (work, deadline, { key }) => {
-      group.watch.onExecute(participant);
-      const decoded = decodeWork(work);
-      const here = must(executions, () => `${id} is a witness and must not execute commands`);
-      return 'texts' in decoded ? here.step(decoded, deadline) : here.run(decoded, deadline, key);
+    machine: {
+      execute: (work, deadline, terms) => {
+        group.watch.onExecute(participant);
+        const decoded = decodeWork(work);
+        const here = must(executions, () => `${id} is a witness and must not execute commands`);
+        return 'texts' in decoded
+          ? here.step(decoded, deadline)
+          : here.run(decoded, deadline, terms.key);
+      },
     },
   });
   const verification = new Verification({ ...common, machine: machine ?? NO_DATA });

@@ -1,21 +1,16 @@
+import { must } from '../src/base/pure/assert.ts';
 import { decodeText, encodeText } from '../src/base/pure/bytes.ts';
-import type { QuorliteError } from '../src/base/pure/errors.ts';
 import type { Index, Term } from '../src/replication/raft/entry.ts';
-import type { Finished } from '../src/replication/replica/machine.ts';
+import type { Exclusive, Executed, Finished } from '../src/replication/replica/machine.ts';
 import type { RequestKey } from '../src/sqlite/request/request-key.ts';
 import type { Execution, GlobalLog } from './global-log.ts';
 import type { MachineKind, SimulatedMachine } from './machine-kind.ts';
 import type { Op, OpResult } from './model.ts';
+import type { Participant } from './participant.ts';
 import type { Step } from './work-encoding.ts';
 
-/** The position of a log entry. */
-export interface EntryPosition {
-  readonly index: Index;
-  readonly term: Term;
-}
-
 /** The leader's response to a write. */
-export interface Executed {
+export interface Response {
   /** The serial number of the execution that produced `result`. */
   readonly serial: number;
   /** The operation's result, or null if it failed and had no effect. */
@@ -30,6 +25,7 @@ export class Executions {
   readonly #globalLog: GlobalLog;
   readonly #kind: MachineKind;
   readonly #machine: SimulatedMachine;
+  readonly #participant: Participant;
   /** The operations executed since the last entry was appended. */
   #unappended: Execution[] = [];
   #long: Execution | null = null;
@@ -40,59 +36,63 @@ export class Executions {
   #hasFailed = false;
 
   constructor(parts: {
-    readonly globalLog: GlobalLog;
     readonly kind: MachineKind;
     readonly machine: SimulatedMachine;
+    readonly participant: Participant;
   }) {
-    this.#globalLog = parts.globalLog;
+    this.#globalLog = parts.participant.group.globalLog;
     this.#kind = parts.kind;
     this.#machine = parts.machine;
+    this.#participant = parts.participant;
   }
 
-  /** Executes `op` and returns the response. Returns null if `op` is slow and will finish later. */
-  run(op: Op, deadline: number, key: RequestKey | null): Uint8Array | QuorliteError | null {
+  /** Executes `op`, and encodes its result for the client. */
+  run(op: Op, deadline: number, key: RequestKey | null): Executed {
     const execution = { serial: this.#globalLog.nextSerial(), op };
-    const bytes = this.#machine.run(op, { deadline, key, serial: execution.serial });
-    if (bytes instanceof Error) return bytes;
-    if (bytes === null) {
+    const executed = this.#machine.run(op, { deadline, key, serial: execution.serial });
+    if (executed.kind === 'refused') return executed;
+    if (executed.kind === 'exclusive') {
       this.#long = execution;
-      return null;
+      return this.#watchedRest(executed);
     }
+    const bytes = executed.result;
     const result = this.#kind.resultOf(bytes);
     const serial = this.#kind.serialOf(bytes) ?? execution.serial;
     // A retried request gets the stored reply of its first execution, with the old serial number.
     // Nothing was executed in that case, so there is nothing to record.
     if (result !== null && serial === execution.serial) this.#unappended.push(execution);
-    return encode({ serial, result });
+    return { kind: 'done', result: encode({ serial, result }) };
   }
 
   /**
    * Executes one request of a multi-request transaction. `step.op` is the simulated operation that
    * the whole transaction performs. It is set only in the last request.
    */
-  step(step: Step, deadline: number): Uint8Array | null {
+  step(step: Step, deadline: number): Exclusive {
     const { op } = step;
-    const bytes = this.#machine.step(step, deadline);
-    if (bytes !== null) throw new Error('A multi-request transaction ran on the main thread');
+    const executed = this.#machine.step(step, deadline);
+    if (executed.kind !== 'exclusive') throw new Error('A transaction ran within a batch');
     this.#long = op === null ? null : { serial: this.#globalLog.nextSerial(), op };
-    return null;
+    return this.#watchedRest(executed);
   }
 
-  /**
-   * Called when a long-running command finishes. Returns a copy of `outcome` in which the result is
-   * encoded for the client.
-   *
-   * `last` returns the position of the newest entry in the log. A command that produced no entries
-   * of its own is recorded as having run at that position.
-   */
-  finished(outcome: Finished, last: () => EntryPosition): Finished {
-    const { entries, result } = outcome;
-    if (this.#long === null || result === null) return outcome;
-    const decoded = this.#kind.resultOf(result);
+  #watchedRest(exclusive: Exclusive): Exclusive {
+    const run: Exclusive['run'] = (done) => {
+      this.#participant.group.watch.count('longCommands');
+      exclusive.run((finished) => done(this.#finished(finished)));
+    };
+    return { ...exclusive, run };
+  }
+
+  /** Returns a copy of `finished` in which the result is encoded for the client. */
+  #finished(finished: Finished): Finished {
+    if (finished.kind === 'part') return { ...finished, rest: this.#watchedRest(finished.rest) };
+    if (this.#long === null) return finished;
+    const decoded = this.#kind.resultOf(finished.result);
     this.#isAppending = true;
     this.#hasFailed = decoded === null;
-    const answer = encode({ ...this.#long, result: decoded });
-    return { ...outcome, entries: this.#watched(entries, last), result: answer };
+    const result = encode({ ...this.#long, result: decoded });
+    return { ...finished, entries: this.#watched(finished.entries), result };
   }
 
   /**
@@ -122,28 +122,31 @@ export class Executions {
    * Yields `entries`, then sets `#isLast`. The code that appends these entries to the log reads one
    * entry ahead, so the flag is set just before the last entry is appended.
    */
-  *#watched(entries: Iterable<Uint8Array>, last: () => EntryPosition): Iterable<Uint8Array> {
+  *#watched(entries: Iterable<Uint8Array>): Iterable<Uint8Array> {
     let isEmpty = true;
     for (const entry of entries) {
       isEmpty = false;
       yield entry;
     }
-    if (isEmpty) this.#addExecution(last());
+    if (isEmpty) this.#addExecution();
     else this.#isLast = true;
   }
 
-  #addExecution({ index, term }: EntryPosition): void {
+  /** Records a command without entries as having run at the newest entry of the log. */
+  #addExecution(): void {
+    const replica = must(this.#participant.replica, () => 'A command ran without a replica');
+    const { last: index, currentTerm: term } = replica.core;
     if (this.#long !== null && !this.#hasFailed)
       this.#globalLog.addExecution(index, term, this.#long);
     this.drop();
   }
 }
 
-function encode({ serial, result }: Executed): Uint8Array {
+function encode({ serial, result }: Response): Uint8Array {
   return encodeText(JSON.stringify({ serial, result }));
 }
 
 /** Decodes the leader's response to a write. */
-export function decodeExecuted(body: Uint8Array): Executed {
-  return JSON.parse(decodeText(body)) as Executed;
+export function decodeExecuted(body: Uint8Array): Response {
+  return JSON.parse(decodeText(body)) as Response;
 }

@@ -1,10 +1,9 @@
 import type { Disk } from '../src/base/disk/disk.ts';
 import type { Clock } from '../src/base/pure/clock.ts';
-import type { QuorliteError } from '../src/base/pure/errors.ts';
 import type { Settle } from '../src/base/pure/settle.ts';
 import type { VerifiableMachine } from '../src/database/requests/verify.ts';
 import type { Index } from '../src/replication/raft/entry.ts';
-import type { Machine } from '../src/replication/replica/machine.ts';
+import type { Executed, Machine } from '../src/replication/replica/machine.ts';
 import type { RequestKey } from '../src/sqlite/request/request-key.ts';
 import type { Events } from './events.ts';
 import type { Lifetime } from './lifetime.ts';
@@ -23,16 +22,10 @@ export interface ExecuteOptions {
 
 /** A state machine with extra methods for the simulator. */
 export interface SimulatedMachine extends Machine, VerifiableMachine {
-  /**
-   * Runs `op` on the newest state, including uncommitted changes. Returns the encoded result, or
-   * null for a long-running command, which the caller must complete with `finish`.
-   */
-  run(op: Op, options: ExecuteOptions): Uint8Array | QuorliteError | null;
-  /**
-   * Runs one request of a multi-request transaction. Returns null if the request is long-running.
-   * The caller must then complete it with `finish`.
-   */
-  step(step: Step, deadline: number): Uint8Array | null;
+  /** Runs `op` on the newest state, including uncommitted changes. */
+  run(op: Op, options: ExecuteOptions): Executed;
+  /** Runs one request of a multi-request transaction. */
+  step(step: Step, deadline: number): Executed;
   /** Reads the committed state asynchronously. Rejects with `corrupt` if the state is damaged. */
   ask(op: Op, settle: Settle<ReadResult>): void;
   /** Reads the committed state synchronously. @throws {DamagedError} */
@@ -85,7 +78,7 @@ export interface MachineKind {
     environment: MachineEnvironment,
     done: (error: Error | null, machine: SimulatedMachine | null) => void,
   ): void;
-  /** Decodes a result of `run` or `finish`. */
+  /** Decodes the result of a command. */
   resultOf(bytes: Uint8Array): OpResult;
   /**
    * The simulator numbers every execution of a request. Returns the number that is recorded in the

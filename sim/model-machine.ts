@@ -8,7 +8,12 @@ import { decodeText, encodeText } from '../src/base/pure/bytes.ts';
 import { QuorliteError } from '../src/base/pure/errors.ts';
 import type { Settle } from '../src/base/pure/settle.ts';
 import type { Entry, Index } from '../src/replication/raft/entry.ts';
-import type { Finished, SnapshotOutcome } from '../src/replication/replica/machine.ts';
+import type {
+  Exclusive,
+  Executed,
+  Finished,
+  SnapshotOutcome,
+} from '../src/replication/replica/machine.ts';
 import { type Changes, VersionedCells } from './cells.ts';
 import {
   type ReadResult,
@@ -107,20 +112,18 @@ class ModelMachine implements SimulatedMachine {
     return this.#digests.at(-1)?.digest ?? '';
   }
 
-  run(op: Op): Uint8Array | null {
+  run(op: Op): Executed {
     const { lifetime, draw, setup } = this.#environment;
     const { executeMs, longPercent } = setup;
-    if (hashText(JSON.stringify(op)) % 100 < longPercent) {
-      this.#long = { texts: ['COMMIT'], op };
-      return null;
-    }
+    if (hashText(JSON.stringify(op)) % 100 < longPercent)
+      return this.step({ texts: ['COMMIT'], op });
     if (executeMs > 0) lifetime.block(draw.exponential(executeMs));
-    return this.#execute(op) ?? encodeText('null');
+    return { kind: 'done', result: this.#execute(op) ?? encodeText('null') };
   }
 
-  step(step: Step): null {
+  step(step: Step): Exclusive {
     this.#long = step;
-    return null;
+    return { kind: 'exclusive', isSplit: false, run: (done) => this.#finish(step, done) };
   }
 
   get hasChanges(): boolean {
@@ -139,15 +142,15 @@ class ModelMachine implements SimulatedMachine {
     // does nothing, because the model does not need to know their log indexes.
   }
 
-  finish(done: (outcome: Finished) => void): void {
+  #finish(step: Step, done: (finished: Finished) => void): void {
+    const whole = { kind: 'whole', isSettled: false } as const;
     this.#later(() => {
-      const step = this.#long;
-      if (step === null) return;
+      if (this.#long !== step) return;
       this.#long = null;
       const { op, texts } = step;
       if (op === null) {
         const transaction = texts.includes('BEGIN') ? 'open' : 'none';
-        done({ entries: [], result: encodeText('null'), transaction });
+        done({ ...whole, entries: [], result: encodeText('null'), transaction });
         return;
       }
       const result = this.#execute(op);
@@ -162,7 +165,7 @@ class ModelMachine implements SimulatedMachine {
           changes: change === null ? [] : [change],
         }),
       );
-      done({ entries, result, transaction: 'none' });
+      done({ ...whole, entries, result, transaction: 'none' });
     });
   }
 

@@ -12,6 +12,7 @@ import type { Replica } from '../src/replication/replica/replica.ts';
 import type { PageVersions } from '../src/sqlite/pages/versions.ts';
 import type { ClientPort } from './client-port.ts';
 import type { MachineDisk } from './disk.ts';
+import type { SimulatedMachine } from './machine-kind.ts';
 import type { MachineRule } from './model-machine.ts';
 import { chainMutations } from './mutations/chain.ts';
 import { coreMutations } from './mutations/core.ts';
@@ -58,7 +59,7 @@ export interface Mutation {
    */
   restored?(found: RecoveredState | null, mutated: MutatedNode): RecoveredState | null;
   journal?(journal: NodeJournal, mutated: MutatedNode): NodeJournal;
-  machine?(machine: Machine, mutated: MutatedNode): Machine;
+  machine?(machine: SimulatedMachine, mutated: MutatedNode): Machine;
   core?(raft: Raft, mutated: MutatedNode): void;
   replica?(replica: Replica, mutated: MutatedNode): void;
   /** Like `replica`, but patches a database's group instead of the cluster membership group. */

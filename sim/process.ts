@@ -163,7 +163,7 @@ export class NodeProcess {
       }
       participant.machine = machine;
       participant.watched.applied = machine.applied;
-      const executions = new Executions({ globalLog: participant.group.globalLog, kind, machine });
+      const executions = new Executions({ participant, kind, machine });
       this.#executions.set(group, executions);
       const isMutated =
         setup.chain === undefined ? group === CLUSTER_GROUP : group !== CLUSTER_GROUP;

@@ -13,6 +13,7 @@ import { LongRunner } from '../src/database/state/long-runner.ts';
 import { DatabaseMachine } from '../src/database/state/machine.ts';
 import { SharedSqlite } from '../src/database/state/shared-sqlite.ts';
 import type { Index } from '../src/replication/raft/entry.ts';
+import type { Executed } from '../src/replication/replica/machine.ts';
 import { MainFile } from '../src/sqlite/pages/main-file.ts';
 import type { PageVersions } from '../src/sqlite/pages/versions.ts';
 import { DEFAULT_SETTINGS } from '../src/sqlite/request/database-settings.ts';
@@ -138,19 +139,17 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     };
   }
 
-  run(op: Op, { deadline, key, serial }: ExecuteOptions): Uint8Array | QuorliteError | null {
+  run(op: Op, { deadline, key, serial }: ExecuteOptions): Executed {
     const { setup, draw, lifetime } = this.#environment;
     if (setup.executeMs > 0) lifetime.block(draw.exponential(setup.executeMs));
     const isLong = hashText(JSON.stringify(op)) % 100 < setup.longPercent;
     return this.execute(sqlOf(op, { isLong, serial }), deadline, { key, mayStayOpen: false });
   }
 
-  step({ texts }: Step, deadline: number): Uint8Array | null {
+  step({ texts }: Step, deadline: number): Executed {
     const statements = texts.map((sql) => ({ sql, positional: [], named: [] }));
     const work = { statements, transaction: false, rows: true, format: 1 };
-    const results = this.execute(work, deadline, { mayStayOpen: true, key: null });
-    if (results instanceof Error) throw results;
-    return results;
+    return this.execute(work, deadline, { mayStayOpen: true, key: null });
   }
 
   ask(op: Op, settle: Settle<ReadResult>): void {

@@ -1,7 +1,6 @@
-import { must } from '../src/base/pure/assert.ts';
 import type { NodeJournal } from '../src/replication/host/node-ports.ts';
 import type { Machine } from '../src/replication/replica/machine.ts';
-import type { Executions, EntryPosition } from './executions.ts';
+import type { Executions } from './executions.ts';
 import type { Participant } from './participant.ts';
 
 /** Wraps a journal so that the invariant checkers see each write start and become durable. */
@@ -80,12 +79,6 @@ export function watchMachine(
       if (together > 1) watch.count('commandsTogether');
       machine.added(index, data);
     },
-    finish: (done) => {
-      watch.count('longCommands');
-      machine.finish((outcome) => {
-        done(executions.finished(outcome, () => lastOf(participant)));
-      });
-    },
     follow: () => {
       executions.drop();
       machine.follow();
@@ -113,12 +106,4 @@ export function watchMachine(
     },
     close: () => machine.close(),
   };
-}
-
-function lastOf({ replica }: Participant): EntryPosition {
-  const { core: raft } = must(
-    replica,
-    () => 'The state machine was used before its replica was created',
-  );
-  return { index: raft.last, term: raft.currentTerm };
 }

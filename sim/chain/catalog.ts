@@ -1,4 +1,3 @@
-import { NO_BYTES } from '../../src/base/pure/bytes.ts';
 import { type ChainPolicy, DEFAULT_POLICY } from '../../src/base/pure/chain-policy.ts';
 import type { Clock } from '../../src/base/pure/clock.ts';
 import type { Layout } from '../../src/replication/chain/layout.ts';
@@ -6,6 +5,7 @@ import type { Chains } from '../../src/replication/host/chains/chains.ts';
 import type { ChainCatalog } from '../../src/replication/host/chains/record.ts';
 import { FIRST_GROUP } from '../../src/replication/host/node-ports.ts';
 import type { Index, Position, Term } from '../../src/replication/raft/entry.ts';
+import { DONE, type Executed } from '../../src/replication/replica/machine.ts';
 import type { Replica } from '../../src/replication/replica/replica.ts';
 import type { GlobalLog } from '../global-log.ts';
 
@@ -56,11 +56,11 @@ export class SimulatedCatalog {
    */
   attach(chains: Chains, replica: Replica, clock: Clock): void {
     const save: ChainCatalog['save'] = (layouts, done) => {
-      const run = (): Uint8Array => {
+      const run = (): Executed => {
         const { last, currentTerm: term } = replica.core;
         for (const layout of layouts.values()) this.#saves.push({ index: last + 1, term, layout });
         this.#saves.sort((left, right) => left.index - right.index);
-        return NO_BYTES;
+        return DONE;
       };
       const deadline = clock.now() + SAVE_MS;
       replica.propose({ run, deadline, done: () => void clock.after(2 * READ_MS, done) });

@@ -16,7 +16,7 @@ const RECONCILER = 'cluster/catalog/reconciler.ts';
 const RECORDER = 'sqlite/execute/change-recorder.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
 const SESSION = 'database/session/session.ts';
-const SHORT = 'database/state/short-transaction.ts';
+const SHORT = 'database/state/transaction.ts';
 const STATE = 'sqlite/execute/connection-state.ts';
 const SQL = 'cluster/catalog/transitions.ts';
 
@@ -107,7 +107,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [SHORT, 'same !== null && Buffer.compare(same, results) === 0', 'isOpen'],
   ],
   'transaction: moves without its requests': [
-    [SHORT, 'return earlier;', 'return earlier.slice(0, 1);'],
+    [SHORT, 'continues, earlier }', 'continues, earlier: earlier.slice(0, 1) }'],
   ],
   'transaction: is repeated at another time': [
     ['database/state/long-runner.ts', '[request.clockMs, true]', '[request.clockMs, false]'],

@@ -30,6 +30,9 @@ const OPTIONS = {
   read: { ...NO_BOUNDS, level: 'linearizable', timeoutMs: 5000, forward: true },
 } satisfies Partial<StreamOptions>;
 
+/** After the faults, a statement is repeated for a minute at least. */
+const TRIES_AT_REST_MAX = 600;
+
 type Outcome = 'ok' | 'error' | 'unknown';
 
 /**
@@ -106,7 +109,8 @@ export class Connection implements Workload {
   /** Sends a statement to any node, and again to another one until a node has answered. */
   async #send(sql: string): Promise<Outcome> {
     const cluster = this.#cluster;
-    for (let wasLost = false; ; await cluster.world.sleep(100)) {
+    let triesAtRest = 0;
+    for (let wasLost = false; triesAtRest < TRIES_AT_REST_MAX; await cluster.world.sleep(100)) {
       const answer = await cluster.ask(cluster.any(this.#draw), {
         client: CLIENT,
         what: sql,
@@ -116,12 +120,15 @@ export class Connection implements Workload {
           return { outcome: await runOn(stream, sql), transaction: stream.transaction };
         },
       });
+      if (!cluster.world.isWorking) triesAtRest++;
       wasLost ||= answer.kind === 'unknown';
       if (answer.kind !== 'done') continue;
       const { outcome, transaction } = answer.value;
       this.#transaction = transaction;
       return wasLost && outcome === 'error' ? 'unknown' : outcome;
     }
+    cluster.world.violate('connection', `no node answers ${sql}`);
+    return 'unknown';
   }
 }
 

@@ -1,4 +1,5 @@
-import type { ProposalOutcome } from '../../src/replication/replica/outcome.ts';
+import type { Executed } from '../../src/replication/replica/machine.ts';
+import type { CommandOutcome } from '../../src/replication/replica/outcome.ts';
 import type { Replica } from '../../src/replication/replica/replica.ts';
 import type { Mutation } from '../mutations.ts';
 
@@ -16,10 +17,11 @@ export const promiseMutations: readonly Mutation[] = [
           propose(pending);
           return;
         }
-        const answerAtOnce = (): Uint8Array | null => {
-          const result = run();
-          if (result !== null) done({ kind: 'applied', index: replica.raft.last + 1, result });
-          return result;
+        const answerAtOnce = (): Executed => {
+          const executed = run();
+          const index = replica.raft.last + 1;
+          if (executed.kind === 'done') done({ kind: 'applied', index, result: executed.result });
+          return executed;
         };
         propose({ ...pending, run: answerAtOnce, done: () => {} });
       };
@@ -33,13 +35,13 @@ export const promiseMutations: readonly Mutation[] = [
       const propose = replica.propose.bind(replica);
       replica.propose = (pending) => {
         const { run, done } = pending;
-        let result: Uint8Array | null = null;
+        let executed: Executed | null = null;
         propose({
           ...pending,
-          run: run === null ? null : () => (result = run()),
+          run: run === null ? null : () => (executed = run()),
           done: (outcome) => {
-            if (outcome.kind !== 'superseded' || result === null) done(outcome);
-            else done({ kind: 'applied', index: replica.applied, result });
+            if (outcome.kind !== 'superseded' || executed?.kind !== 'done') done(outcome);
+            else done({ kind: 'applied', index: replica.applied, result: executed.result });
           },
         });
       };
@@ -126,10 +128,7 @@ export const promiseMutations: readonly Mutation[] = [
   },
 ];
 
-function patchOutcome(
-  replica: Replica,
-  change: (outcome: ProposalOutcome) => ProposalOutcome,
-): void {
+function patchOutcome(replica: Replica, change: (outcome: CommandOutcome) => CommandOutcome): void {
   const propose = replica.propose.bind(replica);
   replica.propose = (pending) => {
     propose({

@@ -1,4 +1,4 @@
-import type { Machine } from '../../src/replication/replica/machine.ts';
+import type { Executed, Machine } from '../../src/replication/replica/machine.ts';
 import type { Mutation } from '../mutations.ts';
 import { deposedLeaders, QUICK, wipedFollower } from './triggers.ts';
 
@@ -95,15 +95,11 @@ export const stateMutations: readonly Mutation[] = [
     name: 'lose-part',
     what: 'a multi-entry transaction is appended without its first entry',
     seeds: 20,
-    machine: (machine) =>
-      patch(machine, {
-        finish: (done) => {
-          machine.finish((outcome) => {
-            const entries = [...outcome.entries];
-            done({ ...outcome, entries: entries.length > 1 ? entries.slice(1) : entries });
-          });
-        },
-      }),
+    machine: (machine) => {
+      const run = machine.run.bind(machine);
+      machine.run = (op, options) => withoutFirstEntry(run(op, options));
+      return machine;
+    },
   },
   {
     name: 'admit-anyone',
@@ -116,6 +112,19 @@ export const stateMutations: readonly Mutation[] = [
     },
   },
 ];
+
+function withoutFirstEntry(executed: Executed): Executed {
+  if (executed.kind !== 'exclusive') return executed;
+  return {
+    ...executed,
+    run: (done) => {
+      executed.run((finished) => {
+        const entries = [...finished.entries];
+        done({ ...finished, entries: entries.length > 1 ? entries.slice(1) : entries });
+      });
+    },
+  };
+}
 
 /** Wraps `machine`, overriding the methods in `calls`. */
 function patch(machine: Machine, calls: Partial<Machine>): Machine {
@@ -144,9 +153,6 @@ function patch(machine: Machine, calls: Partial<Machine>): Machine {
     seal: () => machine.seal(),
     added: (index, data) => {
       machine.added(index, data);
-    },
-    finish: (done) => {
-      machine.finish(done);
     },
     follow: () => {
       machine.follow();

@@ -43,7 +43,7 @@ export function assembleDatabase(
     replica,
     writes: new WriteService({
       ...common,
-      execute: (work, deadline, terms) => machine.execute(work, deadline, terms),
+      machine,
       refusalOf: (work) => abilities.refusalOf(work),
     }),
     reads: new ReadService({

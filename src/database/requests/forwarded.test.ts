@@ -31,7 +31,7 @@ test('a forwarded request that the leader cannot decode is an error, not an empt
     leaderContactAgeMs: () => 0,
   };
   // The constructors register the request handlers.
-  assert(new WriteService({ ...common, execute: never }));
+  assert(new WriteService({ ...common, machine: { execute: never } }));
   assert(new ReadService({ ...common, ...reads }));
   assert.deepEqual(answers, [
     'invalid-request: Malformed forwarded request',
@@ -58,7 +58,7 @@ test("a forwarded request that times out still gets the leader's response", () =
   };
   const common = { ...NODE, replica, rpc, clock };
   const never = (): never => assert.fail('a follower must not execute the request');
-  const writes = new WriteService({ ...common, execute: never });
+  const writes = new WriteService({ ...common, machine: { execute: never } });
   const reads = new ReadService({
     ...common,
     engine: { accepts: () => true, query: never, keep: never },

@@ -132,7 +132,7 @@ export class Headers {
     }
     replica.propose({
       deadline: clock.now() + timeoutMs,
-      run,
+      run: () => ({ kind: 'done', result: run() }),
       done: (outcome) => {
         if (outcome.kind === 'applied') answer(null, outcome.result);
         else answer(encodeError(errorOf(outcome)), NO_BYTES);

@@ -1,10 +1,10 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import type { ProposalOutcome, RefusalReason } from '../../replication/replica/outcome.ts';
+import type { CommandOutcome, RefusalReason } from '../../replication/replica/outcome.ts';
 import { transactionEnded } from './open-transactions.ts';
 
 /** Whether the command was rejected because leadership is changing, so a retry is safe. */
-export function isLeaderChanging(outcome: ProposalOutcome): boolean {
+export function isLeaderChanging(outcome: CommandOutcome): boolean {
   if (outcome.kind !== 'refused') return false;
   return outcome.reason === 'not-leader' || outcome.reason === 'transferring';
 }
@@ -24,7 +24,7 @@ export function unknownOutcome(reason: string): QuorliteError {
 }
 
 /** Returns the error to report for a write that failed or whose outcome is unknown. */
-export function errorOf(outcome: Exclude<ProposalOutcome, { kind: 'applied' }>): QuorliteError {
+export function errorOf(outcome: Exclude<CommandOutcome, { kind: 'applied' }>): QuorliteError {
   switch (outcome.kind) {
     case 'unknown':
       return unknownOutcome(outcome.reason);
@@ -35,6 +35,10 @@ export function errorOf(outcome: Exclude<ProposalOutcome, { kind: 'applied' }>):
       );
     case 'refused':
       return refusal(outcome.reason);
+    case 'declined':
+      return outcome.isCommitted || outcome.error.code !== 'already-done'
+        ? outcome.error
+        : unknownOutcome('an earlier attempt was executed, but may not have been committed');
   }
 }
 

@@ -6,7 +6,8 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { isWitness } from '../../replication/host/node-ports.ts';
 import type { Member } from '../../replication/raft/config.ts';
-import type { ProposalOutcome } from '../../replication/replica/outcome.ts';
+import { DONE, type Executed } from '../../replication/replica/machine.ts';
+import type { CommandOutcome } from '../../replication/replica/outcome.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { errorOf, stopping } from './outcome-errors.ts';
@@ -111,11 +112,11 @@ export class Verification {
     const { replica, machine, rpc, clock } = this.#options;
     const { leader } = replica.leadership;
     if (replica.isLeader) {
-      const run = (): Uint8Array => {
+      const run = (): Executed => {
         machine.holdNext();
-        return NO_BYTES;
+        return DONE;
       };
-      const done = (outcome: ProposalOutcome): void => {
+      const done = (outcome: CommandOutcome): void => {
         if (outcome.kind === 'applied') settle.resolve(outcome.index);
         else settle.reject(errorOf(outcome));
       };

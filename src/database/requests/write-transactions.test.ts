@@ -5,6 +5,7 @@ import { encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Message } from '../../replication/raft/message.ts';
 import { TestGroup, type TestNode } from '../../replication/replica/group.suite.ts';
+import { keyWasUsed } from '../state/replies.ts';
 import { NODE } from './parts.suite.ts';
 import { type OutgoingWrite, WriteService } from './write.ts';
 
@@ -34,12 +35,17 @@ function setUpLeader(known: Uint8Array | QuorliteError = NO_BYTES): {
     replica: leader.replica,
     rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
     clock: group.clock,
-    execute: (work, _deadline, { key }) => {
-      if (key !== null) return known;
-      // Simulate a slow write. `countSlowly` leaves the transaction open if it gets no arguments,
-      // and ends it otherwise. In these tests, `work.statements` is empty except when the leader
-      // issues a ROLLBACK.
-      return leader.machine.countSlowly(...work.statements.map(() => 'ended'))();
+    machine: {
+      execute: (work, _deadline, { key }) => {
+        if (key !== null && leader.replica.isBusy) return { kind: 'refused', error: keyWasUsed() };
+        if (key !== null && known instanceof QuorliteError)
+          return { kind: 'refused', error: known };
+        if (key !== null) return { kind: 'done', result: known as Uint8Array };
+        // Simulate a slow write. `countSlowly` leaves the transaction open if it gets no arguments,
+        // and ends it otherwise. In these tests, `work.statements` is empty except when the leader
+        // issues a ROLLBACK.
+        return leader.machine.countSlowly(...work.statements.map(() => 'ended'))();
+      },
     },
   });
   const send = (more: Partial<OutgoingWrite>): string[] => {

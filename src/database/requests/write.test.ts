@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
-import type { ProposalOutcome } from '../../replication/replica/outcome.ts';
 import type { Pending } from '../../replication/replica/proposals.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
@@ -66,7 +65,7 @@ function forward(
       handle: () => {},
     },
     clock,
-    execute: () => assert.fail('a follower must not execute the write'),
+    machine: { execute: () => assert.fail('a follower must not execute the write') },
   });
   writes.write(
     { ...WRITE, forward: mayForward, transaction, key, isEarly },
@@ -129,56 +128,22 @@ test('write() names the leader in its error when forwarding is off', () => {
 
 test('write() reports that a request was executed before only if that execution commits', () => {
   const ended: string[] = [];
-  const outcomes: readonly ProposalOutcome[] = [
-    { kind: 'applied', index: 1, result: NO_BYTES },
-    { kind: 'superseded' },
-    { kind: 'unknown', reason: '' },
-  ];
-  for (const outcome of outcomes) {
-    const propose = ({ run, done }: Pending): void => {
-      run?.();
-      done(outcome);
+  for (const isCommitted of [true, false]) {
+    const propose = ({ done }: Pending): void => {
+      done({ kind: 'declined', error: new QuorliteError('already-done', ''), isCommitted });
     };
     new WriteService({
       ...NODE,
       replica: { isLeader: true, propose } as unknown as Replica,
       rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
       clock: new ManualClock(),
-      execute: () => new QuorliteError('already-done', ''),
+      machine: { execute: () => assert.fail() },
     }).write(
       { ...WRITE, forward: false, transaction: null, key: KEY },
       { resolve: () => assert.fail(), reject: ({ code }) => void ended.push(code) },
     );
   }
-  assert.deepEqual(ended, ['already-done', 'unknown-outcome', 'unknown-outcome']);
-});
-
-test('write() reports an unknown outcome if only a part of a request may be superseded', () => {
-  const ended: string[] = [];
-  const propose = ({ run, done }: Pending): void => {
-    run?.();
-    done({ kind: 'superseded' });
-  };
-  const statements = ['quick', 'slow'].map((sql) => ({ sql, positional: [], named: [] }));
-  // A null result means that a worker thread finishes the request.
-  for (const [result, transaction] of [
-    [null, false],
-    [null, true],
-    [NO_BYTES, false],
-  ] as const) {
-    const work = { ...WRITE.work, statements, transaction };
-    new WriteService({
-      ...NODE,
-      replica: { isLeader: true, propose } as unknown as Replica,
-      rpc: { ask: () => assert.fail('the leader must not forward'), handle: () => {} },
-      clock: new ManualClock(),
-      execute: () => result,
-    }).write(
-      { ...WRITE, work, forward: true, transaction: null, key: null },
-      { resolve: () => assert.fail(), reject: ({ code }) => void ended.push(code) },
-    );
-  }
-  assert.deepEqual(ended, ['unknown-outcome', 'superseded', 'superseded']);
+  assert.deepEqual(ended, ['already-done', 'unknown-outcome']);
 });
 
 test('write() does not retry after its node has stopped', () => {

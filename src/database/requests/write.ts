@@ -1,3 +1,4 @@
+import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { type Caller, WaitingCaller } from '../../base/pure/caller.ts';
 import type { Clock } from '../../base/pure/clock.ts';
@@ -7,14 +8,12 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { ProposalOutcome } from '../../replication/replica/outcome.ts';
-import type { Transaction } from '../../replication/replica/proposals.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { onlyControl } from '../../sqlite/text/control.ts';
-import { mayCommitParts } from '../state/long-work.ts';
-import type { ExecutionOptions } from '../state/machine-options.ts';
+import type { DatabaseMachine } from '../state/machine.ts';
 import { ROLLBACK } from '../state/rollback.ts';
 import {
   ANSWER_MS,
@@ -57,15 +56,7 @@ export interface OutgoingWrite {
   readonly caller?: Caller | undefined;
 }
 
-/**
- * Executes statements on the newest version of the database. Returns null if they must run on a
- * worker thread instead, or an error if the request's idempotency key is rejected.
- */
-export type Execute = (
-  work: Work,
-  deadline: number,
-  terms: ExecutionOptions,
-) => Uint8Array | QuorliteError | null;
+type Applied = Extract<ProposalOutcome, { kind: 'applied' }>;
 
 /** Timeout for rolling back an abandoned transaction. While it is open, other writes must wait. */
 const ROLLBACK_MS = 10_000;
@@ -84,10 +75,10 @@ export class WriteService {
   readonly #replica: Replica;
   readonly #rpc: Rpc;
   readonly #clock: Clock;
-  readonly #execute: Execute;
+  readonly #machine: Pick<DatabaseMachine, 'execute'>;
   readonly #refusalOf: (work: Work) => QuorliteError | null;
   readonly #self: () => NodeId;
-  readonly #open: OpenTransactions<Transaction>;
+  readonly #open: OpenTransactions<symbol>;
 
   constructor(options: {
     readonly self: () => NodeId;
@@ -95,7 +86,7 @@ export class WriteService {
     readonly rpc: Rpc;
     readonly clock: Clock;
     readonly random: Random;
-    readonly execute: Execute;
+    readonly machine: Pick<DatabaseMachine, 'execute'>;
     /** Returns the error for a write that the leader must not start, or null. */
     readonly refusalOf?: (work: Work) => QuorliteError | null;
     readonly limits: TransactionLimits;
@@ -103,14 +94,14 @@ export class WriteService {
     this.#replica = options.replica;
     this.#rpc = options.rpc;
     this.#clock = options.clock;
-    this.#execute = options.execute;
+    this.#machine = options.machine;
     this.#refusalOf = options.refusalOf ?? (() => null);
     this.#self = options.self;
     this.#open = new OpenTransactions({
       ...options,
       kind: 'write',
-      abandon: (transaction) => {
-        this.#rollBack(transaction);
+      abandon: (owner) => {
+        this.#rollBack(owner);
       },
     });
     options.rpc.handle(TOPIC.propose, (_from, body, answer) => this.#onForwarded(body, answer));
@@ -139,35 +130,23 @@ export class WriteService {
   }
 
   #propose(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
-    const { deadline, mayStayOpen } = write;
-    const transaction: Transaction | null = mayStayOpen ? { state: 'none' } : null;
-    const command = this.#commandOf(write, deadline);
+    const { work, deadline, isEarly } = write;
+    const owner = write.mayStayOpen ? Symbol('transaction') : undefined;
     this.#replica.propose({
-      run: command.run,
-      isEarly: write.isEarly,
+      run: () => this.#machine.execute(work, deadline, write),
+      owner,
+      isEarly,
       deadline,
-      ...(transaction === null ? {} : { transaction }),
       done: (outcome) => {
-        if (command.refusal?.code === 'already-done' && outcome.kind !== 'applied') {
-          const reason = 'an earlier attempt was executed, but may not have been committed';
-          this.#fail(write, unknownOutcome(reason), settle);
-        } else if (command.refusal !== null) settle.reject(command.refusal);
-        else if (outcome.kind === 'applied') {
-          const isOver = transaction === null || transaction.state === 'none';
-          const { isScript } = write.work;
-          const token = isOver ? null : this.#keep(this.#open.begin(transaction, isScript));
+        if (outcome.kind === 'applied') {
+          const isOver = owner === undefined || (outcome.transaction ?? 'none') === 'none';
+          const token = isOver ? null : this.#keep(this.#open.begin(owner, work.isScript), outcome);
           settle.resolve(replyOf(outcome, token));
-        } else {
-          if (transaction !== null) this.#rollBack(transaction);
-          // A request that moved to a worker thread can span several log entries. Its first entry
-          // may have been committed even if a new leader replaced its last entry (`superseded`).
-          const mayBeSplit = !command.isDone && write.key === null && mayCommitParts(write.work);
-          if (outcome.kind === 'superseded' && mayBeSplit) {
-            const reason = 'the leader changed, and the first statements may have been committed';
-            settle.reject(unknownOutcome(reason));
-          } else if (isLeaderChanging(outcome) && write.forward) this.#wait(write, settle);
-          else this.#fail(write, errorOf(outcome), settle);
+          return;
         }
+        if (owner !== undefined) this.#rollBack(owner);
+        if (isLeaderChanging(outcome) && write.forward) this.#wait(write, settle);
+        else this.#fail(write, errorOf(outcome), settle);
       },
     });
   }
@@ -196,24 +175,19 @@ export class WriteService {
       return;
     }
     const deadline = Math.min(write.deadline, held.endsAt);
-    const command = this.#commandOf(write, deadline);
     this.#replica.resume({
-      run: command.run,
+      run: () => this.#machine.execute(write.work, deadline, write),
+      owner: held.state,
       isEarly: write.isEarly,
       deadline,
-      transaction: held.state,
       done: (outcome) => {
-        if (outcome.kind === 'applied' && !command.isDone) {
-          settle.resolve(replyOf(outcome, this.#keep(held)));
+        if (outcome.kind === 'applied') {
+          settle.resolve(replyOf(outcome, this.#keep(held, outcome)));
           return;
         }
         this.#open.end(held, 'the previous request in the transaction failed');
         this.#rollBack(held.state);
-        const error =
-          outcome.kind === 'applied'
-            ? transactionEnded('the idempotency key of the request was used before')
-            : errorOf(outcome);
-        this.#lookUpOutcome(write, error, settle);
+        this.#lookUpOutcome(write, errorOf(outcome), settle);
       },
     });
   }
@@ -253,36 +227,11 @@ export class WriteService {
   }
 
   /**
-   * Builds the command that the leader runs. The command's `run` function sets two fields:
-   *
-   * - `refusal` is set to the error if the request's idempotency key was rejected.
-   * - `isDone` is set to true if the request got its result or error immediately, and to false if
-   *   its statements were passed to a worker thread.
-   */
-  #commandOf(
-    { work, key, mayStayOpen, caller, epoch }: OutgoingWrite,
-    deadline: number,
-  ): { readonly run: () => Uint8Array | null; refusal: QuorliteError | null; isDone: boolean } {
-    const command = {
-      refusal: null as QuorliteError | null,
-      isDone: false,
-      run: () => {
-        const result = this.#execute(work, deadline, { mayStayOpen, key, caller, epoch });
-        command.isDone = result !== null;
-        if (!(result instanceof QuorliteError)) return result;
-        command.refusal = result;
-        return NO_BYTES;
-      },
-    };
-    return command;
-  }
-
-  /**
    * Returns the token that identifies the transaction in the client's next request. Returns null if
    * the client has committed or rolled back the transaction.
    */
-  #keep(held: HeldTransaction<Transaction>): string | null {
-    switch (held.state.state) {
+  #keep(held: HeldTransaction<symbol>, { transaction }: Applied): string | null {
+    switch (must(transaction, () => 'A request of a transaction was not exclusive')) {
       case 'none':
         this.#open.end(held, 'an earlier request ended the transaction');
         return null;
@@ -294,16 +243,12 @@ export class WriteService {
   }
 
   /** Rolls back an abandoned transaction if it is still open. */
-  #rollBack(transaction: Transaction): void {
+  #rollBack(owner: symbol): void {
     const deadline = this.#clock.now() + ROLLBACK_MS;
-    const command = { work: ROLLBACK, mayStayOpen: true, key: null };
     this.#replica.resume({
-      run: () => {
-        this.#execute(command.work, deadline, command);
-        return null;
-      },
+      run: () => this.#machine.execute(ROLLBACK, deadline, { mayStayOpen: true, key: null }),
+      owner,
       deadline,
-      transaction,
       done: () => {},
     });
   }
@@ -406,9 +351,6 @@ function isRollback({ statements }: Work): boolean {
   return first !== undefined && statements.length === 1 && onlyControl(first) === 'rollback';
 }
 
-function replyOf(
-  { index, result: body }: Extract<ProposalOutcome, { kind: 'applied' }>,
-  transaction: string | null,
-): WrittenReply {
+function replyOf({ index, result: body }: Applied, transaction: string | null): WrittenReply {
   return { index, body, transaction, servedBy: null };
 }

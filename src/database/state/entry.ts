@@ -136,6 +136,24 @@ export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'ne
   }
 }
 
+/** The changes in one entry of a transaction. */
+interface Part extends Pick<EntryHeader, 'begins' | 'ends' | 'rows'> {
+  readonly body: PackedBody;
+}
+
+/** Spreads a transaction over entries. With `needsEntry`, it has one even if it is empty. */
+export function* partsOf(
+  bodies: readonly PackedBody[],
+  rows: readonly PackedBody[] | null,
+  needsEntry: boolean,
+): Generator<Part> {
+  const length = Math.max(bodies.length, rows?.length ?? 0, Number(needsEntry));
+  for (let at = 0; at < length; at++) {
+    const ofRows = rows === null ? null : (rows[at] ?? NO_BODY);
+    yield { body: bodies[at] ?? NO_BODY, rows: ofRows, begins: at === 0, ends: at === length - 1 };
+  }
+}
+
 /** Encodes an entry. Small entries are allocated from Node's shared buffer pool. */
 export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedBody): Uint8Array {
   const { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader } = header;

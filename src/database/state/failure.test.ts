@@ -86,7 +86,7 @@ test('a disk failure during a write stops the node and discards the write', () =
   const spillPath = `${temporaryDirectory()}/missing/versions.tmp`;
   const node = new TestNode({ spillPath, memoryBytes: 2 ** 20 });
   const execute = (sql: string): void => {
-    node.machine.execute(workOf([sql]), clock.now() + 5000);
+    node.machine.execute(workOf([sql]), clock.now() + 5000, { mayStayOpen: false, key: null });
   };
   execute('CREATE TABLE t (a)');
   execute(LONG.replace('10000', '5000').replace('x < 20', 'x < 200').replace('(b)', ''));

@@ -7,7 +7,12 @@ import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
-import type { Finished, SnapshotOutcome } from '../../replication/replica/machine.ts';
+import type {
+  Exclusive,
+  Executed,
+  Finished,
+  SnapshotOutcome,
+} from '../../replication/replica/machine.ts';
 import { parse, type TestStatement, statementOf } from '../../sqlite/execute/client.suite.ts';
 import type { FunctionsFile } from '../../sqlite/functions/declare.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
@@ -19,6 +24,7 @@ import { loadModule } from '../../sqlite/wasm/module.ts';
 import { failureOf } from './failure.ts';
 import { LongRunner } from './long-runner.ts';
 import type { LongRead, LongWork, LongWrite, Written } from './long-work.ts';
+import type { ExecutionOptions } from './machine-options.ts';
 import { DatabaseMachine } from './machine.ts';
 import { SharedSqlite } from './shared-sqlite.ts';
 
@@ -235,6 +241,8 @@ export class TestGroup {
   readonly log: Entry[] = [];
   committed: Index = 0;
   leader: TestNode;
+  /** The part of the leader's last command that has not run yet. */
+  rest: Exclusive | null = null;
   #term = 1;
 
   constructor(count: number) {
@@ -251,27 +259,49 @@ export class TestGroup {
     const results = this.execute(said, options);
     if (results !== null) return results;
     for (;;) {
-      const { entries, result } = this.finish();
-      this.append(entries);
-      if (result !== null) return parse(result);
+      const finished = this.finishPart();
+      this.append(finished.entries);
+      if (finished.kind === 'whole') return parse(finished.result);
     }
   }
 
   /** Like `write`, but stops and returns null when a worker thread has to take over. */
   execute(said: readonly TestStatement[], options?: Options): unknown[] | null {
-    const { machine } = this.leader;
-    const results = machine.execute(workOf(said, options), clock.now() + 5000);
-    assert(!(results instanceof Error));
-    this.append([machine.seal()]);
-    return results === null ? null : parse(results);
+    const executed = this.start(workOf(said, options));
+    assert(executed.kind !== 'refused');
+    this.append([this.leader.machine.seal()]);
+    return executed.kind === 'done' ? parse(executed.result) : null;
   }
 
-  /** Runs the leader's pending worker job, and returns its outcome. */
-  finish(): Finished {
-    const finished: Finished[] = [];
-    this.leader.machine.finish((outcome) => void finished.push(outcome));
+  /** Executes a command on the leader, and keeps its `rest`. */
+  start(work: Work, terms: ExecutionOptions = { mayStayOpen: false, key: null }): Executed {
+    const executed = this.leader.machine.execute(work, clock.now() + 5000, terms);
+    this.rest = executed.kind === 'exclusive' ? executed : null;
+    return executed;
+  }
+
+  /** Runs `rest` without waiting for a worker. Returns a list that gets the outcome. */
+  runRest(): Finished[] {
+    const outcomes: Finished[] = [];
+    must(this.rest, () => 'No exclusive command is waiting').run((finished) => {
+      this.rest = finished.kind === 'part' ? finished.rest : null;
+      outcomes.push(finished);
+    });
+    return outcomes;
+  }
+
+  /** Runs `rest`, on a worker if necessary, and returns its outcome. */
+  finishPart(): Finished {
+    const outcomes = this.runRest();
     this.leader.work.run();
-    return must(finished[0], () => 'The thread returned no result');
+    return must(outcomes[0], () => 'The thread returned no result');
+  }
+
+  /** Like `finishPart`, for the last part of a command. */
+  finish(): Extract<Finished, { kind: 'whole' }> {
+    const finished = this.finishPart();
+    assert(finished.kind === 'whole');
+    return finished;
   }
 
   /**

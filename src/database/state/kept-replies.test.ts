@@ -2,9 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { ByteReader, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
 import { ALONE, type RequestKey } from '../../sqlite/request/request-key.ts';
-import { clock, LONG, madeGroup, type TestGroup, workOf } from './group.suite.ts';
+import { LONG, madeGroup, type TestGroup, workOf } from './group.suite.ts';
 import { keep, KeptReplies } from './kept-replies.ts';
 
 function keyOf(number: number, more: Partial<RequestKey> = {}): RequestKey {
@@ -70,13 +69,13 @@ test('decode() reverses encode()', () => {
 function send(group: TestGroup, sql: string, key: RequestKey): string {
   const { machine } = group.leader;
   const terms = { mayStayOpen: false, key };
-  const results = machine.execute(workOf([sql]), clock.now() + 5000, terms);
-  if (results instanceof Error) return results.code;
+  const executed = group.start(workOf([sql]), terms);
+  if (executed.kind === 'refused') return executed.error.code;
   group.append([machine.seal()]);
-  if (results !== null) return Buffer.from(results).toString();
+  if (executed.kind === 'done') return Buffer.from(executed.result).toString();
   const { entries, result } = group.finish();
   group.append(entries);
-  return Buffer.from(result ?? []).toString();
+  return Buffer.from(result).toString();
 }
 
 for (const [how, sql, added] of [
@@ -118,7 +117,7 @@ test('a request with an idempotency key is never left half done by a leader chan
   const { machine } = group.leader;
   const terms = { mayStayOpen: false, key: keyOf(1) };
   const work = workOf(['INSERT INTO t (b) VALUES (1)', LONG]);
-  assert.equal(machine.execute(work, clock.now() + 5000, terms), null);
+  assert.equal(group.start(work, terms).kind, 'exclusive');
   group.append([machine.seal()]);
   // The leader is replaced before its worker thread has finished the request.
   group.elect(group.node(1));
@@ -140,13 +139,12 @@ test('a retry does not execute a part of a request if a later part has already r
 
 test('statements before BEGIN are not repeated when the request is retried', () => {
   const group = madeGroup();
-  const { machine } = group.leader;
   const terms = { mayStayOpen: true, key: keyOf(1) };
   const work = workOf(['INSERT INTO t (b) VALUES (1)', 'BEGIN']);
-  machine.execute(work, clock.now() + 5000, terms);
-  group.append(group.finish().entries);
+  group.start(work, terms);
+  group.append(group.finishPart().entries);
   assert.equal(group.finish().transaction, 'open');
   group.elect(group.node(1));
-  const again = group.leader.machine.execute(work, clock.now() + 5000, terms);
-  assert(again instanceof QuorliteError && again.code === 'already-done');
+  const again = group.start(work, terms);
+  assert(again.kind === 'refused' && again.error.code === 'already-done');
 });

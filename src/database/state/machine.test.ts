@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { decodeText, NO_BYTES } from '../../base/pure/bytes.ts';
-import type { Finished } from '../../replication/replica/machine.ts';
+import { decodeText } from '../../base/pure/bytes.ts';
 import { parse } from '../../sqlite/execute/client.suite.ts';
 import { clock, LONG, madeGroup, type TestGroup, type TestNode, workOf } from './group.suite.ts';
 
@@ -64,9 +63,8 @@ test('persist() saves only complete transactions, and a restart replays the rest
 test('follow() abandons a running worker job and ignores its result', () => {
   const group = madeGroup();
   group.execute([LONG]);
-  const finished: Finished[] = [];
   const old = group.leader;
-  old.machine.finish((outcome) => void finished.push(outcome));
+  const finished = group.runRest();
   group.elect(group.node(1));
   group.write(['INSERT INTO t (b) VALUES (1)']);
   group.commit();
@@ -78,18 +76,22 @@ test('follow() abandons a running worker job and ignores its result', () => {
   assert.equal(old.value(COUNT), 21);
 });
 
+function failRest(group: TestGroup) {
+  const outcomes = group.runRest();
+  group.leader.work.fail('no');
+  assert(outcomes[0]?.kind === 'whole');
+  return outcomes[0];
+}
+
 test('a worker failure fails the remaining statements and discards its changes', () => {
   const group = madeGroup();
   const statements = ['INSERT INTO t (b) VALUES (1)', `${LONG}; ${LONG}`, 'SELECT 1'];
   assert.equal(group.execute(statements), null);
-  const { machine, work } = group.leader;
-  machine.finish(({ entries, result }) => {
-    group.append(entries);
-    const [first, ...others] = parse(result ?? NO_BYTES);
-    assert.deepEqual(first, { last_insert_id: 1, rows_affected: 1 });
-    assert.deepEqual(others, [{ error: 'no' }, { error: 'no' }]);
-  });
-  work.fail('no');
+  const { entries, result } = failRest(group);
+  group.append(entries);
+  const [first, ...others] = parse(result);
+  assert.deepEqual(first, { last_insert_id: 1, rows_affected: 1 });
+  assert.deepEqual(others, [{ error: 'no' }, { error: 'no' }]);
   group.compare();
   assert.equal(group.leader.value(COUNT), 1);
 });
@@ -186,14 +188,10 @@ test('contentHash() is the same on all nodes for a snapshot kept by holdNext()',
 
 /** Sends the next request of a transaction. Returns the transaction's state and the results. */
 function goOn(group: TestGroup, texts: readonly string[]): readonly [...unknown[]] {
-  const { machine } = group.leader;
-  assert.equal(
-    machine.execute(workOf(texts, { rows: true }), clock.now() + 5000, STAYS_OPEN),
-    null,
-  );
+  group.start(workOf(texts, { rows: true }), STAYS_OPEN);
   const { entries, result, transaction } = group.finish();
   group.append(entries);
-  return [transaction, ...parse(result ?? NO_BYTES)];
+  return [transaction, ...parse(result)];
 }
 
 test('a transaction stays open between requests, and is in the log once it is committed', () => {
@@ -212,11 +210,11 @@ test('changes before BEGIN enter the log before the rest of the request runs', (
   const [first, ...others] = ['INSERT INTO t (b) VALUES (0)', LONG, 'BEGIN', 'DELETE FROM t'];
   const { machine } = group.leader;
   const work = workOf([first ?? '', ...others]);
-  assert.equal(machine.execute(work, clock.now() + 5000, STAYS_OPEN), null);
+  group.start(work, STAYS_OPEN);
   group.append([machine.seal()]);
-  const before = group.finish();
+  const before = group.finishPart();
   group.append(before.entries);
-  assert.deepEqual([before.result, before.transaction], [null, 'none']);
+  assert(before.kind === 'part' && before.rest.isSplit);
   const after = group.finish();
   assert.deepEqual([[...after.entries], after.transaction], [[], 'open']);
   group.commit();
@@ -271,13 +269,9 @@ test('a transaction does not see uncommitted changes that a leader change discar
 test('a worker failure aborts its open transaction', () => {
   const group = madeGroup();
   goOn(group, ['BEGIN', LONG]);
-  const { machine, work } = group.leader;
-  machine.execute(workOf(['INSERT INTO t (b) VALUES (1)']), clock.now() + 5000, STAYS_OPEN);
-  machine.finish(({ entries, result, transaction }) => {
-    assert.deepEqual([[...entries], parse(result ?? NO_BYTES)], [[], [{ error: 'no' }]]);
-    assert.equal(transaction, 'lost');
-  });
-  work.fail('no');
+  group.start(workOf(['INSERT INTO t (b) VALUES (1)']), STAYS_OPEN);
+  const { entries, result, transaction } = failRest(group);
+  assert.deepEqual([[...entries], parse(result), transaction], [[], [{ error: 'no' }], 'lost']);
   group.write(['INSERT INTO t (b) VALUES (3)']);
   group.compare();
   assert.equal(group.leader.value(COUNT), 1);
@@ -296,7 +290,7 @@ test('a database cannot grow beyond its limit, but can shrink when it is full', 
   const pages = Number(group.leader.value('SELECT page_count FROM pragma_page_count'));
   assert(pages > 8 && pages <= 16, `${pages} pages`);
   assert.equal(group.execute([LONG]), null);
-  assert.match(decodeText(group.finish().result ?? NO_BYTES), /database or disk is full/);
+  assert.match(decodeText(group.finish().result), /database or disk is full/);
   assert('rows_affected' in (group.write(['DELETE FROM t'])[0] as object));
   group.leader.limits = { ...limited, maxBytes: 0 };
   group.write([['INSERT INTO t (b) VALUES (zeroblob(?))', 100_000]]);
@@ -326,4 +320,13 @@ test('the change history survives a checkpoint right after an abandoned transact
   group.leader.machine.seal();
   assert.equal(group.leader.persist(), before + 2);
   assert.equal(group.restart(1).machine.changes.read(0)?.records.length, 1);
+});
+
+test('a command is split only if its first statements can commit without the rest', () => {
+  const areSplit = [{ transaction: false }, { transaction: true }].map((options) => {
+    const group = madeGroup();
+    group.execute(['INSERT INTO t (b) VALUES (1)', LONG], options);
+    return group.rest?.isSplit;
+  });
+  assert.deepEqual(areSplit, [true, false]);
 });

@@ -1,11 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
-import type { QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
-import type { Finished, Machine, SnapshotOutcome } from '../../replication/replica/machine.ts';
+import {
+  DONE,
+  type Exclusive,
+  type Executed,
+  type Finished,
+  type Machine,
+  type SnapshotOutcome,
+} from '../../replication/replica/machine.ts';
 import { onConnection } from '../../sqlite/execute/work.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
@@ -13,16 +20,16 @@ import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
 import { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
+import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { KeptChanges } from '../changes/kept-changes.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { PageSource } from '../replicas/page-source.ts';
 import { type BegunBackup, Copies } from './copies.ts';
-import { NO_BODY, NO_REPLIES, type PackedBody, packBody, unpackBody } from './entry.ts';
+import { NO_REPLIES, type PackedBody, packBody, partsOf, unpackBody } from './entry.ts';
 import { failureOf } from './failure.ts';
 import type { Header } from './header.ts';
 import { LocalSqlite } from './local-sqlite.ts';
-import { LongCommands } from './long-commands.ts';
 import {
   leavesOpen,
   type LongBackup,
@@ -34,14 +41,12 @@ import type { DatabaseMachineOptions, ExecutionOptions } from './machine-options
 import { factsOf, stateOf } from './metadata.ts';
 import { moved } from './moved.ts';
 import { Queries, type Query } from './queries.ts';
-import { Replies } from './replies.ts';
+import { keyWasUsed, Replies } from './replies.ts';
 import { type Fields, Sequence, type State } from './sequence.ts';
 import { closedBy, packSettings, withCloser } from './settings.ts';
 import type { SqliteFacts } from './shared-sqlite.ts';
-import { ShortTransaction } from './short-transaction.ts';
 import { TimeLimitedBase } from './time-limited-base.ts';
-
-const DEFAULT_TERMS: ExecutionOptions = { mayStayOpen: false, key: null };
+import { Transaction, type TransactionParts, type TransactionRequest } from './transaction.ts';
 
 /**
  * The replicated state machine of a SQLite database. It executes requests on the leader, applies
@@ -58,10 +63,12 @@ export class DatabaseMachine implements Machine {
   readonly #versions: PageVersions;
   readonly #sqlite: LocalSqlite;
   readonly #longWork: LongWork;
-  readonly #long: LongCommands;
+  readonly #transactionParts: TransactionParts;
   readonly #queries: Queries;
   readonly #copies: Copies;
   #pageSource: PageSource | null = null;
+  /** The transaction that is open, or the long write that is running. */
+  #transaction: Transaction | null = null;
   #sequence: Sequence;
   #replies: Replies;
   #applied: Index;
@@ -110,22 +117,17 @@ export class DatabaseMachine implements Machine {
       limits,
       sqlite,
     });
-    const behind = (): number | null =>
-      this.#sequence.hasUncommitted ? this.#sequence.complete.settings : null;
-    this.#long = new LongCommands({
+    this.#transactionParts = {
       ...options,
+      term: 0,
       limits,
-      short: new ShortTransaction({ sqlite: this.#sqlite, now, behind }),
+      behind: () => (this.#sequence.hasUncommitted ? this.#sequence.complete.settings : null),
+      sqlite: this.#sqlite,
       longWork: this.#longWork,
       versions: this.#versions,
       onFailure: (error) => void this.#isDamage(error),
-    });
-    this.#queries = new Queries({
-      sqlite: this.#sqlite,
-      longWork: this.#longWork,
-      limits,
-      onFailure: (error) => void this.#isDamage(error),
-    });
+    };
+    this.#queries = new Queries(this.#transactionParts);
     if (PageSource.wasUsed(main)) this.pageSource();
   }
 
@@ -161,47 +163,44 @@ export class DatabaseMachine implements Machine {
     return this.#versions.pageCount * PAGE_BYTES;
   }
 
-  // Methods used only on the leader.
-
   /**
-   * Executes a command and returns its results. Returns null if the command needs a worker thread;
-   * the caller must then call `finish`. Returns an error if the idempotency key is rejected, or if
-   * the database no longer has the name for which the request was meant.
+   * Executes a command, which continues the open transaction if there is one. It is refused if its
+   * idempotency key is rejected, or if the database no longer has the name that it was meant for.
    */
   execute(
-    work: Work,
+    given: Work,
     deadline: number,
-    { key, mayStayOpen, caller, epoch = 0 }: ExecutionOptions = DEFAULT_TERMS,
-  ): Uint8Array | QuorliteError | null {
+    { key, mayStayOpen, caller, epoch = 0 }: ExecutionOptions,
+  ): Executed {
+    const continues = this.#transaction !== null;
     const known = key === null ? null : this.#replies.find(key);
-    if (known !== null) return known;
-    if (!this.#long.isOpen && !this.accepts(epoch)) return moved();
-    const request = onConnection(work, 'write', mayStayOpen);
-    if (!this.#long.isOpen) this.#abandon();
+    if (known !== null && continues) return { kind: 'refused', error: keyWasUsed() };
+    if (known instanceof QuorliteError) return { kind: 'refused', error: known };
+    if (known !== null) return { kind: 'done', result: known };
+    if (!continues && !this.accepts(epoch)) return { kind: 'refused', error: moved() };
+    if (!continues) this.#abandon();
+    const work = onConnection(given, 'write', mayStayOpen);
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
     // statements could commit separately, run it on a worker thread, which commits them together.
     const isWhole = key !== null && mayCommitParts(work);
-    const continues = this.#long.isOpen;
-    if (continues || isWhole || (mayStayOpen && leavesOpen({ work: request, continues }))) {
+    if (continues || isWhole || (mayStayOpen && leavesOpen({ work, continues }))) {
       const mayBeShort = !isWhole && work.isScript !== true;
-      this.#long.give({ work: request, from: null, mayBeShort, deadline, key, caller });
-      return null;
+      return this.#exclusive({ work, from: null, mayBeShort, deadline, caller }, key);
     }
     try {
-      const outcome = this.#sqlite.write(request, this.#settings);
+      const outcome = this.#sqlite.write(work, this.#settings);
       if (outcome !== null && outcome.settings !== null)
         this.#settings = packSettings(outcome.settings);
       if (outcome?.kind === 'done') {
         if (key !== null) this.#replies.add(key, outcome.results);
-        return outcome.results;
+        return { kind: 'done', result: outcome.results };
       }
       const mayBeShort = outcome?.isAtBegin === true;
-      this.#long.give({ work: request, from: outcome, mayBeShort, deadline, key, caller });
-      return null;
+      return this.#exclusive({ work, from: outcome, mayBeShort, deadline, caller }, key);
     } catch (error) {
       // This is fatal, because the failure also undid earlier commands that were not yet logged.
       this.#fail(error);
-      return NO_BYTES;
+      return DONE;
     }
   }
 
@@ -279,20 +278,10 @@ export class DatabaseMachine implements Machine {
     }
   }
 
-  finish(done: (outcome: Finished) => void): void {
-    const { clockMs } = this.#sequence.tip;
-    this.#long.run({ settings: this.#settings, clockMs }, (written, { key }) => {
-      const { results, rest, settings, transaction, isSettled } = written;
-      if (settings !== null) this.#settings = settings;
-      const result = rest === null ? results : null;
-      // Record that the request ran, so that a retry does not repeat its writes.
-      if (key !== null && transaction === 'none') this.#replies.add(key, result);
-      done({ entries: this.#makeAll(written), result, transaction, isSettled });
-    });
-  }
-
   follow(): void {
-    this.#long.drop();
+    this.#transaction?.abandon();
+    this.#transaction = null;
+    this.#transactionParts.term++;
     this.#bodies = [];
     this.#holdsNext = false;
     this.#sequence.follow();
@@ -306,8 +295,6 @@ export class DatabaseMachine implements Machine {
   holdNext(): void {
     this.#holdsNext = true;
   }
-
-  // The methods below are used on both the leader and the followers.
 
   apply(entries: readonly Entry[], through: Index): boolean {
     try {
@@ -396,13 +383,12 @@ export class DatabaseMachine implements Machine {
   }
 
   async close(): Promise<void> {
-    const { main } = this.#options;
-    this.#long.drop();
+    this.#transaction?.abandon();
     await this.#longWork.close();
     await this.#copies.finish();
     this.#pageSource?.close();
     this.#sqlite.close();
-    main.close();
+    this.#options.main.close();
     this.#versions.close();
     this.#copies.close();
   }
@@ -453,21 +439,39 @@ export class DatabaseMachine implements Machine {
     return this.#sequence.make(body, { ...fields, clockMs, settings, replies, newHeader });
   }
 
-  /** Yields the log entries for a command that `finish` has executed. */
+  #exclusive(request: TransactionRequest, key: RequestKey | null): Exclusive {
+    const run = (done: (finished: Finished) => void): void => {
+      const context = { settings: this.#settings, clockMs: this.#sequence.tip.clockMs };
+      this.#transaction ??= new Transaction(this.#transactionParts);
+      this.#transaction.run(request, context, (written) => {
+        done(this.#onWritten(written, request, key));
+      });
+    };
+    const isSplit = request.from !== null && mayCommitParts(request.work);
+    return { kind: 'exclusive', isSplit, run };
+  }
+
+  #onWritten(written: Written, request: TransactionRequest, key: RequestKey | null): Finished {
+    const { results: result, rest: from, settings, transaction, isSettled = false } = written;
+    if (transaction !== 'open') this.#transaction = null;
+    if (settings !== null) this.#settings = settings;
+    // Record that the request ran, so that a retry does not repeat its writes.
+    if (key !== null && transaction === 'none') this.#replies.add(key, from ? null : result);
+    const entries = this.#makeAll(written);
+    if (from === null) return { kind: 'whole', entries, result, transaction, isSettled };
+    const mayBeShort = request.mayBeShort && written.bodies === null;
+    return { kind: 'part', entries, rest: this.#exclusive({ ...request, from, mayBeShort }, key) };
+  }
+
+  /** Yields the log entries of an exclusive command. */
   *#makeAll(written: Written): Iterable<Uint8Array> {
     if (written.bodies === null) {
       if (written.transaction !== 'open' && this.hasChanges) yield this.seal();
       return;
     }
-    // Reverse the lists, so that `pop` returns their items in the original order.
-    const bodies = written.bodies.toReversed();
-    const pieces = written.rows?.toReversed() ?? [];
-    const length = Math.max(bodies.length, pieces.length, this.hasChanges ? 1 : 0);
-    for (let at = 0; at < length; at++) {
-      const body = bodies.pop() ?? NO_BODY;
+    for (const { body, ...fields } of partsOf(written.bodies, written.rows, this.hasChanges)) {
       this.#bodies.push(body);
-      const rows = written.rows === null ? null : (pieces.pop() ?? NO_BODY);
-      yield this.#make(body, { begins: at === 0, ends: at === length - 1, holds: false, rows });
+      yield this.#make(body, { ...fields, holds: false });
     }
   }
 

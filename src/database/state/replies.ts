@@ -1,4 +1,4 @@
-import type { QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { keep, type KeptReplies, type KeptReply, repeated } from './kept-replies.ts';
@@ -60,6 +60,13 @@ export class Replies {
     this.#uncommitted.clear();
     this.#forNextEntry = [];
   }
+}
+
+/** Returns the error for a request of an open transaction that has the key of an earlier one. */
+export function keyWasUsed(): QuorliteError {
+  const text =
+    'Cannot continue the transaction: the idempotency key of the request was used before';
+  return new QuorliteError('transaction-ended', text);
 }
 
 function idOf({ client, number }: RequestKey): string {

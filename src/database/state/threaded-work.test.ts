@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 
-import { decodeText, NO_BYTES } from '../../base/pure/bytes.ts';
+import { decodeText } from '../../base/pure/bytes.ts';
 import type { Finished } from '../../replication/replica/machine.ts';
 import { declareFunctions } from '../../sqlite/functions/declare.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
@@ -118,11 +118,12 @@ async function execute(
   texts: readonly string[],
   timeoutMs: number,
 ): Promise<{ readonly count: number; readonly result: string }> {
-  assert.equal(machine.execute(workOf(texts), clock.now() + timeoutMs), null);
-  const { entries, result } = await new Promise<Finished>((resolve) => {
-    machine.finish(resolve);
-  });
-  return { count: [...entries].length, result: decodeText(result ?? NO_BYTES) };
+  const terms = { mayStayOpen: false, key: null };
+  const executed = machine.execute(workOf(texts), clock.now() + timeoutMs, terms);
+  assert(executed.kind === 'exclusive');
+  const finished = await new Promise<Finished>(executed.run);
+  assert(finished.kind === 'whole');
+  return { count: [...finished.entries].length, result: decodeText(finished.result) };
 }
 
 test('a long write fails at its time limit and is rolled back', async (t) => {

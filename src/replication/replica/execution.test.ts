@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Message } from '../raft/message.ts';
 import { TestGroup, type TestGroupOptions, type TestNode } from './group.suite.ts';
-import type { ProposalOutcome } from './outcome.ts';
-import type { Transaction } from './proposals.ts';
+import { DONE } from './machine.ts';
+import type { CommandOutcome } from './outcome.ts';
 
 const ABC = ['a', 'b', 'c'];
 
@@ -102,7 +101,7 @@ test('a refusal names the new leader, even if it became known after the command 
   const { currentTerm, last, commit } = replica.raft;
   const message = { kind: 'heartbeat', from: 'b', to: 'a', readSequence: 0, sentAtMs: 0 } as const;
   const leaders: unknown[] = [];
-  const done = (outcome: ProposalOutcome): void => {
+  const done = (outcome: CommandOutcome): void => {
     leaders.push(outcome.kind === 'refused' && outcome.leader);
   };
   replica.propose({ run: () => assert.fail('executed'), deadline: 1e9, done });
@@ -116,7 +115,7 @@ test('a command is refused if the replica closes while its log entry is being cr
   const { machine, replica } = leader;
   machine.seal = () => {
     replica.close();
-    return NO_BYTES;
+    return new Uint8Array();
   };
   const outcomes = leader.count('x');
   group.clock.settle();
@@ -207,10 +206,10 @@ test('turn() yields to other events after its time slice', () => {
   const { group, leader } = led();
   const { last } = leader.replica.raft;
   const order: string[] = [];
-  const slow = (name: string) => (): Uint8Array => {
+  const slow = (name: string) => () => {
     order.push(name);
     group.clock.pass(3);
-    return NO_BYTES;
+    return DONE;
   };
   const outcomes = ['first', 'second', 'third'].map((name) => leader.propose(slow(name)));
   leader.replica.drain();
@@ -278,7 +277,7 @@ for (const [reason, fail] of Object.entries(FAILURES)) {
       leader.count('x'),
       leader.propose(() => {
         fail(leader);
-        return NO_BYTES;
+        return DONE;
       }),
       leader.propose(() => assert.fail('executed')),
     ];
@@ -296,25 +295,25 @@ for (const [reason, fail] of Object.entries(FAILURES)) {
 test('while a transaction is open, nothing but its own commands is executed', () => {
   const { group, leader } = led();
   const { machine } = leader;
-  const transaction: Transaction = { state: 'none' };
+  const transaction = Symbol('owner');
   const begun = leader.proposeIn(transaction, []);
   group.clock.settle();
   const other = leader.count('x');
   machine.finishLong();
   group.clock.advance(100);
-  assert.deepEqual([begun, transaction.state, other], [['applied all'], 'open', []]);
+  assert.deepEqual([begun, leader.replica.isBusy, other], [['applied all'], true, []]);
   const committed = leader.proposeIn(transaction, ['x']);
   machine.finishLong();
   group.clock.advance(100);
   assert.deepEqual([committed, other], [['applied all'], ['applied 2']]);
-  assert.equal(transaction.state, 'none');
+  assert.equal(leader.replica.isBusy, false);
 });
 
 test("a transaction's read returns only once the data it saw is committed", () => {
   const { group, leader } = led();
   group.loses = unconfirmed;
   const before = leader.count('x');
-  const begun = leader.proposeIn({ state: 'none' }, []);
+  const begun = leader.proposeIn(Symbol('owner'), []);
   group.clock.settle();
   leader.machine.finishLong();
   group.clock.advance(100);
@@ -328,7 +327,7 @@ for (const isBusy of [false, true]) {
   test(`a transaction is rolled back when the leader changes (${when})`, () => {
     const { group, leader } = led();
     const { machine } = leader;
-    const transaction: Transaction = { state: 'none' };
+    const transaction = Symbol('owner');
     leader.proposeIn(transaction, []);
     group.clock.settle();
     machine.finishLong();
@@ -337,7 +336,7 @@ for (const isBusy of [false, true]) {
     const during = isBusy ? goOn() : null;
     group.replace('a');
     group.heal();
-    assert.equal(transaction.state, 'lost');
+    assert.equal(leader.replica.isBusy, false);
     const outcomes = during ?? goOn();
     group.clock.settle();
     assert.deepEqual([outcomes, machine.counts], [['refused ended'], {}]);
@@ -349,7 +348,7 @@ test('a long command that changes nothing does not succeed on a leader that is c
   group.loses = ({ from, to }) => from === 'a' || to === 'a';
   const long = leader.propose(leader.machine.countSlowly());
   group.clock.settle();
-  leader.machine.finishLong({ transaction: 'none' });
+  leader.machine.finishLong('none');
   group.clock.advance(100);
   assert.deepEqual(long, []);
   group.heal();
@@ -360,13 +359,13 @@ test('a long command that changes nothing does not succeed on a leader that is c
 test('a command that continues after its COMMIT is not reported as rolled back', () => {
   const { group, leader } = led();
   const { machine } = leader;
-  const transaction: Transaction = { state: 'none' };
+  const transaction = Symbol('owner');
   leader.proposeIn(transaction, []);
   group.clock.settle();
   machine.finishLong();
   group.clock.settle();
   const outcomes = leader.proposeIn(transaction, ['x']);
-  machine.finishLong({ result: null });
+  machine.finishLong('part');
   group.clock.advance(100);
   group.replace('a');
   group.heal();
@@ -375,7 +374,7 @@ test('a command that continues after its COMMIT is not reported as rolled back',
 
 test('a transaction executes nothing between the loss of leadership and the next drain()', () => {
   const { group, leader } = led();
-  const transaction: Transaction = { state: 'none' };
+  const transaction = Symbol('owner');
   leader.proposeIn(transaction, []);
   group.clock.settle();
   leader.machine.finishLong();
@@ -391,3 +390,22 @@ test('a transaction executes nothing between the loss of leadership and the next
   group.clock.settle();
   assert.deepEqual(outcomes, ['refused ended']);
 });
+
+for (const [end, outcome] of [
+  ['part', 'unknown'],
+  ['none', 'superseded'],
+] as const) {
+  test(`a replaced entry gives the outcome ${outcome} after the end ${end}`, () => {
+    const { group, leader } = led();
+    const outcomes = leader.propose(leader.machine.countSlowly('x'));
+    group.clock.settle();
+    if (end === 'part') leader.machine.finishLong(end);
+    group.clock.advance(100);
+    group.loses = ({ from, to }) => from === 'a' || to === 'a';
+    leader.machine.finishLong();
+    group.clock.settle();
+    group.replace('a');
+    group.heal();
+    assert.deepEqual(outcomes, [outcome]);
+  });
+}

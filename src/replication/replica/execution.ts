@@ -1,27 +1,49 @@
-import { assert } from '../../base/pure/assert.ts';
+import { assert, must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Histogram } from '../../base/pure/histogram.ts';
 import type { Core } from './core.ts';
-import type { Finished, Machine } from './machine.ts';
-import type { RefusalReason } from './outcome.ts';
-import type { Executed, Pending, Proposals, Transaction } from './proposals.ts';
+import { DONE, type Exclusive, type Executed, type Finished, type Machine } from './machine.ts';
+import type { ProposalOutcome, RefusalReason } from './outcome.ts';
+import type { Pending, Proposals, Waiter } from './proposals.ts';
 
 /** Maximum time spent executing commands before yielding to the event loop. */
 const TURN_MS = 5;
 
 /**
- * A command that ran on a worker thread gets at least this long for its changes to commit, even if
- * its deadline has passed.
+ * An exclusive command gets at least this long for its changes to commit, even if its deadline has
+ * passed.
  */
 const COMMIT_MS = 1000;
 
-/** The log entries that a worker thread produced, and the progress of appending them to the log. */
-interface Appending {
+const SPLIT = 'the leader changed, and the first statements may have been committed';
+
+/** What keeps all other commands from being executed. */
+type Holder =
+  | Running
+  | Appending
+  /** A transaction waits for its client's next command. */
+  | { readonly kind: 'open'; readonly owner: symbol };
+
+/** An exclusive command that is being executed. */
+interface Running {
+  readonly kind: 'running';
+  readonly command: Pending;
+  readonly since: number;
+  /** Whether it continues an open transaction, of which nothing is in the log. */
+  readonly isInside: boolean;
+  readonly isSplit: boolean;
+}
+
+type Start = Pick<Running, 'command' | 'since' | 'isInside'>;
+
+/** An exclusive command whose entries are being appended to the log. */
+interface Appending extends Pick<Running, 'command' | 'since' | 'isSplit'> {
+  readonly kind: 'appending';
+  readonly finished: Finished;
   readonly entries: Iterator<Uint8Array>;
   /** The next entry to append, or null if all are in the log. */
   next: Uint8Array | null;
-  readonly outcome: Finished;
 }
 
 /**
@@ -30,9 +52,8 @@ interface Appending {
  *
  * Changes must enter the log in the order of execution. A command therefore runs only if:
  * - the leader has applied the first entry of its term,
- * - the log accepts new entries,
- * - no command is running on a worker thread, and
- * - no transaction is open, except the command's own.
+ * - the log accepts new entries, and
+ * - no other command or transaction holds the database (`Holder`).
  */
 export class Execution {
   readonly #machine: Machine;
@@ -42,20 +63,14 @@ export class Execution {
   readonly #schedule: () => void;
   readonly #writes: Histogram;
   #ready = false;
-  /** The command that is running on a worker thread (a "long" command), or null if none is. */
-  #long: Pending | null = null;
-  #longSince = 0;
+  #holder: Holder | null = null;
   /** The last log index at the time when the latest batch of commands started to execute. */
   #lastBeforeBatch = 0;
-  /** The open transaction that is waiting for its client's next command, if any. */
-  #open: Transaction | null = null;
-  /** The last transaction that `abort` has ended. */
-  #aborted: Transaction | null = null;
-  /** The worker thread's output, kept until all its entries are in the log. */
-  #finished: Appending | null = null;
+  /** The owner of the last transaction that `abort` has ended. */
+  #aborted: symbol | null = null;
   /**
    * Whether queued commands should wait, instead of being refused, when the log holds too much
-   * uncommitted data. Set when a worker thread's entries are appended, since they can fill the log.
+   * uncommitted data. Set when a long write's entries are appended, since they can fill the log.
    */
   #isFilled = false;
   /** Whether execution is yielding to the event loop after using up its time slice. */
@@ -96,7 +111,7 @@ export class Execution {
 
   /** Whether no command is running or queued, and no transaction is open. */
   get isIdle(): boolean {
-    return !this.isBusy && this.#finished === null && this.#proposals.waiting === 0;
+    return !this.isBusy && this.#proposals.waiting === 0;
   }
 
   /** Starts executing commands. Called once the first entry of the leader's term is applied. */
@@ -117,9 +132,10 @@ export class Execution {
    * another leader can repair this node.
    */
   abort(): void {
-    const transaction = this.#open ?? this.#long?.transaction;
-    if (transaction?.state !== 'open') return;
-    this.#aborted = transaction;
+    const holder = this.#holder;
+    if (holder?.kind === 'open') this.#aborted = holder.owner;
+    else if (holder?.kind === 'running' && holder.isInside) this.#aborted = ownerOf(holder.command);
+    else return;
     this.end();
   }
 
@@ -128,37 +144,31 @@ export class Execution {
     this.#stop('the node stopped while the write was being executed');
   }
 
-  /**
-   * Executes the next command of the open transaction, bypassing the queue. `pending.run` may
-   * return a result directly only if the command changes nothing and leaves the transaction open.
-   * Otherwise it returns null, and the command runs on a worker thread.
-   */
-  resume(pending: Pending): void {
-    const { transaction, done } = pending;
-    if (transaction === undefined || transaction !== this.#open || this.#core.role !== 'leader') {
+  /** Executes the next command of the open transaction, bypassing the queue. */
+  resume(command: Pending): void {
+    const holder = this.#holder;
+    const isOwner = holder?.kind === 'open' && holder.owner === command.owner;
+    if (!isOwner || this.#core.role !== 'leader') {
       this.#clock.defer(() => {
-        this.#refuseEnded(pending);
+        this.#refuseEnded(command);
       });
       return;
     }
-    const result = pending.run?.() ?? null;
-    if (result !== null) {
-      const index = this.#machine.applied;
-      this.#clock.defer(() => {
-        done({ kind: 'applied', index, result });
-      });
+    const executed = command.run?.() ?? DONE;
+    assert(executed.kind !== 'done', () => 'A command of a transaction must be exclusive');
+    if (executed.kind === 'exclusive') {
+      this.#run(executed, { command, since: this.#clock.now(), isInside: true });
       return;
     }
-    this.#open = null;
-    this.#long = pending;
-    this.#longSince = this.#clock.now();
-    this.#finish();
+    this.#clock.defer(() => {
+      command.done({ kind: 'declined', error: executed.error, isCommitted: false });
+    });
   }
 
   /** Executes queued commands until the time slice is used up. */
   turn(): void {
     if (this.#isYielding) return;
-    if (this.#finished !== null) this.#append(this.#finished);
+    if (this.#holder?.kind === 'appending') this.#append(this.#holder);
     if (this.#proposals.waiting === 0) return;
     const reason = this.#core.refusal ?? (this.refuses ? 'disk-full' : null);
     if (reason !== 'overloaded') this.#isFilled = false;
@@ -169,30 +179,24 @@ export class Execution {
 
   /** Whether a long command runs, or a transaction is open. */
   get isBusy(): boolean {
-    return this.#long !== null || this.#open !== null;
+    return this.#holder !== null;
   }
 
   #stop(reason: string): void {
     this.#ready = false;
-    const long = this.#long;
-    const transaction = this.#open ?? long?.transaction;
-    // An open transaction has nothing in the log yet, so it is known not to have committed.
-    const isKnown = transaction?.state === 'open' && this.#finished === null;
-    if (transaction !== undefined) transaction.state = 'lost';
-    this.#long = null;
-    this.#open = null;
-    this.#finished = null;
-    if (long === null) return;
-    if (isKnown) this.#refuseEnded(long);
+    const holder = this.#holder;
+    this.#holder = null;
+    if (holder === null || holder.kind === 'open') return;
+    if (holder.kind === 'running' && holder.isInside) this.#refuseEnded(holder.command);
     // The outcome is unknown, because some of the command's changes may already be in the log.
-    else long.done({ kind: 'unknown', reason });
+    else holder.command.done({ kind: 'unknown', reason });
   }
 
   #refuseEnded(pending: Pending): void {
-    this.#refuse([pending], pending.transaction === this.#aborted ? 'damaged' : 'ended');
+    this.#refuse([pending], pending.owner === this.#aborted ? 'damaged' : 'ended');
   }
 
-  #refuse(pending: readonly Pick<Pending, 'done'>[], reason: RefusalReason): void {
+  #refuse(pending: readonly Pick<Waiter, 'done'>[], reason: RefusalReason): void {
     const { leader } = this.#core;
     for (const { done } of pending) done({ kind: 'refused', reason, leader });
   }
@@ -200,45 +204,48 @@ export class Execution {
   #execute(pending: readonly Pending[]): void {
     let now = this.#clock.now();
     const until = now + TURN_MS;
-    const executed: Executed[] = [];
+    const waiters: Waiter[] = [];
+    let exclusive: { readonly rest: Exclusive; readonly running: Running } | null = null;
     this.#lastBeforeBatch = this.#core.last;
-    let at = 0;
-    while (at < pending.length && this.#long === null) {
-      const command = pending[at++];
-      if (command === undefined) break;
-      const { run, deadline, done, isEarly } = command;
-      const result = run === null ? NO_BYTES : run();
+    let count = 0;
+    for (const command of pending) {
+      count++;
+      const executed = command.run === null ? DONE : command.run();
       const reason = this.#ready ? this.#core.refusal : 'stopping';
       if (reason !== null) {
         // The state machine failed during the command. No command of this batch will be logged.
         this.#refuse(pending, reason);
         return;
       }
-      if (result === null) {
-        this.#long = command;
-        this.#longSince = now;
-      } else executed.push({ result, deadline, done, isEarly });
-      if (run === null) continue;
+      if (executed.kind === 'exclusive') {
+        const { isSplit } = executed;
+        const running: Running = { kind: 'running', command, since: now, isInside: false, isSplit };
+        exclusive = { rest: executed, running };
+        this.#holder = running;
+        break;
+      }
+      waiters.push(waiterOf(command, executed));
+      if (command.run === null) continue;
       const since = now;
       now = this.#clock.now();
-      if (result !== null) this.#writes.observe(now - since);
+      this.#writes.observe(now - since);
       if (now >= until) break;
     }
-    if (at < pending.length) {
-      this.#proposals.putBack(pending.slice(at));
-      if (this.#long === null) this.#yieldToEventLoop();
+    if (count < pending.length) {
+      this.#proposals.putBack(pending.slice(count));
+      if (exclusive === null) this.#yieldToEventLoop();
     }
-    // Append this batch's changes to the log before any command moves to a worker thread.
-    if (executed.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
+    // Append this batch's changes to the log before an exclusive command runs.
+    if (waiters.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
       const entry = this.#machine.seal();
       if (!this.#ready) {
         // The state machine failed to build the entry, so no command of this batch reaches the log.
-        this.#refuse(executed, 'stopping');
+        this.#refuse(waiters, 'stopping');
         return;
       }
-      this.#add(entry, executed);
+      this.#add(entry, waiters);
     }
-    if (this.#long !== null) this.#finish();
+    if (exclusive !== null && this.#ready) this.#run(exclusive.rest, exclusive.running);
   }
 
   /**
@@ -250,18 +257,21 @@ export class Execution {
     return this.#core.protocol === 'chain' && !this.#core.isReadable(now);
   }
 
-  /** Hands the current command to a worker thread, which continues to execute it. */
-  #finish(): void {
-    this.#machine.finish((outcome) => {
-      if (outcome.result !== null) this.#writes.observe(this.#clock.now() - this.#longSince);
-      const entries = outcome.entries[Symbol.iterator]();
+  #run({ run, isSplit }: Exclusive, { command, since, isInside }: Start): void {
+    this.#holder = { kind: 'running', command, since, isInside, isSplit };
+    run((finished) => {
+      const isWhole = finished.kind === 'whole';
+      if (isWhole) this.#writes.observe(this.#clock.now() - since);
+      const entries = finished.entries[Symbol.iterator]();
       // A command that changed nothing must still commit an entry. Otherwise a leader that has been
       // replaced without knowing it could report success based on stale data.
-      const isComplete = outcome.result !== null && outcome.transaction === 'none';
+      const isComplete = isWhole && finished.transaction === 'none';
       const needsEntry = isComplete && this.#core.last === this.#lastBeforeBatch;
       const next = nextOf(entries) ?? (needsEntry ? this.#machine.seal() : null);
-      this.#finished = { entries, next, outcome };
-      if (next === null) this.#append(this.#finished);
+      // The state machine failed to build the entry, and the command has been answered.
+      if (!this.#ready) return;
+      this.#holder = { kind: 'appending', command, since, isSplit, finished, entries, next };
+      if (next === null) this.#append(this.#holder);
       this.#schedule();
     });
   }
@@ -274,43 +284,35 @@ export class Execution {
     });
   }
 
-  /** Appends the worker thread's entries to the log, until the log is full or `TURN_MS` passes. */
-  #append(finished: Appending): void {
+  /** Appends an exclusive command's entries to the log, until it is full or `TURN_MS` passes. */
+  #append(appending: Appending): void {
     const until = this.#clock.now() + TURN_MS;
-    this.#isFilled = finished.next !== null;
-    while (finished.next !== null && this.#core.refusal === null) {
-      const entry = finished.next;
-      finished.next = nextOf(finished.entries);
+    this.#isFilled = appending.next !== null;
+    while (appending.next !== null && this.#core.refusal === null) {
+      const entry = appending.next;
+      appending.next = nextOf(appending.entries);
       this.#add(entry, []);
       // A state machine failure in `#add` may have stopped execution.
-      if (this.#finished !== finished) return;
+      if (this.#holder !== appending) return;
       if (this.#clock.now() >= until) break;
     }
-    if (finished.next !== null) {
-      // Entries remain. If the log has room, continue after yielding to the event loop. If the log
-      // is full, appending resumes when the next entry commits.
-      if (this.#core.refusal === null) this.#yieldToEventLoop();
-      return;
-    }
-    this.#finished = null;
-    this.#end(finished.outcome);
+    // If entries remain and the log is full, appending resumes when the next entry commits.
+    if (appending.next === null) this.#onAppended(appending);
+    else if (this.#core.refusal === null) this.#yieldToEventLoop();
   }
 
-  /**
-   * Called once the worker thread's changes are in the log. A null `result` means that the command
-   * has more to do, so the worker thread resumes it. Otherwise the command is complete.
-   */
-  #end({ result, transaction: state, isSettled = false }: Finished): void {
-    const long = this.#long;
-    assert(long !== null, () => 'A worker thread returned a result that no command is waiting for');
-    const { transaction, done } = long;
-    if (transaction !== undefined) transaction.state = state;
-    if (result === null) {
-      this.#finish();
+  #onAppended({ command, since, isSplit, finished }: Appending): void {
+    if (finished.kind === 'part') {
+      this.#run(finished.rest, { command, since, isInside: false });
       return;
     }
-    this.#long = null;
-    if (state === 'open') this.#open = transaction ?? null;
+    const { result, transaction, isSettled } = finished;
+    this.#holder = transaction === 'open' ? { kind: 'open', owner: ownerOf(command) } : null;
+    const done = (outcome: ProposalOutcome): void => {
+      const mayBeCommitted = isSplit && outcome.kind === 'superseded';
+      if (outcome.kind === 'applied') command.done({ ...outcome, transaction });
+      else command.done(mayBeCommitted ? { kind: 'unknown', reason: SPLIT } : outcome);
+    };
     // The command may have read uncommitted changes, so hold its result back until every entry now
     // in the log is committed. That also proves to the head of a chain that it still leads.
     const { currentTerm, last, protocol } = this.#core;
@@ -319,11 +321,11 @@ export class Execution {
       done({ kind: 'applied', index, result });
       return;
     }
-    const deadline = Math.max(long.deadline, this.#clock.now() + COMMIT_MS);
-    this.#proposals.join({ result, deadline, done, isEarly: long.isEarly }, index, currentTerm);
+    const deadline = Math.max(command.deadline, this.#clock.now() + COMMIT_MS);
+    this.#proposals.join({ result, deadline, done, isEarly: command.isEarly }, index, currentTerm);
   }
 
-  #add(data: Uint8Array, executed: readonly Executed[]): void {
+  #add(data: Uint8Array, executed: readonly Waiter[]): void {
     const accepted = this.#core.propose([data]);
     assert(accepted.ok, () => 'The log rejected an entry after reporting that it would accept one');
     if (executed.length > 0) this.#proposals.accepted(executed, accepted.first, accepted.term);
@@ -331,6 +333,20 @@ export class Execution {
     // already be registered in `#proposals` by then, or their clients would get no response.
     this.#machine.added(accepted.first, data);
   }
+}
+
+/** Returns what answers `command` once the entry of its batch is committed. */
+function waiterOf(command: Pending, executed: Exclude<Executed, Exclusive>): Waiter {
+  const { deadline, done, isEarly } = command;
+  if (executed.kind === 'done') return { result: executed.result, deadline, done, isEarly };
+  const decline = ({ kind }: ProposalOutcome): void => {
+    done({ kind: 'declined', error: executed.error, isCommitted: kind === 'applied' });
+  };
+  return { result: NO_BYTES, deadline, done: decline, isEarly };
+}
+
+function ownerOf({ owner }: Pending): symbol {
+  return must(owner, () => 'A command without an owner left a transaction open');
 }
 
 function nextOf(entries: Iterator<Uint8Array>): Uint8Array | null {

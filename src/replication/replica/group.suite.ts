@@ -15,8 +15,8 @@ import { PERSIST_DEFAULT, type PersistOptions } from './compaction.ts';
 import { CountingMachine } from './machine.suite.ts';
 import { Measures } from './measures.ts';
 import type { ReplicaPort } from './options.ts';
-import type { ProposalOutcome, ReadOutcome } from './outcome.ts';
-import type { Pending, Transaction } from './proposals.ts';
+import type { CommandOutcome, ReadOutcome } from './outcome.ts';
+import type { Pending } from './proposals.ts';
 import { Replica } from './replica.ts';
 
 const ELECTION_MS = 1000;
@@ -163,17 +163,18 @@ export class TestNode {
     return outcomes;
   }
 
-  /** Proposes a command that opens or continues `transaction`. */
-  proposeIn(transaction: Transaction, names: readonly string[]): string[] {
+  /** Proposes a command that opens the transaction of `owner`, or continues it if it was opened. */
+  proposeIn(owner: symbol, names: readonly string[]): string[] {
     const outcomes: string[] = [];
     const pending: Pending = {
-      transaction,
+      owner,
       run: this.machine.countSlowly(...names),
       deadline: this.#clock.now() + 10_000,
       done: (outcome) => outcomes.push(describe(outcome)),
     };
-    if (transaction.state === 'none') this.replica.propose(pending);
-    else this.replica.resume(pending);
+    if (owners.has(owner)) this.replica.resume(pending);
+    else this.replica.propose(pending);
+    owners.add(owner);
     return outcomes;
   }
 
@@ -229,8 +230,10 @@ export class TestNode {
   }
 }
 
+const owners = new Set<symbol>();
+
 /** Formats an outcome as short text, including the result if it was applied. */
-export function describe(outcome: ProposalOutcome): string {
+export function describe(outcome: CommandOutcome): string {
   switch (outcome.kind) {
     case 'applied':
       return `applied ${decodeText(outcome.result)}`;

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Entry, Index } from '../raft/entry.ts';
-import type { Finished, Machine, SnapshotOutcome } from './machine.ts';
+import type { Exclusive, Executed, Finished, Machine, SnapshotOutcome } from './machine.ts';
 
 /** A state machine that stays at one index and does nothing. */
 export class IdleMachine implements Machine {
@@ -22,7 +22,6 @@ export class IdleMachine implements Machine {
     return NO_BYTES;
   }
   added(): void {}
-  finish(): void {}
   follow(): void {}
   apply(_entries: readonly Entry[], _through: Index): boolean {
     return true;
@@ -90,8 +89,8 @@ export class CountingMachine implements Machine {
   }
 
   /** Returns a command that increments the counter `name`. Its result is the new count. */
-  count(name: string): () => Uint8Array {
-    return () => encodeText(String(this.#count(name)));
+  count(name: string): () => Executed {
+    return () => ({ kind: 'done', result: encodeText(String(this.#count(name))) });
   }
 
   /**
@@ -99,10 +98,10 @@ export class CountingMachine implements Machine {
    * counter in `names`, with one log entry per counter. Pass no names to simulate a command that
    * begins a transaction and does not commit it.
    */
-  countSlowly(...names: readonly string[]): () => null {
+  countSlowly(...names: readonly string[]): () => Exclusive {
     return () => {
       this.#slow = names;
-      return null;
+      return this.#exclusive(false);
     };
   }
 
@@ -111,18 +110,15 @@ export class CountingMachine implements Machine {
     return this.#finish !== null;
   }
 
-  /** Completes the command from `countSlowly`. Fields in `outcome` override the default result. */
-  finishLong(outcome: Partial<Finished> = {}): void {
+  /** Completes the command from `countSlowly`, or with 'part' only its first part. */
+  finishLong(end: 'none' | 'open' | 'part' = this.#slow.length > 0 ? 'none' : 'open'): void {
     const done = this.#finish;
     assert(done !== null, 'no long command is running');
     this.#finish = null;
     const entries = this.#entries(this.#slow);
-    done({
-      entries,
-      result: encodeText('all'),
-      transaction: this.#slow.length > 0 ? 'none' : 'open',
-      ...outcome,
-    });
+    const result = encodeText('all');
+    if (end === 'part') done({ kind: 'part', entries, rest: this.#exclusive(true) });
+    else done({ kind: 'whole', entries, result, transaction: end, isSettled: false });
   }
 
   get hasChanges(): boolean {
@@ -139,9 +135,12 @@ export class CountingMachine implements Machine {
     this.#added.push({ index, text: decodeText(data) });
   }
 
-  finish(done: (outcome: Finished) => void): void {
-    assert.equal(this.isBusy, false, 'a long command is already running');
-    this.#finish = done;
+  #exclusive(isSplit: boolean): Exclusive {
+    const run = (done: (finished: Finished) => void): void => {
+      assert.equal(this.isBusy, false, 'a long command is already running');
+      this.#finish = done;
+    };
+    return { kind: 'exclusive', isSplit, run };
   }
 
   follow(): void {

@@ -1,3 +1,5 @@
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 
 /**
@@ -33,16 +35,6 @@ export interface Machine {
    */
   added(index: Index, data: Uint8Array): void;
 
-  /**
-   * Completes the current command, on a worker thread if necessary. Called when the command could
-   * not finish within its batch (`Pending.run` returned null).
-   *
-   * No other command runs until `done` is called with the resulting log entries. These entries
-   * take effect together, when the last one is applied. If this node loses leadership
-   * before the command finishes, `done` is never called.
-   */
-  finish(done: (outcome: Finished) => void): void;
-
   /** Discards all uncommitted changes. Called when this node loses leadership. */
   follow(): void;
 
@@ -72,19 +64,42 @@ export interface Machine {
   close(): Promise<void>;
 }
 
-/** The output of a command that ran on a worker thread. */
-export interface Finished {
-  /** The transaction's log entries, in order and generated lazily; empty if nothing changed. */
-  readonly entries: Iterable<Uint8Array>;
-  /**
-   * The command's result, or null if the command has more to execute. In that case, append the
-   * entries and call `finish` again.
-   */
-  readonly result: Uint8Array | null;
-  readonly transaction: TransactionState;
-  /** Whether the transaction is open, and its results would be the same on committed data. */
-  readonly isSettled?: boolean | undefined;
+/** What executing a command in a batch led to. */
+export type Executed =
+  | { readonly kind: 'done'; readonly result: Uint8Array }
+  /** The command had no effect. The reason may depend on uncommitted entries. */
+  | { readonly kind: 'refused'; readonly error: QuorliteError }
+  | Exclusive;
+
+/** A command that has no result of its own. */
+export const DONE: Executed = { kind: 'done', result: NO_BYTES };
+
+/**
+ * The rest of a command that no other may overlap: a long write, or a request of an interactive
+ * transaction. All earlier changes are in the log before `run` is called.
+ */
+export interface Exclusive {
+  readonly kind: 'exclusive';
+  /** Whether an earlier part of the command may commit without this one. */
+  readonly isSplit: boolean;
+  /** Calls `done`, possibly at once, unless this node loses leadership first. */
+  readonly run: (done: (finished: Finished) => void) => void;
 }
+
+/**
+ * The output of an exclusive command. Its log entries are generated lazily, and take effect
+ * together, when the last one is applied.
+ */
+export type Finished = { readonly entries: Iterable<Uint8Array> } & (
+  | { readonly kind: 'part'; readonly rest: Exclusive }
+  | {
+      readonly kind: 'whole';
+      readonly result: Uint8Array;
+      readonly transaction: TransactionState;
+      /** Whether the transaction is open, and its results would be the same on committed data. */
+      readonly isSettled: boolean;
+    }
+);
 
 /**
  * The state of a client's interactive transaction. While it is `open`, only its own commands are

@@ -1,26 +1,15 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Histogram } from '../../base/pure/histogram.ts';
 import type { Entry, Index, Term } from '../raft/entry.ts';
-import type { TransactionState } from './machine.ts';
-import type { ProposalOutcome } from './outcome.ts';
-
-/** A client transaction that spans several commands. */
-export interface Transaction {
-  /** Whether the transaction is open. The replica updates this after each command. */
-  state: TransactionState;
-}
+import type { Executed } from './machine.ts';
+import type { CommandOutcome, ProposalOutcome } from './outcome.ts';
 
 /** A command for the leader to execute, with its completion callback. */
 export interface Pending {
-  /**
-   * A function that executes the command and returns its result. The function returns null if the
-   * command is too slow for the main thread. A worker thread then completes the command.
-   *
-   * To append a log entry without executing anything, pass null instead of a function.
-   */
-  readonly run: (() => Uint8Array | null) | null;
-  /** The transaction that this command may open or continue; absent for a standalone command. */
-  readonly transaction?: Transaction;
+  /** Executes the command. Null appends a log entry without executing anything. */
+  readonly run: (() => Executed) | null;
+  /** Identifies the transaction that the command may open or continue. */
+  readonly owner?: symbol | undefined;
   /**
    * Chain replication only. If true, the client gets its response as soon as the head has stored
    * the entry. The entry is not committed at that point, so it can still be lost.
@@ -31,18 +20,19 @@ export interface Pending {
    * is still queued at that time is refused. One that was already executed gets an unknown outcome.
    */
   readonly deadline: number;
-  readonly done: (outcome: ProposalOutcome) => void;
+  readonly done: (outcome: CommandOutcome) => void;
 }
 
 /** An executed command. Its result is valid only once its entry is committed. */
-export interface Executed extends Pick<Pending, 'deadline' | 'done' | 'isEarly'> {
+export interface Waiter extends Pick<Pending, 'deadline' | 'isEarly'> {
   readonly result: Uint8Array;
+  readonly done: (outcome: ProposalOutcome) => void;
 }
 
 interface Waiters {
   readonly term: Term;
   readonly since: number;
-  executed: readonly Executed[];
+  executed: readonly Waiter[];
 }
 
 /**
@@ -105,7 +95,7 @@ export class Proposals {
   }
 
   /** Registers executed commands whose changes were appended as entry `index` of `term`. */
-  accepted(executed: readonly Executed[], index: Index, term: Term): void {
+  accepted(executed: readonly Waiter[], index: Index, term: Term): void {
     // Commands that already wait for this index are from an earlier term. This node has overwritten
     // their entry, but another node may still have that entry and commit it. Their outcome is
     // therefore unknown.
@@ -116,7 +106,7 @@ export class Proposals {
   }
 
   /** Delays a command's response until the log entry with this `index` and `term` is applied. */
-  join(executed: Executed, index: Index, term: Term): void {
+  join(executed: Waiter, index: Index, term: Term): void {
     const waiters = this.#waiters.get(index);
     if (waiters?.term !== term) {
       this.accepted([executed], index, term);
@@ -201,11 +191,11 @@ export class Proposals {
     }
   }
 
-  #unknown(index: Index, picks: (executed: Executed) => boolean, reason: string): void {
+  #unknown(index: Index, picks: (executed: Waiter) => boolean, reason: string): void {
     for (const { done } of this.#remove(index, picks)) done({ kind: 'unknown', reason });
   }
 
-  #remove(index: Index, picks: (executed: Executed) => boolean): readonly Executed[] {
+  #remove(index: Index, picks: (executed: Waiter) => boolean): readonly Waiter[] {
     const waiters = this.#waiters.get(index);
     if (waiters === undefined) return [];
     const picked = waiters.executed.filter(picks);

@@ -71,8 +71,6 @@ export class CommandMachine implements Machine {
 
   added(): void {}
 
-  finish(): void {}
-
   follow(): void {
     this.#staged.length = 0;
   }

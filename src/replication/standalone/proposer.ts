@@ -1,8 +1,10 @@
 import { ByteReader, ByteWriter, fromHex, NO_BYTES } from '../../base/pure/bytes.ts';
+import { encodeError } from '../../base/pure/error-table.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { OpenedNode } from '../host/open-node.ts';
 import type { Answer } from '../peer/calls.ts';
-import type { ProposalOutcome } from '../replica/outcome.ts';
+import { DONE } from '../replica/machine.ts';
+import type { CommandOutcome } from '../replica/outcome.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
 import type { CommandMachine } from './command-machine.ts';
@@ -81,7 +83,7 @@ export class Proposer {
       deadline: clock.now() + timeoutMs,
       run: () => {
         position = this.#machine.stage(stamped);
-        return NO_BYTES;
+        return DONE;
       },
       done: (outcome) => {
         this.#waitingBytes -= bytes;
@@ -95,7 +97,8 @@ export class Proposer {
 }
 
 /** Returns the error text for a failed proposal. */
-function errorOf(outcome: ProposalOutcome): string {
+function errorOf(outcome: CommandOutcome): string {
+  if (outcome.kind === 'declined') return encodeError(outcome.error);
   if (outcome.kind === 'applied')
     return 'forgotten: cannot tell whether the command already ran: its idempotency key expired';
   if (outcome.kind === 'unknown') return `unknown-outcome: ${outcome.reason}`;

@@ -1,6 +1,6 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { Entry, Index } from '../../raft/entry.ts';
-import type { Finished, Machine, SnapshotOutcome } from '../../replica/machine.ts';
+import type { Machine, SnapshotOutcome } from '../../replica/machine.ts';
 
 /** Opens the state machine wrapped by a `LateMachine`. On failure, `done` is never called. */
 export type OpenMachine = (done: (machine: Machine) => void) => void;
@@ -88,10 +88,6 @@ export class LateMachine implements Machine {
 
   added(index: Index, data: Uint8Array): void {
     this.#opened.added(index, data);
-  }
-
-  finish(done: (outcome: Finished) => void): void {
-    this.#opened.finish(done);
   }
 
   apply(entries: readonly Entry[], through: Index): boolean {

@@ -40,8 +40,6 @@ export class WitnessMachine implements Machine {
 
   added(): void {}
 
-  finish(): void {}
-
   follow(): void {}
 
   apply(_entries: readonly Entry[], through: Index): boolean {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Finished } from '../../replication/replica/machine.ts';
 import { parse, type TestStatement } from '../../sqlite/execute/client.suite.ts';
 import { clock, LONG, madeGroup, type TestGroup, workOf } from './group.suite.ts';
@@ -13,18 +12,19 @@ const INSERT = 'INSERT INTO t (b) VALUES (1)';
 function ask(group: TestGroup, ...said: readonly TestStatement[]) {
   const { machine, work } = group.leader;
   const options = { mayStayOpen: true, key: null };
-  assert.equal(machine.execute(workOf(said, { rows: true }), clock.now() + 5000, options), null);
+  group.start(workOf(said, { rows: true }), options);
   if (machine.hasChanges && !isOpen.has(group)) group.append([machine.seal()]);
   for (let thread = 'main'; ;) {
-    const finished: Finished[] = [];
-    machine.finish((outcome) => void finished.push(outcome));
-    if (finished.length === 0) thread = 'worker';
+    const outcomes = group.runRest();
+    if (outcomes.length === 0) thread = 'worker';
     work.run();
-    const [{ entries, result, transaction, isSettled = false }] = finished as [Finished];
-    group.append(entries);
-    isOpen[transaction === 'open' ? 'add' : 'delete'](group);
-    if (result === null) continue;
-    const results = parse(result ?? NO_BYTES) as { values?: unknown[][]; error?: string }[];
+    const [finished] = outcomes as [Finished];
+    group.append(finished.entries);
+    isOpen.delete(group);
+    if (finished.kind === 'part') continue;
+    const { result, transaction, isSettled } = finished;
+    if (transaction === 'open') isOpen.add(group);
+    const results = parse(result) as { values?: unknown[][]; error?: string }[];
     return { thread, transaction, isSettled, last: results.at(-1) };
   }
 }
