@@ -11,6 +11,7 @@ import { decodeEntry, digestOf } from '../src/database/state/entry.ts';
 import { failureOf } from '../src/database/state/failure.ts';
 import { LongRunner } from '../src/database/state/long-runner.ts';
 import { DatabaseMachine } from '../src/database/state/machine.ts';
+import { RunnerThread } from '../src/database/state/runner-thread.ts';
 import { SharedSqlite } from '../src/database/state/shared-sqlite.ts';
 import type { Index } from '../src/replication/raft/entry.ts';
 import type { Executed } from '../src/replication/replica/machine.ts';
@@ -102,16 +103,15 @@ class SimulatedSqlite extends DatabaseMachine implements SimulatedMachine {
     const work = new SimulatedWorkers(
       (run) => later(environment, run),
       (versions) => {
-        return new LongRunner({
-          module: loadModule(),
-          pages: versions.share,
-          base: main,
-          reader: versions.readers.add(),
-          directory,
-          entryBytes: ENTRY_BYTES,
-          random,
-          clock,
-        });
+        return new LongRunner(
+          new RunnerThread({ module: loadModule(), entryBytes: ENTRY_BYTES, random, clock }),
+          {
+            pages: versions.share,
+            base: main,
+            reader: versions.readers.add(),
+            directory,
+          },
+        );
       },
     );
     super({

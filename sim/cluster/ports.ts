@@ -1,19 +1,15 @@
 /** The simulated ports of one process. */
 
-import { QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Message } from '../../src/cluster/sinks/envelopes.ts';
 import type { Target } from '../../src/cluster/sinks/target.ts';
-import { runFileJob } from '../../src/database/load/file-job.ts';
-import { LongRunner } from '../../src/database/state/long-runner.ts';
-import type { SqlPort } from '../../src/database/state/open.ts';
+import type { SqlPort } from '../../src/database/open.ts';
 import type { NodePorts } from '../../src/node/assemble.ts';
-import { loadModule } from '../../src/sqlite/wasm/module.ts';
 import { type MachineClock, SimulatedClock } from '../clock.ts';
 import type { MachineDisk } from '../disk.ts';
 import type { Lifetime } from '../lifetime.ts';
 import { STREAM } from '../random.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
-import { SimulatedWorkers } from '../workers.ts';
+import { simulatedThread, type ThreadParts } from '../workers.ts';
 import type { Bucket } from './bucket.ts';
 import type { World } from './world.ts';
 
@@ -32,22 +28,31 @@ export interface Place {
 /** A script of this size runs on a copy of a smaller database. */
 export const COPIED_SCRIPT_BYTES = 65_536;
 
+/** Fewer than the databases of a run, so that threads change between them. */
+const THREADS_MAX = 6;
+
 /** Returns the ports for a new process. */
 export function portsOf(world: World, place: Place): NodePorts {
   const { events, randomness, network } = world;
   const { lifetime } = place;
+  const clock = new SimulatedClock({ events, lifetime, machine: place.clock });
+  const disk = place.disk.mount(lifetime);
   return {
-    clock: new SimulatedClock({ events, lifetime, machine: place.clock }),
+    clock,
     random: randomness.stream(STREAM.node, lifetime.serial),
-    disk: place.disk.mount(lifetime),
+    disk,
     transport: ({ hello }) => network.attach(lifetime, hello),
-    sql: sqlOf(world, lifetime),
+    sql: sqlOf(world, lifetime, { clock, disk }),
     makeArchive: (settings) => place.bucket.serviceFor(lifetime, settings),
     openSink: ({ url }) => Promise.resolve(targetOf(world, place, url)),
   };
 }
 
-function sqlOf(world: World, lifetime: Lifetime): SqlPort {
+function sqlOf(
+  world: World,
+  lifetime: Lifetime,
+  ports: Pick<ThreadParts, 'clock' | 'disk'>,
+): SqlPort {
   const draw = world.randomness.stream(STREAM.machineTime, lifetime.serial);
   const random = (into: Uint8Array): void => {
     for (let at = 0; at < into.length; at++) into[at] = draw.below(256);
@@ -63,31 +68,9 @@ function sqlOf(world: World, lifetime: Lifetime): SqlPort {
     random,
     pageMemoryBytes: 1_048_576,
     spillPath: (path) => `${directory}/${lifetime.serial}${path.replaceAll('/', '-')}`,
-    workers: ({ versions, main: base, clock }) => {
-      const common = { module: loadModule(), pages: versions.share, entryBytes: 4096 };
-      const workers = new SimulatedWorkers(later, () => {
-        const reader = versions.readers.add();
-        return new LongRunner({ ...common, base, reader, directory, random, clock });
-      });
-      workers.versions = versions;
-      return workers;
-    },
     copiedScriptBytes: COPIED_SCRIPT_BYTES,
-    files: ({ disk, clock }) => ({
-      run: (job, settle) => {
-        later(() => {
-          try {
-            settle.resolve(
-              runFileJob(job, { module: loadModule(), disk, clock, directory, random }),
-            );
-          } catch (error) {
-            settle.reject(QuorliteError.from(error, 'disk'));
-          }
-        });
-        return () => {};
-      },
-      close: () => Promise.resolve(),
-    }),
+    threadsMax: THREADS_MAX,
+    startThread: (_functions, events) => simulatedThread({ ...ports, later, random }, events),
   };
 }
 

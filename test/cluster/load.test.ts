@@ -9,8 +9,8 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { WaitingCaller } from '../../src/base/pure/caller.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
 import { Upload } from '../../src/database/load/upload.ts';
+import { THREADED_SQL } from '../../src/database/open.ts';
 import type { Database } from '../../src/database/requests/database.ts';
-import { THREADED_SQL } from '../../src/database/state/open.ts';
 import { TestCluster } from './nodes.ts';
 import { execute, requireEqual, rows, workOf } from './sql.ts';
 

@@ -15,10 +15,9 @@ const HERE = import.meta.url as string | undefined;
 export const PROGRAMS = {
   'cli/main': 'apps/cli/main',
   'workers/functions': 'sqlite/functions/declaring',
-  'workers/load': 'database/load/worker',
   'workers/sidecar': 'apps/sidecar/worker',
   'workers/sidecar-restore': 'apps/sidecar/restore-worker',
-  'workers/sql': 'database/state/worker',
+  'workers/sql': 'database/workers/worker',
 } as const;
 
 /**

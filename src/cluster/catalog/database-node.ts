@@ -5,10 +5,11 @@ import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
-import { memoryShare } from '../../base/system/memory.ts';
+import { SystemClock } from '../../base/system/system.ts';
 import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
+import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
 import { abilitiesOf } from '../../database/requests/abilities.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { NO_DATA } from '../../database/requests/no-data.ts';
@@ -19,9 +20,9 @@ import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { ENTRY_FORMAT } from '../../database/state/entry.ts';
 import { newMark } from '../../database/state/import.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
-import { openDatabase, THREADED_SQL } from '../../database/state/open.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
-import { ThreadSlots } from '../../database/state/thread-slots.ts';
+import type { WorkerPool } from '../../database/workers/pool.ts';
+import { fileWorkOf } from '../../database/workers/work.ts';
 import type { ChainCatalog } from '../../replication/host/chains/record.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Group } from '../../replication/host/groups/group.ts';
@@ -73,24 +74,23 @@ export class DatabaseNode {
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
-  readonly #slots: ThreadSlots;
+  readonly #pool: WorkerPool;
   readonly #held = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
 
   constructor(
     options: NodeOptions,
     node: OpenedNode,
-    { machines, slots, sqlite }: Pick<ReportParts, 'machines' | 'slots'> & { sqlite: SharedSqlite },
+    { machines, pool }: Pick<ReportParts, 'machines'> & { readonly pool: WorkerPool },
   ) {
     this.#options = options;
     this.#node = node;
     this.#machines = machines;
-    this.#slots = slots;
+    this.#pool = pool;
     const { disk, clock, random, storage } = node;
     const place = { disk, clock, directory: storage.directory.snapshotsPath };
-    const [sql, functions] = [options.ports?.sql ?? THREADED_SQL, sqlite.functions?.url ?? null];
-    this.uploads = { ...place, random, work: sql.files({ ...place, slots, functions }) };
-    this.copiedScriptBytes = sql.copiedScriptBytes;
+    this.uploads = { ...place, random, work: fileWorkOf(pool, place.directory) };
+    this.copiedScriptBytes = (options.ports?.sql ?? THREADED_SQL).copiedScriptBytes;
     const [path, bytesMax] = [`${storage.directory.path}/history`, options.historyBytesMax ?? 0];
     this.history = new HistoryStore({ disk, clock, logger: options.logger, path, bytesMax });
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
@@ -113,8 +113,9 @@ export class DatabaseNode {
       timeZone: sql.timeZone,
       functions: url === null ? null : await declareFunctions(url),
     });
-    const shared = { sqlite, slots: new ThreadSlots(memoryShare('threads')) };
-    const common = { logger, readWorkers, writeTimeoutMs, sql, ...shared };
+    const clock = options.ports?.clock ?? new SystemClock();
+    const pool = poolOf(sql, { clock, readWorkers, functions: sqlite.functions?.url ?? null });
+    const common = { logger, writeTimeoutMs, sql, sqlite, pool };
     const machines = new Map<GroupId, DatabaseMachine>();
     const late: { node: DatabaseNode | null } = { node: null };
     const opened = (): DatabaseNode => must(late.node, () => 'The node is not open yet');
@@ -162,7 +163,7 @@ export class DatabaseNode {
         },
       },
     });
-    late.node = new DatabaseNode(options, node, { machines, ...shared });
+    late.node = new DatabaseNode(options, node, { machines, pool });
     return late.node;
   }
 
@@ -419,7 +420,8 @@ export class DatabaseNode {
 
   /** Returns the metrics of this node and of the given databases. */
   report(names: ReportParts['names']): NodeReport {
-    return reportOf({ node: this.#node, machines: this.#machines, slots: this.#slots, names });
+    const threads = this.#pool.count;
+    return reportOf({ node: this.#node, machines: this.#machines, threads, names });
   }
 
   /** Removes this node from its cluster. Call `stop` afterwards. @throws {QuorliteError} */

@@ -2,9 +2,9 @@ import type { PeerTls } from '../../base/net/tls-peers.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { ShowChanges } from '../../database/changes/changes.ts';
+import type { SqlPort } from '../../database/open.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { TransactionLimits } from '../../database/requests/open-transactions.ts';
-import type { SqlPort } from '../../database/state/open.ts';
 import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
 import type { Participation } from '../../replication/host/membership/participation.ts';
 import type { OpenNodeOptions } from '../../replication/host/open-node.ts';
@@ -60,7 +60,7 @@ export interface NodeOptions extends Participation {
   readonly transport?: TransportName | TransportFactory;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** The maximum number of worker threads for long-running reads. They are started on demand. */
+  /** The maximum number of worker threads that run the long reads of one database. */
   readonly readWorkers: number;
   /** Time limit of one write request, which blocks other writes while it runs. */
   readonly writeTimeoutMs: number;

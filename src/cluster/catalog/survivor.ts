@@ -2,10 +2,10 @@ import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import { SystemClock } from '../../base/system/system.ts';
+import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
-import { openDatabase, THREADED_SQL } from '../../database/state/open.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
-import { ThreadSlots } from '../../database/state/thread-slots.ts';
 import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { CatalogReader, READ_MS } from './table.ts';
@@ -13,7 +13,7 @@ import { CatalogReader, READ_MS } from './table.ts';
 export type { KeptDatabase, Survivor } from '../../replication/host/survivor.ts';
 
 /** Settings for opening databases during recovery. Recovery only reads, so minimal ones suffice. */
-const LIMITS = { readWorkers: 1, writeTimeoutMs: READ_MS, limits: () => DEFAULT_SETTINGS };
+const LIMITS = { writeTimeoutMs: READ_MS, limits: () => DEFAULT_SETTINGS };
 
 /**
  * Opens the data directory of a stopped node whose cluster has lost its majority.
@@ -21,7 +21,8 @@ const LIMITS = { readWorkers: 1, writeTimeoutMs: READ_MS, limits: () => DEFAULT_
  * codes are `locked`, `corrupt`, `wrong-version`, `disk` and `disk-full`.
  */
 export function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
-  const shared = { sqlite: new SharedSqlite(), slots: new ThreadSlots(1) };
+  const pool = poolOf(THREADED_SQL, { clock: new SystemClock(), readWorkers: 1, functions: null });
+  const shared = { sqlite: new SharedSqlite(), pool };
   return openOver({
     directory,
     version: VERSION,

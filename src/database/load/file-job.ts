@@ -4,6 +4,7 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Settle } from '../../base/pure/settle.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import { ConnectionState } from '../../sqlite/execute/connection-state.ts';
 import { outdatedTables } from '../../sqlite/execute/stored-codes.ts';
@@ -44,6 +45,13 @@ export interface FileJob {
     | { readonly kind: 'script'; readonly path: string; readonly settings: number };
   readonly convertsFts: boolean;
   readonly maxBytes: number;
+}
+
+/** Runs the `FileJob`s of a node on worker threads. */
+export interface FileWork {
+  /** Starts a job. Returns a function that cancels it, which makes it fail with an error. */
+  run(job: FileJob, settle: Settle<ScriptOutcome>): () => void;
+  close(): Promise<void>;
 }
 
 /** What a `FileJob` needs from its thread. */

@@ -22,8 +22,7 @@ import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import { importFile } from '../state/import.ts';
 import { stateOf } from '../state/metadata.ts';
 import { bytesAllowed, DATABASE_BYTES_MAX } from '../state/size-limit.ts';
-import type { FileJob } from './file-job.ts';
-import type { FileWork } from './file-work.ts';
+import type { FileJob, FileWork } from './file-job.ts';
 import { partsOf } from './script-parts.ts';
 
 /** A dump is larger than its database, above all because it has blobs in hexadecimal. */

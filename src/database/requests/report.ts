@@ -5,7 +5,6 @@ import type { Role } from '../../replication/raft/effects.ts';
 import type { Measures } from '../../replication/replica/measures.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { DatabaseMachine } from '../state/machine.ts';
-import type { ThreadSlots } from '../state/thread-slots.ts';
 
 /** Maximum number of databases listed in a metrics report. This keeps the report small. */
 export const REPORTED_MAX = 100;
@@ -89,7 +88,8 @@ export interface BackupCounts {
 export interface ReportParts {
   readonly node: OpenedNode;
   readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
-  readonly slots: ThreadSlots;
+  /** The number of worker threads. */
+  readonly threads: number;
   /**
    * The replication group id and name of each database. A report lists a limited number of
    * databases, so those at the end of this list may be left out.
@@ -98,7 +98,7 @@ export interface ReportParts {
 }
 
 /** Collects the metrics of a node and of the databases that it currently has in memory. */
-export function reportOf({ node, machines, slots, names }: ReportParts): NodeReport {
+export function reportOf({ node, machines, threads, names }: ReportParts): NodeReport {
   const { host, storage, space, calls, transport } = node;
   const awake: DatabaseReport[] = [];
   for (const [group, name] of names) {
@@ -122,7 +122,7 @@ export function reportOf({ node, machines, slots, names }: ReportParts): NodeRep
     journalBytes: storage.journal.status().bytes,
     diskFreeBytes: space.freeBytes,
     diskLow: space.low,
-    threads: slots.taken,
+    threads,
     members: host.config.members.length,
     connected: transport.connected().length,
     calls: calls.outstanding,

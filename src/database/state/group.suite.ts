@@ -26,6 +26,7 @@ import { LongRunner } from './long-runner.ts';
 import type { LongRead, LongWork, LongWrite, Written } from './long-work.ts';
 import type { ExecutionOptions } from './machine-options.ts';
 import { DatabaseMachine } from './machine.ts';
+import { RunnerThread } from './runner-thread.ts';
 import { SharedSqlite } from './shared-sqlite.ts';
 
 export { clock } from '../../sqlite/pages/state.suite.ts';
@@ -63,6 +64,8 @@ class HeldWork implements LongWork {
   backup(): never {
     throw new Error('Backups require a real worker thread');
   }
+
+  abandonWrite(): void {}
 
   /** Runs all pending jobs. */
   run(): void {
@@ -103,8 +106,15 @@ export interface TestNodeOptions {
   readonly spillPath: string;
   readonly writeTimeoutMs: number;
   readonly functions: FunctionsFile;
+  /** The thread of the default runner. Default: one of its own. */
+  readonly thread: RunnerThread;
   /** Creates the runner for long jobs. By default, jobs wait until the test calls `work.run()`. */
   readonly makeLongWork: (versions: PageVersions, main: MainFile) => LongWork;
+}
+
+/** Returns what the runners of one thread share. */
+export function runnerThread(): RunnerThread {
+  return new RunnerThread({ module: loadModule(), entryBytes: 2 ** 16, clock });
 }
 
 /** A state machine with its own in-memory disk. */
@@ -117,12 +127,14 @@ export class TestNode {
   readonly fatal: Error[] = [];
   damages = 0;
   #work: HeldWork | null = null;
+  readonly #thread: RunnerThread | undefined;
 
   constructor(given: Partial<TestNodeOptions> = {}) {
     const { disk = stateDisk(), memoryBytes = 2 ** 24, writeTimeoutMs = 10_000 } = given;
     const main = openState(disk);
     const { directory } = this;
     this.disk = disk;
+    this.#thread = given.thread;
     this.machine = new DatabaseMachine({
       main,
       clock,
@@ -208,14 +220,11 @@ export class TestNode {
 
   #hold(versions: PageVersions, main: MainFile): LongWork {
     this.#work = new HeldWork(() => {
-      return new LongRunner({
-        module: loadModule(),
+      return new LongRunner(this.#thread ?? runnerThread(), {
         pages: versions.share,
         base: main,
         reader: versions.readers.add(),
         directory: this.directory,
-        entryBytes: 2 ** 16,
-        clock,
       });
     });
     return this.#work;
@@ -227,8 +236,8 @@ export const LONG = `INSERT INTO t (b) WITH RECURSIVE n(x) AS (SELECT 1 UNION AL
   FROM n WHERE x < 20) SELECT hex(randomblob(10000)) FROM n`;
 
 /** Creates a group of `count` nodes whose database has one empty table, `t`. */
-export function madeGroup(count = 2): TestGroup {
-  const group = new TestGroup(count);
+export function madeGroup(count = 2, given: Partial<TestNodeOptions> = {}): TestGroup {
+  const group = new TestGroup(count, given);
   group.write(['CREATE TABLE t (a INTEGER PRIMARY KEY, b)']);
   group.commit();
   return group;
@@ -245,8 +254,8 @@ export class TestGroup {
   rest: Exclusive | null = null;
   #term = 1;
 
-  constructor(count: number) {
-    this.nodes = Array.from({ length: count }, () => new TestNode());
+  constructor(count: number, given: Partial<TestNodeOptions> = {}) {
+    this.nodes = Array.from({ length: count }, () => new TestNode(given));
     this.leader = this.node(0);
   }
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { ChangesReader } from '../../sqlite/rows/reader.ts';
 import { unpackBody } from './entry.ts';
-import { clock, LONG, madeGroup, type TestGroup } from './group.suite.ts';
+import { clock, LONG, madeGroup, runnerThread, type TestGroup, workOf } from './group.suite.ts';
 
 /** Creates a group with a table of several megabytes. */
 function largeGroup(): TestGroup {
@@ -70,5 +70,24 @@ test('ALTER TABLE knows the columns that another connection has added or dropped
       group.leader.value("SELECT count(*) FROM pragma_table_info('t') WHERE name = 'c'"),
       count,
     );
+  }
+});
+
+test('one thread keeps the open transactions of several databases apart', () => {
+  const thread = runnerThread();
+  const groups = [0, 1, 2].map(() => madeGroup(1, { thread }));
+  const ask = (group: TestGroup, ...texts: string[]): void => {
+    group.start(workOf(texts), { mayStayOpen: true, key: null });
+    group.append(group.finish().entries);
+  };
+  for (const round of [1, 2]) {
+    for (const group of groups) ask(group, 'BEGIN', LONG);
+    for (const [at, group] of groups.entries()) ask(group, `UPDATE t SET b = ${at} || b`);
+    for (const [at, group] of groups.entries()) ask(group, at === 1 ? 'ROLLBACK' : 'COMMIT');
+    for (const group of groups) group.compare();
+    const sql =
+      'SELECT count(*) || coalesce(min(substr(b, 1, 1)) || max(substr(b, 1, 1)), char()) FROM t';
+    const values = groups.map(({ leader }) => leader.value(sql));
+    assert.deepEqual(values, [`${20 * round}00`, '0', `${20 * round}22`]);
   }
 });

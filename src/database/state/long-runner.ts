@@ -2,7 +2,6 @@ import { gzipSync } from 'node:zlib';
 
 import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
-import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import { ChangeRecorder } from '../../sqlite/execute/change-recorder.ts';
@@ -12,7 +11,7 @@ import {
   type Limits,
   type Unfinished,
 } from '../../sqlite/execute/work.ts';
-import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { BaseFile } from '../../sqlite/pages/base-file.ts';
 import { DetachedWriter } from '../../sqlite/pages/detached-writer.ts';
 import { PageReader } from '../../sqlite/pages/page-reader.ts';
 import { DETACHED_SETTINGS, READER_SETTINGS } from '../../sqlite/pages/settings.ts';
@@ -20,15 +19,13 @@ import type { SharedPages } from '../../sqlite/pages/versions.ts';
 import { decodeWork } from '../../sqlite/request/decode.ts';
 import type { SendPiece } from '../../sqlite/result/rows-writer.ts';
 import type { Connection } from '../../sqlite/wasm/connection.ts';
-import type { FileSystem, Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
-import type { SqlFunction } from '../../sqlite/wasm/sql-functions.ts';
-import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
-import type { TimeZone } from '../../sqlite/wasm/system.ts';
+import type { Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
 import { VACUUMED, VacuumedFile, writeBackup } from './backup.ts';
 import { type PackedBody, packBody } from './entry.ts';
-import { type Connections, LazyRunner } from './lazy-runner.ts';
+import { LazyRunner } from './lazy-runner.ts';
 import type { EarlierRequest, LongBackup, LongRead, LongWrite, Written } from './long-work.ts';
 import { sendPiece } from './piece-channel.ts';
+import type { RunnerThread, ThreadUser } from './runner-thread.ts';
 import { packSettings } from './settings.ts';
 import { sizeLimit } from './size-limit.ts';
 import { TemporaryFile } from './temporary-file.ts';
@@ -55,9 +52,8 @@ const NOT_REPEATED =
 const READER = 'reader';
 const WRITER = 'writer';
 
-/** Options of `LongRunner`. */
+/** A database as another thread can read it. */
 export interface LongRunnerOptions {
-  readonly module: WebAssembly.Module;
   readonly pages: SharedPages;
   /** This thread's reader for the checkpointed database file, `main.db`. */
   readonly base: BaseFile;
@@ -65,27 +61,21 @@ export interface LongRunnerOptions {
   readonly reader: number;
   /** Directory for temporary files. */
   readonly directory: string;
-  /** Approximate size of each log entry that a large write is split into, before compression. */
-  readonly entryBytes: number;
-  /** User-defined SQL functions. */
-  readonly functions?: readonly SqlFunction[];
-  readonly random?: (into: Uint8Array) => void;
-  readonly clock: Pick<Clock, 'now' | 'calendar'>;
-  readonly timeZone?: TimeZone;
 }
 
-/** Runs SQL requests on a worker thread, so that slow ones do not block the main thread. */
+/**
+ * Runs the requests of one database on a thread other than the node's, which they may block. A
+ * thread can have runners for several databases, each with an open transaction.
+ */
 export class LongRunner {
+  readonly #thread: RunnerThread;
   readonly #options: LongRunnerOptions;
   readonly #reader: PageReader;
   readonly #files: Files;
-  readonly #sqlite: Sqlite;
+  readonly #user: ThreadUser;
   readonly #reading: LazyRunner;
   readonly #writing: LazyRunner;
-  /**
-   * The buffer for changed pages. All writes reuse it, because a SharedArrayBuffer cannot be freed
-   * explicitly and unused ones would pile up until garbage collection.
-   */
+  /** The buffer that `#files.writer` was made with. */
   #memory: SharedArrayBuffer | null = null;
   /**
    * How many times this node had lost leadership as of the previous write. When the count changes,
@@ -103,51 +93,36 @@ export class LongRunner {
   #clockMs = 0;
   /** Whether 'now' is exactly `#clockMs`, because a request is being repeated. */
   #isClockStopped = false;
-  /** The transaction that the last write left open. */
+  /** The transaction that is running, or that the last write left open. */
   #open: DetachedWriter | null = null;
 
-  constructor(options: LongRunnerOptions) {
-    const { module, pages, base, reader, directory, functions = [], random, clock } = options;
+  constructor(thread: RunnerThread, options: LongRunnerOptions) {
+    const { pages, base, reader, directory } = options;
+    const { clock, entryBytes } = thread.options;
+    this.#thread = thread;
     this.#options = options;
     this.#reader = new PageReader(pages, reader, base);
-    this.#recorder = new ChangeRecorder(options.entryBytes);
+    this.#recorder = new ChangeRecorder(entryBytes);
     this.#files = new Files(this.#reader, directory);
-    this.#sqlite = new Sqlite({
-      module,
-      heapBytesMax: memoryShare('workerHeap'),
+    this.#user = {
       files: this.#files,
-      clock: () => Math.max(this.#clockMs, this.#isClockStopped ? 0 : clock.calendar()),
-      timeZone: options.timeZone,
-      functions,
-      ...(random === undefined ? {} : { random }),
-    });
+      calendar: () => Math.max(this.#clockMs, this.#isClockStopped ? 0 : clock.calendar()),
+    };
     const now = (): number => clock.now();
     this.#reading = new LazyRunner({
       now,
-      connections: this.#connectionsTo(READER, true),
+      connections: thread.connectionsTo(READER, true),
       pragmas: () => READER_SETTINGS.text + PRAGMAS + sizeLimit(0),
       recorder: () => null,
       version: () => this.#reader.version,
     });
     this.#writing = new LazyRunner({
       now,
-      connections: this.#connectionsTo(WRITER, false),
+      connections: thread.connectionsTo(WRITER, false),
       pragmas: () => DETACHED_SETTINGS.text + PRAGMAS + sizeLimit(this.#maxBytes),
       recorder: () => (this.#recordsRows ? this.#recorder : null),
       version: () => this.#reader.version,
     });
-  }
-
-  /**
-   * Returns a connection factory for the file `name`. The `used` and `closed` hooks exist to find
-   * idle connections to close. They do nothing here, because a worker has only two connections.
-   */
-  #connectionsTo(name: string, readOnly: boolean): Connections {
-    return {
-      open: () => this.#sqlite.open(name, { readOnly }),
-      used: () => {},
-      closed: () => {},
-    };
   }
 
   /**
@@ -171,8 +146,8 @@ export class LongRunner {
    * empty.
    */
   backup({ at, content, channel }: LongBackup, send: SendPiece = sendTo(channel)): Uint8Array {
-    const sqlite = this.#sqlite;
-    sqlite.forgetFailure();
+    const sqlite = this.#thread.sqliteFor(this.#user);
+    this.#thread.dropCache();
     this.#reader.begin(at);
     const connect = (): Connection => {
       const connection = sqlite.open(READER, { readOnly: true });
@@ -208,7 +183,6 @@ export class LongRunner {
         'transaction-ended',
         'The transaction is no longer open on the worker thread',
       );
-    this.#open = null;
     try {
       for (const request of job.earlier) this.#repeat(request, job, timeoutMs);
       const outcome = this.#run(this.#writing, job, timeoutMs);
@@ -218,44 +192,68 @@ export class LongRunner {
         settings: settings === null ? null : packSettings(settings),
         rest: outcome.kind === 'done' ? null : outcome,
       };
-      if (outcome.kind === 'done' && outcome.isOpen) {
-        this.#open = writer;
+      if (outcome.kind === 'done' && outcome.isOpen)
         return { ...written, bodies: [], rows: null, transaction: 'open' };
-      }
       const rows = job.recordsRows ? this.#takeRows() : null;
-      const bodies = pack(writer.bodies(this.#options.entryBytes), job.freeBytes, onExecuted);
-      writer.end();
-      this.#reader.end();
+      const parts = writer.bodies(this.#thread.options.entryBytes);
+      const bodies = pack(parts, job.freeBytes, onExecuted);
+      this.#end();
       return { ...written, bodies, rows, transaction: 'none' };
     } catch (error) {
-      this.#forget();
-      this.#reader.end();
+      this.rollBack();
       throw error;
     }
+  }
+
+  /**
+   * Rolls back any open transaction and closes the write connection. Closing discards the
+   * connection's page cache, which may hold changes that were never committed.
+   */
+  rollBack(): void {
+    this.#writing.close();
+    this.#recorder.take();
+    this.#end();
+    this.#files.writer = null;
+  }
+
+  /** Unless a transaction is open, another runner may already have this one's reader number. */
+  close(): void {
+    this.rollBack();
+    this.#reading.close();
+    this.#reader.close();
   }
 
   #begin(job: LongWrite): DetachedWriter {
     const { directory, reader: number } = this.#options;
     // A transaction may still be open here if this node lost leadership during it.
-    const isOpen = this.#open !== null;
+    if (this.#open !== null) this.rollBack();
+    const memory = this.#thread.takeMemory();
     const isSame = job.maxBytes === this.#maxBytes && job.recordsRows === this.#recordsRows;
-    const isOther = job.term !== this.#term || !isSame;
-    if (isOpen || isOther) this.#forget();
-    if (isOpen) this.#reader.end();
+    if (!isSame || job.term !== this.#term || memory !== this.#memory) this.rollBack();
+    this.#memory = memory;
     this.#term = job.term;
     this.#maxBytes = job.maxBytes;
     this.#recordsRows = job.recordsRows;
     this.#recorder.recheckSchema();
     this.#clockMs = job.clockMs;
     this.#reader.begin(job);
-    this.#memory ??= new SharedArrayBuffer(memoryShare('changedPages') & -PAGE_BYTES);
     this.#files.writer ??= new DetachedWriter({
       reader: this.#reader,
       spillPath: `${directory}/changes-${number}.tmp`,
-      memory: this.#memory,
+      memory,
     });
-    this.#files.writer.begin();
-    return this.#files.writer;
+    this.#open = this.#files.writer;
+    this.#open.begin();
+    return this.#open;
+  }
+
+  /** Releases the pages that the transaction has read and changed. */
+  #end(): void {
+    if (this.#open === null) return;
+    this.#open.end();
+    this.#open = null;
+    this.#reader.end();
+    this.#thread.returnMemory(must(this.#memory, () => 'A transaction had no memory'));
   }
 
   /** Runs a request of the transaction again. @throws unless the client would see no difference */
@@ -287,30 +285,19 @@ export class LongRunner {
     return this.#recorder.take().map(packBody);
   }
 
-  /**
-   * Rolls back any open transaction and closes the write connection. Closing discards the
-   * connection's page cache, which may hold changes that were never committed.
-   */
-  #forget(): void {
-    this.#open = null;
-    this.#writing.close();
-    this.#recorder.take();
-    this.#files.writer?.end();
-    this.#files.writer = null;
-  }
-
   #run(
     runner: LazyRunner,
     { work, from, statementMs, settings }: LongRead | LongWrite,
     timeoutMs: number,
     limits: Partial<Limits> = {},
   ): Done | Unfinished {
-    const { clock } = this.#options;
+    const { clock, isInterrupted } = this.#thread.options;
     const end = clock.now() + timeoutMs + SLACK_MS;
-    const stop = (): string | null =>
-      clock.now() > end ? `timeout: the request was stopped after ${timeoutMs} ms` : null;
-    const sqlite = this.#sqlite;
-    sqlite.forgetFailure();
+    const stop = (): string | null => {
+      if (isInterrupted?.() === true) return 'interrupted';
+      return clock.now() > end ? `timeout: the request was stopped after ${timeoutMs} ms` : null;
+    };
+    const sqlite = this.#thread.sqliteFor(this.#user);
     const outcome = runner.run(
       work,
       { ...DEFAULT_LIMITS, resultBytesMax: memoryShare('result'), ...limits, statementMs, stop },
@@ -371,8 +358,7 @@ function pack(
  * SQLite's file system on a worker thread. The names `READER` and `WRITER` both open the database.
  * Any other name opens a temporary file.
  */
-class Files implements FileSystem {
-  readonly exists = null;
+class Files {
   writer: DetachedWriter | null = null;
   vacuumed: VacuumedFile | null = null;
   readonly #reader: PageReader;
@@ -393,6 +379,4 @@ class Files implements FileSystem {
     // SQLite is opening a temporary file or a journal. Neither needs to be kept.
     return new TemporaryFile(heap, this.#directory);
   }
-
-  remove(): void {}
 }

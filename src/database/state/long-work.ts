@@ -91,7 +91,7 @@ export interface Written {
   readonly isSettled?: boolean;
 }
 
-/** Runs long jobs on worker threads, or on the main thread in the simulator. */
+/** Runs the long jobs of one database on worker threads. */
 export interface LongWork {
   /** Starts a read. Returns a function that cancels it, which makes it fail with an error. */
   read(job: LongRead, timeoutMs: number, settle: Settle<Uint8Array>): () => void;
@@ -102,6 +102,8 @@ export interface LongWork {
    * `job.channel`. `settle` is notified when the backup has finished or failed.
    */
   backup(job: LongBackup, settle: Settle<Uint8Array>): () => void;
+  /** Cancels a running write, and ends the transaction that the last write left open. */
+  abandonWrite(): void;
   close(): Promise<void>;
 }
 

@@ -282,6 +282,7 @@ export class DatabaseMachine implements Machine {
     this.#transaction?.abandon();
     this.#transaction = null;
     this.#transactionParts.term++;
+    this.#longWork.abandonWrite();
     this.#bodies = [];
     this.#holdsNext = false;
     this.#sequence.follow();

@@ -81,8 +81,9 @@ export class PageReader implements State {
     return new ReaderFile(heap, this, mayChangeCache);
   }
 
+  /** Outside a read, this leaves the shared memory alone, so the number may have a new reader. */
   close(): void {
-    this.#pin.end();
+    if (this.#holds > 0) this.#pin.end();
     this.#contents.spill.close();
   }
 

@@ -37,7 +37,7 @@ export function plainState({ version, pageCount }: State): State {
 }
 
 /** Maximum readers of one database. Each reader thread and each open read transaction counts. */
-const READERS_MAX = 128;
+const READERS_MAX = 192;
 
 /** Each reader has its own 64-byte cache line, to avoid false sharing. */
 const LINE_BYTES = 64;

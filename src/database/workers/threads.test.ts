@@ -6,22 +6,22 @@ import type { Finished } from '../../replication/replica/machine.ts';
 import { declareFunctions } from '../../sqlite/functions/declare.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
 import { temporaryDirectory } from '../../sqlite/pages/state.suite.ts';
-import { clock, TestNode, type TestNodeOptions, workOf } from './group.suite.ts';
-import { ThreadSlots } from './thread-slots.ts';
-import { ThreadedWork } from './threaded-work.ts';
+import { poolOf, THREADED_SQL } from '../open.ts';
+import { clock, TestNode, type TestNodeOptions, workOf } from '../state/group.suite.ts';
+import { longWorkOf } from './work.ts';
 
 const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)';
 
 /** Creates a node with real workers. They use real time; the main thread uses the test clock. */
-function threadedNode(t: TestContext, given: Partial<TestNodeOptions> = {}): TestNode {
+function threadedNode(
+  t: TestContext,
+  given: Partial<TestNodeOptions> = {},
+  pool = poolOf(THREADED_SQL, { clock, readWorkers: 1, functions: given.functions?.url ?? null }),
+): TestNode {
   const node = new TestNode({
     ...given,
-    makeLongWork: (versions, main) => {
-      const functions = given.functions?.url ?? null;
-      const common = { versions, main: main.share, functions, clock, readWorkers: 1 };
-      const slots = new ThreadSlots(99);
-      return new ThreadedWork({ ...common, slots, directory: temporaryDirectory() });
-    },
+    makeLongWork: (versions, main) =>
+      longWorkOf(pool, { versions, main, directory: temporaryDirectory() }),
   });
   t.after(() => node.close());
   return node;
@@ -95,7 +95,6 @@ test('query() returns a function that cancels a read on a worker thread', async 
     end();
   });
   assert.match(String(await ended), /cancelled/);
-  clock.advance(1000);
   assert.match(await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`), /\[9999\]\]\}$/);
 });
 
@@ -156,4 +155,15 @@ test('a long write has one time limit, and statements that finish in time succee
   // first may reach its own statement timeout earlier, which has a different message.
   const stopped = result.match(/"timeout: the request was stopped after 1000 ms"/g) ?? [];
   assert.ok(stopped.length >= 2, result);
+});
+
+test('the first long reads and writes of many databases need one thread', async (t) => {
+  const pool = poolOf(THREADED_SQL, { clock, readWorkers: 2, functions: null });
+  const nodes = Array.from({ length: 12 }, () => threadedNode(t, {}, pool));
+  for (const node of [...nodes, ...nodes]) {
+    assert.match(await read(node, `${ENDLESS} SELECT x FROM n LIMIT 9999`), /\[9999\]/);
+    const sql = `${ENDLESS} SELECT max(x) FROM (SELECT x FROM n LIMIT 99999)`;
+    assert.doesNotMatch((await execute(node, [sql], 30_000)).result, /error/);
+  }
+  assert.equal(pool.count, 1);
 });

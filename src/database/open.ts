@@ -1,17 +1,16 @@
-import type { Disk } from '../../base/disk/disk.ts';
-import type { Clock } from '../../base/pure/clock.ts';
-import type { Logger } from '../../base/pure/logger.ts';
-import { memoryShare } from '../../base/system/memory.ts';
-import { MainFile } from '../../sqlite/pages/main-file.ts';
-import type { PageVersions } from '../../sqlite/pages/versions.ts';
-import type { TimeZone } from '../../sqlite/wasm/system.ts';
-import { type FileWork, type FileWorkParts, threadedFileWork } from '../load/file-work.ts';
-import type { LongWork } from './long-work.ts';
-import type { DatabaseMachineOptions } from './machine-options.ts';
-import { DatabaseMachine } from './machine.ts';
-import type { SharedSqlite } from './shared-sqlite.ts';
-import type { ThreadSlots } from './thread-slots.ts';
-import { ThreadedWork } from './threaded-work.ts';
+import type { Disk } from '../base/disk/disk.ts';
+import type { Clock } from '../base/pure/clock.ts';
+import type { Logger } from '../base/pure/logger.ts';
+import { memoryShare } from '../base/system/memory.ts';
+import { MainFile } from '../sqlite/pages/main-file.ts';
+import type { TimeZone } from '../sqlite/wasm/system.ts';
+import type { DatabaseMachineOptions } from './state/machine-options.ts';
+import { DatabaseMachine } from './state/machine.ts';
+import type { SharedSqlite } from './state/shared-sqlite.ts';
+import { WorkerPool, type WorkerPoolOptions } from './workers/pool.ts';
+import type { StartThread, ThreadEvents, WorkerThread } from './workers/protocol.ts';
+import { startThread } from './workers/threads.ts';
+import { longWorkOf } from './workers/work.ts';
 
 /**
  * Maximum disk space for old page versions that long-running reads still need. If it runs out, the
@@ -19,29 +18,19 @@ import { ThreadedWork } from './threaded-work.ts';
  */
 const SPILL_BYTES_MAX = 4_294_967_296;
 
-/** What a database needs to run long statements. */
-export interface WorkerParts extends Pick<
-  OpenDatabaseOptions,
-  'directory' | 'clock' | 'readWorkers' | 'slots'
-> {
-  readonly versions: PageVersions;
-  readonly main: MainFile;
-  /** URL of the module with user-defined functions, or null if there is none. */
-  readonly functions: string | null;
-}
-
 /** The threads, memory and randomness that SQL uses. The simulator supplies its own. */
 export interface SqlPort {
   /** The source of SQL's `random()` on the main thread. Default: the operating system's. */
   readonly random?: (into: Uint8Array) => void;
-  /** The time zone of SQL on the main thread. It must be that of `workers`. Default: UTC. */
+  /** The time zone of SQL on the main thread. It must be that of the workers. Default: UTC. */
   readonly timeZone?: TimeZone;
   /** Memory limit for cached pages and for pages that changed since the last checkpoint. */
   readonly pageMemoryBytes: number;
   /** Returns the temporary file for the page versions of the database in `directory`. */
   spillPath(directory: string): string;
-  workers(parts: WorkerParts): LongWork;
-  files(parts: FileWorkParts): FileWork;
+  readonly threadsMax: number;
+  /** `functions` is the URL of the module with user-defined functions, or null. */
+  startThread(functions: string | null, events: ThreadEvents): WorkerThread;
   /** A smaller script is never run on a copy of its database. */
   readonly copiedScriptBytes: number;
 }
@@ -53,10 +42,25 @@ export const THREADED_SQL: SqlPort = {
     return memoryShare('pages');
   },
   spillPath: (directory) => `${directory}/versions.tmp`,
-  workers: (parts) => new ThreadedWork({ ...parts, main: parts.main.share }),
-  files: threadedFileWork,
+  get threadsMax() {
+    return memoryShare('threads');
+  },
+  startThread,
   copiedScriptBytes: 16_777_216,
 };
+
+/** Returns the worker threads of a node. */
+export function poolOf(
+  sql: SqlPort,
+  {
+    clock,
+    readWorkers,
+    functions,
+  }: Pick<WorkerPoolOptions, 'clock' | 'readWorkers'> & { readonly functions: string | null },
+): WorkerPool {
+  const start: StartThread = (events) => sql.startThread(functions, events);
+  return new WorkerPool({ clock, readWorkers, threadsMax: sql.threadsMax, startThread: start });
+}
 
 /** Options of `openDatabase`. */
 export interface OpenDatabaseOptions {
@@ -67,13 +71,11 @@ export interface OpenDatabaseOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Maximum number of worker threads for long reads. Long writes use a separate thread. */
-  readonly readWorkers: number;
   readonly writeTimeoutMs: number;
   readonly limits: DatabaseMachineOptions['limits'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
   readonly sqlite: SharedSqlite;
-  readonly slots: ThreadSlots;
+  readonly pool: WorkerPool;
   readonly sql: SqlPort;
 }
 
@@ -84,7 +86,7 @@ export interface OpenDatabaseOptions {
  */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<DatabaseMachine> {
   const { directory, isSettled, disk, clock, logger, writeTimeoutMs, sqlite } = options;
-  const { readWorkers, slots, limits, sql } = options;
+  const { pool, limits, sql } = options;
   const main = await new Promise<MainFile>((resolve, reject) => {
     MainFile.open({ disk, clock, path: directory, isSettled }, ({ error, result }) => {
       if (error === null) resolve(result);
@@ -107,9 +109,6 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     makeRecorder: options.makeRecorder,
     freeBytes: () => disk.freeBytes(directory),
     sqlite,
-    makeLongWork: (versions) => {
-      const functions = sqlite.functions?.url ?? null;
-      return sql.workers({ directory, functions, clock, readWorkers, slots, versions, main });
-    },
+    makeLongWork: (versions) => longWorkOf(pool, { versions, main, directory }),
   });
 }

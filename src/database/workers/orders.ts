@@ -1,0 +1,73 @@
+import type { Disk } from '../../base/disk/disk.ts';
+import { must } from '../../base/pure/assert.ts';
+import type { BaseFile } from '../../sqlite/pages/base-file.ts';
+import type { SendPiece } from '../../sqlite/result/rows-writer.ts';
+import { runFileJob } from '../load/file-job.ts';
+import { failureOf } from '../state/failure.ts';
+import { LongRunner } from '../state/long-runner.ts';
+import type { RunnerThread } from '../state/runner-thread.ts';
+import type { Order, Report, Result, RunOrder } from './protocol.ts';
+
+/** What `Orders` needs from its thread. `Main` identifies the file `main.db` of a database. */
+export interface OrdersParts<Main> {
+  readonly thread: RunnerThread;
+  readonly disk: Disk;
+  readonly openMain: (main: Main) => BaseFile & { close(): void };
+  readonly report: (report: Report) => void;
+  /** Takes the pieces of backups. Default: their channels. */
+  readonly send?: SendPiece;
+}
+
+/** The databases that one worker thread has open. */
+export class Orders<Main> {
+  readonly #parts: OrdersParts<Main>;
+  readonly #open = new Map<number, { readonly runner: LongRunner; close(): void }>();
+
+  constructor(parts: OrdersParts<Main>) {
+    this.#parts = parts;
+  }
+
+  /** Carries out `order`. Every job gets one report with its result or error. */
+  take(order: Order<Main>): void {
+    if (order.kind === 'close') {
+      must(this.#open.get(order.database), () => 'The database is not open').close();
+      this.#open.delete(order.database);
+      return;
+    }
+    if (order.kind === 'open') {
+      const base = this.#parts.openMain(order.main);
+      const runner = new LongRunner(this.#parts.thread, { ...order, base });
+      const close = (): void => {
+        runner.close();
+        base.close();
+      };
+      this.#open.set(order.database, { runner, close });
+      return;
+    }
+    this.#parts.report(this.#reportOf(order));
+  }
+
+  #reportOf(order: RunOrder): Report {
+    try {
+      return { kind: 'result', result: this.#run(order) };
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      return { kind: 'error', code, message };
+    }
+  }
+
+  #run({ job, database, timeoutMs }: RunOrder): Result {
+    const { thread, disk, report, send } = this.#parts;
+    if (job.kind === 'file')
+      return runFileJob(job, { ...thread.options, disk, directory: job.directory });
+    const { runner } = must(this.#open.get(database), () => 'The database is not open');
+    switch (job.kind) {
+      case 'read':
+        return runner.read(job, timeoutMs);
+      case 'write':
+        return runner.write(job, timeoutMs, () => report({ kind: 'nearly done' }));
+      case 'backup':
+        return runner.backup(job, send);
+    }
+  }
+}

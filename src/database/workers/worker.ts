@@ -1,0 +1,62 @@
+/** The entry point of worker threads, which run SQL that would block the main event loop. */
+
+import { flushCompileCache } from 'node:module';
+import { parentPort, workerData } from 'node:worker_threads';
+
+import { NodeDisk } from '../../base/disk/node-disk.ts';
+import { must } from '../../base/pure/assert.ts';
+import { checkMemory } from '../../base/system/memory-watch.ts';
+import { loadFunctions } from '../../sqlite/functions/load.ts';
+import { MainFileReader } from '../../sqlite/pages/main-file-reader.ts';
+import type { SharedMainFile } from '../../sqlite/pages/main-file.ts';
+import { RunnerThread } from '../state/runner-thread.ts';
+import { Orders } from './orders.ts';
+import type { Order, Report, Result } from './protocol.ts';
+import type { WorkerData } from './threads.ts';
+
+/**
+ * The target size of a log entry. Large writes are split into entries of this size, so that sending
+ * or applying one does not delay heartbeats and other events.
+ */
+const ENTRY_BYTES = 1_048_576;
+
+const port = must(parentPort, () => 'This module must be started as a worker');
+const { module, functions, interrupted } = workerData as WorkerData;
+const orders = new Orders({
+  thread: new RunnerThread({
+    module,
+    functions: functions === null ? [] : await loadFunctions(functions),
+    entryBytes: ENTRY_BYTES,
+    clock: { now: () => performance.now(), calendar: () => Date.now() },
+    timeZone: 'system',
+    isInterrupted: () => Atomics.load(interrupted, 0) === 1,
+  }),
+  disk: new NodeDisk(),
+  openMain: (main: SharedMainFile) => new MainFileReader(main),
+  report,
+});
+
+checkMemory();
+port.on('message', (order: Order<SharedMainFile>) => {
+  orders.take(order);
+  checkMemory();
+});
+
+function report(message: Report): void {
+  port.postMessage(message, message.kind === 'result' ? transferable(message.result) : []);
+}
+
+/** Returns the buffers that can be transferred to the main thread instead of copied. */
+function transferable(result: Result): ArrayBuffer[] {
+  const packed = 'bodies' in result ? [...(result.bodies ?? []), ...(result.rows ?? [])] : [];
+  const parts = result instanceof Uint8Array ? [result] : packed.map(({ bytes }) => bytes);
+  // Transferring a buffer makes it unusable on this thread, so skip those that other code may use:
+  // slices of Node's buffer pool, and the shared empty array `NO_BYTES`.
+  return parts
+    .filter(({ buffer, byteLength }) => byteLength > 0 && buffer.byteLength === byteLength)
+    .map(({ buffer }) => buffer as ArrayBuffer);
+}
+
+// Save this thread's compile cache now, because it would be lost if the process were killed.
+flushCompileCache();
+report({ kind: 'started' });
