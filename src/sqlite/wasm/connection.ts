@@ -1,6 +1,7 @@
 import { RESULT, SqliteError } from './errors.ts';
 import type { Authorizer, ChangeListener, Hooks, Progress } from './hooks.ts';
-import type { Instance } from './instance.ts';
+import type { Handle, Instance } from './instance.ts';
+import { CONFIG } from './open-database.ts';
 import { SourceText } from './source-text.ts';
 import { Statement } from './statement.ts';
 
@@ -149,6 +150,23 @@ export class Connection {
     this.#hooks.addBinaryCollation(this.#open(), name);
   }
 
+  /** For the parts of SQLite's interface that have modules of their own, such as backups. */
+  get handle(): Handle {
+    return { instance: this.#instance, db: this.#open() };
+  }
+
+  /** Sets a flag of https://www.sqlite.org/c3ref/c_dbconfig_defensive.html. */
+  configure(flag: keyof typeof CONFIG, isOn: boolean): void {
+    this.#instance.c.sqlite3__wasm_db_config_ip(this.#open(), CONFIG[flag], isOn ? 1 : 0, 0);
+  }
+
+  /** Returns the name under which `schema` was opened, or null if it has no file. */
+  fileOf(schema: string): string | null {
+    const { c, heap } = this.#instance;
+    const name = this.#instance.withText(schema, (at) => c.sqlite3_db_filename(this.#open(), at));
+    return heap.cStringOrNull(name) || null;
+  }
+
   /** Whether SQLite has crashed. Only `close` works after that. */
   get isLost(): boolean {
     return this.#instance.crashed;
@@ -187,6 +205,11 @@ export class Connection {
 
   set lastInsertRowid(rowid: bigint) {
     this.#instance.c.sqlite3_set_last_insert_rowid(this.#open(), rowid);
+  }
+
+  /** `lastInsertRowid` as a number, which is exact up to 2^53. */
+  get lastInsertNumber(): number {
+    return this.#instance.c.lastInsertRowid(this.#open());
   }
 
   /**

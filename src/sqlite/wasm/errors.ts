@@ -17,11 +17,29 @@ export const RESULT = {
   toobig: 18,
   constraint: 19,
   misuse: 21,
+  range: 25,
   notadb: 26,
   row: 100,
   done: 101,
   ioerrShortRead: 522,
 } as const;
+
+/** The texts of `sqlite3_errstr`, by primary code from 0. */
+const DESCRIPTIONS = `not an error|SQL logic error||access permission denied|query aborted|\
+database is locked|database table is locked|out of memory|attempt to write a readonly database|\
+interrupted|disk I/O error|database disk image is malformed|unknown operation|\
+database or disk is full|unable to open database file|locking protocol||\
+database schema has changed|string or blob too big|constraint failed|datatype mismatch|\
+bad parameter or other API misuse||authorization denied||column index out of range|\
+file is not a database`.split('|');
+
+const ABORT_ROLLBACK = 516;
+
+/** Returns SQLite's general description of an error code. */
+export function describeCode(code: number): string {
+  if (code === ABORT_ROLLBACK) return 'abort due to ROLLBACK';
+  return DESCRIPTIONS[code & 0xff] || 'unknown error';
+}
 
 /** An error reported by SQLite, with its result code. */
 export class SqliteError extends Error {

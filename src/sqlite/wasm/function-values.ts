@@ -14,9 +14,10 @@ export function readArguments(
   { count, values }: { readonly count: number; readonly values: number },
   read: typeof readValue = readValue,
 ): Value[] {
-  return Array.from({ length: count }, (_, at) =>
-    read(instance, instance.heap.word(values + 4 * at)),
-  );
+  const given: Value[] = [];
+  for (let at = 0; at < count; at++)
+    given.push(read(instance, instance.heap.word(values + 4 * at)));
+  return given;
 }
 
 /** Reads the `sqlite3_value` at the address `value`. */

@@ -4,10 +4,11 @@ import { assembleAdapter } from './assembler.ts';
  * SQLite's C functions as the WebAssembly module exports them. C pointers and 32-bit integers are
  * passed as JavaScript numbers. See https://www.sqlite.org/c3ref/funclist.html.
  */
-export interface Functions extends Int64Functions {
+export interface Functions extends Int64Functions, CopyFunctions {
   malloc(bytes: number): number;
   readonly free: (address: number) => void;
   sqlite3_malloc(bytes: number): number;
+  sqlite3_free(address: number): void;
   sqlite3_initialize(): number;
   /**
    * Returns the C stack pointer. The stack grows downward. Nothing detects an overflow, which would
@@ -22,6 +23,8 @@ export interface Functions extends Int64Functions {
   sqlite3_close_v2(db: number): number;
   sqlite3_extended_result_codes(db: number, on: number): number;
   sqlite3_errmsg(db: number): number;
+  sqlite3_extended_errcode(db: number): number;
+  sqlite3_db_filename(db: number, schema: number): number;
   sqlite3_get_autocommit(db: number): number;
   sqlite3_limit(db: number, limit: number, value: number): number;
   sqlite3_db_status(
@@ -47,6 +50,7 @@ export interface Functions extends Int64Functions {
   readonly sqlite3_reset: (statement: number) => number;
   sqlite3_finalize(statement: number): number;
   sqlite3_sql(statement: number): number;
+  sqlite3_expanded_sql(statement: number): number;
   sqlite3_stmt_readonly(statement: number): number;
   sqlite3_stmt_isexplain(statement: number): number;
   sqlite3_stmt_busy(statement: number): number;
@@ -65,7 +69,10 @@ export interface Functions extends Int64Functions {
 
   sqlite3_create_function_v2(...parameters: FunctionParameters): number;
   sqlite3_create_window_function(...parameters: WindowFunctionParameters): number;
-  sqlite3_create_module(db: number, name: number, module: number, userData: number): number;
+  sqlite3_create_module_v2(
+    ...parameters: [db: number, name: number, module: number, userData: number, destroy: number]
+  ): number;
+  sqlite3__wasm_vtab_config(db: number, option: number, value: number): number;
   sqlite3_declare_vtab(db: number, sql: number): number;
   sqlite3_user_data(context: number): number;
   sqlite3_context_db_handle(context: number): number;
@@ -95,6 +102,8 @@ export interface Functions extends Int64Functions {
   sqlite3_column_name(statement: number, column: number): number;
   sqlite3_column_decltype(statement: number, column: number): number;
   sqlite3_column_table_name(statement: number, column: number): number;
+  sqlite3_column_database_name(statement: number, column: number): number;
+  sqlite3_column_origin_name(statement: number, column: number): number;
   sqlite3_column_type(statement: number, column: number): number;
   sqlite3_column_double(statement: number, column: number): number;
   sqlite3_column_text(statement: number, column: number): number;
@@ -107,6 +116,27 @@ export interface Functions extends Int64Functions {
   sqlite3_last_insert_rowid(db: number): bigint;
   /** Takes a BigInt, so that all 64 bits are preserved. */
   sqlite3_set_last_insert_rowid(db: number, rowid: bigint): void;
+}
+
+/** The functions that copy a database or its changes. */
+interface CopyFunctions {
+  readonly sqlite3_backup_init: (to: number, schema: number, from: number, of: number) => number;
+  readonly sqlite3_backup_step: (backup: number, pages: number) => number;
+  readonly sqlite3_backup_finish: (backup: number) => number;
+  sqlite3_backup_pagecount(backup: number): number;
+  sqlite3_backup_remaining(backup: number): number;
+  readonly sqlite3_serialize: (db: number, schema: number, size: number, flags: number) => number;
+  sqlite3_deserialize(
+    ...parameters: [db: number, schema: number, data: number, bigint, bigint, flags: number]
+  ): number;
+  sqlite3session_create(db: number, schema: number, session: number): number;
+  sqlite3session_attach(session: number, table: number): number;
+  sqlite3session_delete(session: number): void;
+  readonly sqlite3session_changeset: (session: number, bytes: number, data: number) => number;
+  readonly sqlite3session_patchset: (session: number, bytes: number, data: number) => number;
+  readonly sqlite3changeset_apply: (
+    ...parameters: [db: number, bytes: number, data: number, ...callbacks: [number, number, number]]
+  ) => number;
 }
 
 /** Looks up a column of the row being changed, and writes a pointer to its value to `result`. */
@@ -124,12 +154,12 @@ type BindParameters = [
 /** Parameters of `sqlite3_create_function_v2`. The callback `call` can retrieve `userData`. */
 type FunctionParameters = [
   ...[db: number, name: number, arity: number, flags: number, userData: number],
-  ...[call: number, step: 0, end: 0, destroy: 0],
+  ...[call: number, step: 0, end: 0, destroy: number],
 ];
 
 type WindowFunctionParameters = [
   ...[db: number, name: number, arity: number, flags: number, userData: number],
-  ...[step: number, end: number, value: number, inverse: number, destroy: 0],
+  ...[step: number, end: number, value: number, inverse: number, destroy: number],
 ];
 
 /** Functions whose 64-bit integer results are converted to doubles, which are exact up to 2^53. */
@@ -137,12 +167,14 @@ interface Int64Functions {
   columnInteger(statement: number, column: number): number;
   changes(db: number): number;
   totalChanges(db: number): number;
+  lastInsertRowid(db: number): number;
 }
 
 const INT64_FUNCTIONS = {
   columnInteger: { name: 'sqlite3_column_int64', signature: 'ii:j' },
   changes: { name: 'sqlite3_changes64', signature: 'i:j' },
   totalChanges: { name: 'sqlite3_total_changes64', signature: 'i:j' },
+  lastInsertRowid: { name: 'sqlite3_last_insert_rowid', signature: 'i:j' },
 } as const;
 
 let adapter: WebAssembly.Module | undefined;

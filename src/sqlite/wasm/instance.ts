@@ -170,6 +170,16 @@ export class Instance {
     return address;
   }
 
+  /** Calls `use` with the address of `text` as a C string, which is valid during that call. */
+  withText<T>(text: string, use: (address: number) => T): T {
+    const address = this.allocateText(text);
+    try {
+      return use(address);
+    } finally {
+      this.c.free(address);
+    }
+  }
+
   #guard(callback: Callback, onThrow: number): Callback {
     return (...numbers) => {
       try {
@@ -181,6 +191,23 @@ export class Instance {
       }
     };
   }
+}
+
+/** A connection as C code knows it. */
+export interface Handle {
+  readonly instance: Instance;
+  /** The address of the `sqlite3`. */
+  readonly db: number;
+}
+
+/** Returns a function that calls `create` once for each instance, and then repeats its result. */
+export function oncePerInstance<T>(create: (instance: Instance) => T): (instance: Instance) => T {
+  const created = new WeakMap<Instance, T>();
+  return (instance) => {
+    const value = created.get(instance) ?? create(instance);
+    created.set(instance, value);
+    return value;
+  };
 }
 
 const adapters = new WeakMap<Signatures, WebAssembly.Module>();
@@ -198,7 +225,7 @@ function adapterOf(signatures: Signatures): WebAssembly.Module {
 }
 
 /** Functions that release resources become no-ops after a crash, so that callers can clean up. */
-const CLEANUP_FUNCTIONS = /free|finalize|close|reset|clear_bindings/;
+const CLEANUP_FUNCTIONS = /free|finalize|finish|delete|close|reset|clear_bindings/;
 
 function functionsAfterCrash(getCrash: () => Error | null): Functions {
   const fail = (): never => {

@@ -18,10 +18,13 @@ export interface OpenOptions {
 }
 
 /** Options of sqlite3_db_config; see https://www.sqlite.org/c3ref/c_dbconfig_defensive.html. */
-const CONFIG_DEFENSIVE = 1010;
-const CONFIG_DOUBLE_QUOTED_IN_QUERIES = 1013;
-const CONFIG_DOUBLE_QUOTED_IN_SCHEMA = 1014;
-const CONFIG_TRUSTED_SCHEMA = 1017;
+export const CONFIG = {
+  foreignKeys: 1002,
+  defensive: 1010,
+  doubleQuotedInQueries: 1013,
+  doubleQuotedInSchema: 1014,
+  trustedSchema: 1017,
+} as const;
 
 /** The numeric code of SQLITE_LIMIT_LIKE_PATTERN_LENGTH. */
 const LIMIT_PATTERN = 8;
@@ -48,10 +51,10 @@ export function openDatabase(instance: Instance, name: string, options: OpenOpti
   }
   c.sqlite3_extended_result_codes(db, 1);
   c.sqlite3_limit(db, LIMIT_PATTERN, PATTERN_BYTES_MAX);
-  c.sqlite3__wasm_db_config_ip(db, CONFIG_DEFENSIVE, options.defensive === false ? 0 : 1, 0);
+  c.sqlite3__wasm_db_config_ip(db, CONFIG.defensive, options.defensive === false ? 0 : 1, 0);
   // Allow double-quoted strings, as in VALUES ("text"), because rqlite does.
-  c.sqlite3__wasm_db_config_ip(db, CONFIG_DOUBLE_QUOTED_IN_QUERIES, 1, 0);
-  c.sqlite3__wasm_db_config_ip(db, CONFIG_DOUBLE_QUOTED_IN_SCHEMA, 1, 0);
-  c.sqlite3__wasm_db_config_ip(db, CONFIG_TRUSTED_SCHEMA, 1, 0);
+  c.sqlite3__wasm_db_config_ip(db, CONFIG.doubleQuotedInQueries, 1, 0);
+  c.sqlite3__wasm_db_config_ip(db, CONFIG.doubleQuotedInSchema, 1, 0);
+  c.sqlite3__wasm_db_config_ip(db, CONFIG.trustedSchema, 1, 0);
   return db;
 }

@@ -9,7 +9,8 @@ import { giveError, giveResult, readArguments, readBytes, readValue } from './fu
 import type { Hooks } from './hooks.ts';
 import type { Instance } from './instance.ts';
 import { Statement } from './statement.ts';
-import { type TableFunction, TableFunctions } from './table-functions.ts';
+import { type TableFunction, tableModuleOf } from './table-functions.ts';
+import { VirtualTables } from './virtual-tables.ts';
 
 /** Returns the answer of `ask`, and keeps it for the statement. Only one function may use it. */
 export type Once = (ask: () => boolean) => boolean;
@@ -69,7 +70,8 @@ const SIGNATURES = { call: 'iii:' } as const;
 export class OwnFunctions {
   readonly #instance: Instance;
   readonly #hooks: Hooks;
-  readonly #tables: TableFunctions;
+  readonly #tables: readonly TableFunction[];
+  readonly #modules: VirtualTables;
   /** The arguments of `sqlite3_create_function_v2`, computed once for all connections. */
   readonly #entries: (readonly [name: number, arity: number, flags: number, number, number])[] = [];
   readonly #scalars: readonly OwnFunction[];
@@ -84,7 +86,8 @@ export class OwnFunctions {
     this.#instance = instance;
     this.#hooks = hooks;
     this.#scalars = library.scalars;
-    this.#tables = new TableFunctions(instance, library.tables, (db) => this.#caller(db));
+    this.#tables = library.tables;
+    this.#modules = new VirtualTables(instance);
     const left = new Set(taken.map(foldName));
     const add = (
       { name, arity }: OwnFunction | NativeFunction,
@@ -110,7 +113,8 @@ export class OwnFunctions {
       const code = c.sqlite3_create_function_v2(db, name, arity, flags, data, call, 0, 0, 0);
       if (code !== RESULT.ok) throw this.#instance.error(db, code);
     }
-    this.#tables.addTo(db);
+    for (const table of this.#tables)
+      this.#modules.define(db, tableModuleOf(table, this.#caller(db)));
   }
 
   /** Makes later calls independent of earlier ones. */

@@ -1,8 +1,8 @@
-import { must } from '../../base/pure/assert.ts';
 import type { Value } from '../../base/pure/value.ts';
 import { RESULT, SqliteError } from './errors.ts';
 import { giveError, giveResult, readArguments } from './function-values.ts';
 import type { Callback, Instance } from './instance.ts';
+import { Numbered } from './numbered.ts';
 
 /** The declaration of an SQL function; see https://www.sqlite.org/c3ref/create_function.html. */
 export interface FunctionDeclaration {
@@ -23,6 +23,8 @@ export interface Aggregation {
   /** Removes the oldest row from the window. */
   readonly inverse: (values: readonly Value[]) => void;
   readonly value: () => Value;
+  /** Gives the last value of the group, in place of `value`. */
+  readonly end?: () => Value;
 }
 
 /**
@@ -59,13 +61,16 @@ const SIGNATURES = {
   inverse: 'iii:',
   value: 'i:',
   end: 'i:',
+  forget: 'i:',
 } as const;
 
 /** Registers user-defined SQL functions on connections, and handles SQLite's calls to them. */
 export class SqlFunctions {
   readonly #instance: Instance;
-  /** The user-defined functions. On each call, SQLite identifies the function by its index here. */
-  readonly #functions: readonly SqlFunction[];
+  /** The functions that every connection gets. */
+  readonly #common: readonly SqlFunction[];
+  /** The registered functions. On each call, SQLite identifies the function by its key here. */
+  readonly #functions = new Numbered<SqlFunction>();
   readonly #pointers: Record<keyof typeof SIGNATURES, number>;
   /**
    * The aggregations in progress, one per group of rows. The key is a serial number, starting at 1,
@@ -76,7 +81,7 @@ export class SqlFunctions {
 
   constructor(instance: Instance, functions: readonly SqlFunction[]) {
     this.#instance = instance;
-    this.#functions = functions;
+    this.#common = functions;
     this.#pointers = instance.addCallbacks(SIGNATURES, this.#callbacks(), 0);
   }
 
@@ -86,32 +91,33 @@ export class SqlFunctions {
    * @throws {SqliteError} if SQLite rejects a function, for example because its name is too long
    */
   addTo(db: number): void {
-    this.#functions.forEach((declaration, place) => {
-      const code = this.#add(db, place, declaration);
-      if (code !== RESULT.ok) throw this.#instance.error(db, code);
-    });
+    for (const declaration of this.#common) this.define(db, declaration);
   }
 
-  #add(db: number, place: number, declaration: FunctionDeclaration): number {
+  /**
+   * Registers one function on the connection `db`, until that closes or replaces it.
+   *
+   * @throws {SqliteError} if SQLite rejects the function
+   */
+  define(db: number, declaration: SqlFunction): void {
     const { c } = this.#instance;
-    const { call, step, inverse, value, end } = this.#pointers;
+    const { call, step, inverse, value, end, forget } = this.#pointers;
     const { name, kind, arity, isDeterministic, isDirectOnly } = declaration;
     const flags = UTF8 | (isDeterministic ? DETERMINISTIC : 0) | (isDirectOnly ? DIRECT_ONLY : 0);
     const text = this.#instance.allocateText(name);
-    const common = [db, text, arity, flags, place] as const;
+    const common = [db, text, arity, flags, this.#functions.add(declaration)] as const;
     const [xValue, xInverse] = kind === 'window' ? [value, inverse] : [0, 0];
     const code =
       kind === 'scalar'
-        ? c.sqlite3_create_function_v2(...common, call, 0, 0, 0)
-        : c.sqlite3_create_window_function(...common, step, end, xValue, xInverse, 0);
+        ? c.sqlite3_create_function_v2(...common, call, 0, 0, forget)
+        : c.sqlite3_create_window_function(...common, step, end, xValue, xInverse, forget);
     c.free(text);
-    return code;
+    if (code !== RESULT.ok) throw this.#instance.error(db, code);
   }
 
   #callbacks(): Record<keyof typeof SIGNATURES, Callback> {
     const read = (count: number, values: number): Value[] =>
       readArguments(this.#instance, { count, values });
-    const value = (context = 0): number => this.#aggregate(context, (group) => group.value());
     return {
       call: (context = 0, count = 0, values = 0) =>
         this.#answer(context, () => this.#functionOf(context).call(read(count, values))),
@@ -125,10 +131,16 @@ export class SqlFunctions {
           group.inverse(read(count, values));
           return null;
         }),
-      value,
+      value: (context = 0) => this.#aggregate(context, (group) => group.value()),
       end: (context = 0) => {
-        value(context);
+        this.#aggregate(context, (group) =>
+          group.end === undefined ? group.value() : group.end(),
+        );
         this.#groups.delete(this.#numberOf(context));
+        return 0;
+      },
+      forget: (number = 0) => {
+        this.#functions.delete(number);
         return 0;
       },
     };
@@ -164,8 +176,7 @@ export class SqlFunctions {
   }
 
   #functionOf(context: number): SqlFunction {
-    const place = this.#instance.c.sqlite3_user_data(context);
-    return must(this.#functions[place], () => `SQLite called unknown function ${place}`);
+    return this.#functions.get(this.#instance.c.sqlite3_user_data(context));
   }
 
   /** Passes the result of `compute`, or its error, to SQLite. */

@@ -15,6 +15,12 @@ export interface Column {
   readonly table: string | null;
 }
 
+/** Where a column of a result comes from. All but `name` are null for an expression. */
+export interface Origin extends Column {
+  readonly column: string | null;
+  readonly database: string | null;
+}
+
 /** Counters of a statement; see https://www.sqlite.org/c3ref/c_stmtstatus_counter.html. */
 const STATUS_REPREPARED = 5;
 const STATUS_MEMORY_USED = 99;
@@ -112,6 +118,40 @@ export class Statement implements RowSource {
       }));
     }
     return this.#columns;
+  }
+
+  /** The names of `columns`, for a caller that needs nothing else. */
+  get names(): string[] {
+    const { c, heap } = this.#instance;
+    const address = this.#open();
+    const names: string[] = [];
+    for (let at = 0; at < this.columnCount; at++)
+      names.push(heap.cString(c.sqlite3_column_name(address, at)));
+    return names;
+  }
+
+  get origins(): Origin[] {
+    const { c, heap } = this.#instance;
+    const address = this.#open();
+    return this.columns.map((column, at) => ({
+      ...column,
+      column: heap.cStringOrNull(c.sqlite3_column_origin_name(address, at)),
+      database: heap.cStringOrNull(c.sqlite3_column_database_name(address, at)),
+    }));
+  }
+
+  /** The SQL with the bound values in place of the parameters, or null if that is too long. */
+  get expandedSql(): string | null {
+    const { c, heap } = this.#instance;
+    const address = c.sqlite3_expanded_sql(this.#open());
+    const sql = heap.cStringOrNull(address);
+    c.sqlite3_free(address);
+    return sql;
+  }
+
+  /** Reads one of https://www.sqlite.org/c3ref/c_stmtstatus_counter.html. */
+  counter(code: number): number {
+    return this.#instance.c.sqlite3_stmt_status(this.#open(), code, 0);
   }
 
   /** A summary of the bytecode. Read it before the first `step`, which modifies the bytecode. */
@@ -267,7 +307,11 @@ export class Statement implements RowSource {
   }
 
   integerText(column: number): string {
-    return String(this.#instance.c.sqlite3_column_int64(this.#address, column));
+    return String(this.bigint(column));
+  }
+
+  bigint(column: number): bigint {
+    return this.#instance.c.sqlite3_column_int64(this.#address, column);
   }
 
   real(column: number): number {
@@ -305,6 +349,11 @@ export class Statement implements RowSource {
   /** SQLite's heap. `locate(column)` sets `start` and `length` to that column's bytes in it. */
   get bytes(): Uint8Array {
     return this.#instance.heap.bytes;
+  }
+
+  /** `bytes` as a Buffer. */
+  get buffer(): Buffer {
+    return this.#instance.heap.buffer;
   }
 
   /**

@@ -76,6 +76,9 @@ export class Store {
     return call();
   }
 
+  /** Called before a session of SQLite is created, which takes the pre-update hook. */
+  beforeSession(): void {}
+
   close(): void {
     this.connection.close();
   }

@@ -1,0 +1,111 @@
+/** Copies a database to an ordinary file, between the application's own statements. */
+
+import { existsSync, rmSync } from 'node:fs';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+
+import { Backup } from '../../sqlite/wasm/backup.ts';
+import { describeCode, RESULT, SqliteError } from '../../sqlite/wasm/errors.ts';
+import type { Link, Resource } from './link.ts';
+import { Store } from './store/store.ts';
+
+/** How far a backup is. */
+export interface Progress {
+  totalPages: number;
+  remainingPages: number;
+}
+
+/** What to copy, and how fast. */
+export interface BackupPlan {
+  readonly path: string;
+  readonly source: string;
+  readonly target: string;
+  /** How many pages the first step copies. */
+  readonly pages: number;
+  /** Called after each step but the last. Returns how many pages the next step copies. */
+  readonly onProgress: (progress: Progress) => number;
+  /** The error for a connection that was closed in the meantime. */
+  readonly closed: () => Error;
+}
+
+/** The pause while the connection is in a write transaction, whose pages must not be copied. */
+const BUSY_PAUSE_MS = 5;
+
+const kept = new Set<{ readonly owner: object }>();
+
+/** Keeps `owner` from being closed as garbage until `backup` has ended. */
+export function keepDuring<T>(owner: object, backup: Promise<T>): Promise<T> {
+  const hold = { owner };
+  kept.add(hold);
+  return backup.finally(() => kept.delete(hold));
+}
+
+/** Copies a step in each turn of the event loop. A failure leaves `path` as it was. */
+export async function backUp(link: Link, plan: BackupPlan): Promise<Progress> {
+  const copy = link.run(() => new Copy(link, plan));
+  try {
+    let { pages } = plan;
+    for (let isFirst = true; ; isFirst = false) {
+      await nextTurn();
+      if (!link.isOpen) throw plan.closed();
+      const state = link.run(() => copy.step(pages));
+      // The caller may be inside that transaction, so waiting could take for ever.
+      if (state === 'busy' && isFirst)
+        throw link.failure(new SqliteError(RESULT.busy, describeCode(RESULT.busy)));
+      if (state === 'done') return copy.progress;
+      if (state === 'busy') await sleep(BUSY_PAUSE_MS);
+      else pages = plan.onProgress(copy.progress);
+    }
+  } finally {
+    link.call(() => copy.release());
+  }
+}
+
+class Copy implements Resource {
+  readonly #link: Link;
+  readonly #path: string;
+  readonly #target: Store;
+  readonly #backup: Backup;
+  #keepsFile: boolean;
+
+  constructor(link: Link, { path, source, target }: BackupPlan) {
+    this.#link = link;
+    this.#path = path;
+    this.#keepsFile = existsSync(path);
+    this.#target = Store.local(path);
+    try {
+      this.#backup = new Backup(
+        { ...link.connection.handle, schema: source },
+        { ...this.#target.connection.handle, schema: target },
+      );
+    } catch (error) {
+      this.#closeTarget();
+      throw error;
+    }
+    link.resources.add(this);
+  }
+
+  get progress(): Progress {
+    const { total, remaining } = this.#backup.pages;
+    return { totalPages: total, remainingPages: remaining };
+  }
+
+  step(pages: number): ReturnType<Backup['step']> {
+    const state = this.#backup.step(pages);
+    if (state === 'done') this.#keepsFile = true;
+    return state;
+  }
+
+  release(): void {
+    if (!this.#link.resources.delete(this)) return;
+    try {
+      this.#backup.finish();
+    } finally {
+      this.#closeTarget();
+    }
+  }
+
+  #closeTarget(): void {
+    this.#target.close();
+    if (!this.#keepsFile) rmSync(this.#path, { force: true });
+  }
+}
