@@ -1,5 +1,6 @@
 import { serialize } from '../../sqlite/wasm/backup.ts';
-import { keepDuring, type Progress } from '../driver/backup.ts';
+import { keepDuring, releaseWith } from '../driver/abandoned.ts';
+import type { Progress } from '../driver/backup.ts';
 import type { Callable } from '../driver/functions.ts';
 import { NO_EXTENSIONS } from '../driver/link.ts';
 import { showMethods } from '../driver/values.ts';
@@ -27,7 +28,7 @@ class Connection {
   constructor(path: unknown, options: unknown) {
     const { state, name, readonly, memory } = open(path, options);
     const { link } = state;
-    link.closeWith(this);
+    releaseWith(this, link);
     Object.defineProperties(this, {
       [STATE]: { value: state },
       [TRANSACTIONS]: { value: new Transactions(state, this) },
@@ -109,7 +110,7 @@ class Connection {
   close(): this {
     const state = this[STATE];
     if (state.link.isOpen) state.requireIdle();
-    state.link.close();
+    state.link.release();
     return this;
   }
 

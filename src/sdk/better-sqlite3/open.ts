@@ -67,7 +67,7 @@ function load(link: Link, image: Uint8Array, isReadOnly: boolean): void {
   try {
     link.run(() => deserialize({ ...link.connection.handle, schema: 'main' }, image, isReadOnly));
   } catch (error) {
-    link.close();
+    link.release();
     throw error;
   }
 }

@@ -5,7 +5,8 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 
 import { Backup } from '../../sqlite/wasm/backup.ts';
 import { describeCode, RESULT, SqliteError } from '../../sqlite/wasm/errors.ts';
-import type { Link, Resource } from './link.ts';
+import type { Resource } from './abandoned.ts';
+import type { Link } from './link.ts';
 import { Store } from './store/store.ts';
 
 /** How far a backup is. */
@@ -29,15 +30,6 @@ export interface BackupPlan {
 
 /** The pause while the connection is in a write transaction, whose pages must not be copied. */
 const BUSY_PAUSE_MS = 5;
-
-const kept = new Set<{ readonly owner: object }>();
-
-/** Keeps `owner` from being closed as garbage until `backup` has ended. */
-export function keepDuring<T>(owner: object, backup: Promise<T>): Promise<T> {
-  const hold = { owner };
-  kept.add(hold);
-  return backup.finally(() => kept.delete(hold));
-}
 
 /** Copies a step in each turn of the event loop. A failure leaves `path` as it was. */
 export async function backUp(link: Link, plan: BackupPlan): Promise<Progress> {

@@ -11,6 +11,7 @@ import type { Connection, Prepared } from '../../sqlite/wasm/connection.ts';
 import { RESULT, SqliteError } from '../../sqlite/wasm/errors.ts';
 import { probeStack } from '../../sqlite/wasm/stack-probe.ts';
 import type { Statement } from '../../sqlite/wasm/statement.ts';
+import type { Resource } from './abandoned.ts';
 import { Store, type StoreOptions } from './store/store.ts';
 
 /** Where the two drivers differ. */
@@ -20,12 +21,6 @@ export interface Dialect {
   readonly cacheSize: number;
   /** `Store.prepare`, perhaps with more syntax. */
   readonly prepare: (store: Store, sql: string, from: number) => Prepared;
-}
-
-/** Something in SQLite's heap that must not outlive its connection. */
-export interface Resource {
-  /** Frees it, and removes it from its set. @throws {SqliteError} after it has done both */
-  release(): void;
 }
 
 /** Why `loadExtension` fails, and what to do. */
@@ -42,21 +37,13 @@ const NESTED_STACK_BYTES_MAX = 262_144;
 /** How many callbacks of any connection have not returned. */
 let callbacksRunning = 0;
 
-const abandoned = new FinalizationRegistry<Link>((link) => {
-  try {
-    link.close();
-  } catch (error) {
-    process.emitWarning(`Cannot close an abandoned database: ${String(error)}`);
-  }
-});
-
 /** One connection of an application. */
-export class Link {
+export class Link implements Resource {
   readonly store: Store;
   readonly connection: Connection;
-  /** The queries that have a statement in SQLite's heap. */
+  /** The queries that have a statement in SQLite's heap. They remove themselves. */
   readonly queries: Set<Resource> = new Set();
-  /** Backups and sessions. */
+  /** Backups and sessions, which must not outlive the connection. They remove themselves. */
   readonly resources: Set<Resource> = new Set();
   isOpen = true;
   /** Changes when all queries are finalized. */
@@ -84,11 +71,6 @@ export class Link {
 
   get inTransaction(): boolean {
     return this.isOpen && !this.connection.isLost && this.connection.inTransaction;
-  }
-
-  /** Closes the connection when `owner` is garbage. The link must not refer to `owner`. */
-  closeWith(owner: object): void {
-    abandoned.register(owner, this, this);
   }
 
   /** Precedes each call into SQLite. @throws {RangeError} if the stack is too full for that */
@@ -195,13 +177,12 @@ export class Link {
     });
   }
 
-  /** Rolls back an open transaction. Safe to call twice. */
-  close(): void {
+  /** Closes the connection, and rolls back an open transaction. */
+  release(): void {
     if (!this.isOpen) return;
     this.call(() => {
       this.isOpen = false;
       this.generation++;
-      abandoned.unregister(this);
       const releases = [...this.queries, ...this.resources].map((one) => () => one.release());
       inAnyCase([...releases, () => this.store.close()]);
     });

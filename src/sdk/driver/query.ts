@@ -6,8 +6,9 @@
 import { assert, must } from '../../base/pure/assert.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { Origin, Statement } from '../../sqlite/wasm/statement.ts';
+import type { Resource } from './abandoned.ts';
 import { IdlePlace } from './idle-statements.ts';
-import type { Link, Resource } from './link.ts';
+import type { Link } from './link.ts';
 import type { ReadRow, RowFormat, Shape } from './rows.ts';
 
 /** What `Query.next` returns after the last row. */
