@@ -123,7 +123,7 @@ test('a commit that fails after the first row is an error', () => {
 test("a function with any number of arguments replaces quorlite's of that name", () => {
   const db = new Database(':memory:');
   db.function('REGEXP', { varargs: true }, () => 'any');
-  db.function('soundex', (_) => 'one');
+  db.function('soundex', (_text) => 'one');
   db.function('soundex', { varargs: true }, () => 'any');
   const row = db.prepare("SELECT 'a' REGEXP 'b', soundex(1), soundex()").raw().get();
   assert.deepEqual(row, ['any', 'one', 'any']);
