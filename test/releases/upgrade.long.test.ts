@@ -93,6 +93,7 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
     cluster.exits.map(({ code }) => code),
     [0, 0, 0],
   );
+  await assertNoWayBack(cluster, old);
   t.diagnostic(`acknowledged writes: ${[acknowledged, ...counts].join(', ')}`);
 });
 
@@ -105,6 +106,18 @@ async function upgrade(cluster: FaultCluster, at: number): Promise<void> {
   await cluster.restart(at);
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   assert.equal(await versionOf(node.url), version);
+}
+
+/** Asserts that a node of the old release stops with advice, and that the others go on. */
+async function assertNoWayBack(cluster: FaultCluster, old: string): Promise<void> {
+  const node = cluster.node(2);
+  await node.stop(TIMEOUT_MS);
+  rmSync(`${node.spec.directory}.js`);
+  symlinkSync(join(old, 'dist/cli/main.js'), `${node.spec.directory}.js`);
+  node.start();
+  await until('the old release to exit', async () => cluster.exits[4] ?? null, TIMEOUT_MS);
+  assert.match(JSON.stringify(cluster.lines.slice(-20)), /older quorlite .* Update the node/);
+  await cluster.ready(0, 1);
 }
 
 /** Asserts that the history and the archive, from both versions, have `idle` at each time. */

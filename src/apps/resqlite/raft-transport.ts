@@ -57,8 +57,6 @@ interface Peer {
   readonly client: Client;
   /** Its unanswered calls, oldest first, by the kind of reply that they await. */
   readonly waiting: Record<Reply['kind'], Set<sendUnaryData<Wire>>>;
-  /** False if the node runs release 0.2, which has only `ClientCommand`. */
-  hasMethods: boolean;
 }
 
 /** The transport of `quorlite resqlite`. */
@@ -99,7 +97,6 @@ export class RaftTransport extends SharedTransport {
             'vote-reply': new Set(),
             'pre-vote-reply': new Set(),
           },
-          hasMethods: true,
         });
         events.onConnected(hello);
       },
@@ -112,7 +109,7 @@ export class RaftTransport extends SharedTransport {
 
   override send(to: NodeId, packet: Packet): boolean {
     const peer = this.#peers.get(to);
-    if (peer?.hasMethods !== true || packet.kind !== 'raft') return super.send(to, packet);
+    if (peer === undefined || packet.kind !== 'raft') return super.send(to, packet);
     const { message } = packet;
     if (Object.hasOwn(METHODS, message.kind)) {
       if (payloadBytesMax(packet) > CALL_BYTES_MAX) return super.send(to, packet);
@@ -166,13 +163,9 @@ export class RaftTransport extends SharedTransport {
       requestOf(question),
       peer.metadata,
       { deadline: Date.now() + CALL_MS },
-      (error, response) => {
+      (_error, response) => {
         if (this.#peers.get(to) !== peer) return;
         if (response?.['responseStatus'] === status.OK) this.#onResponse(response, question);
-        else if (error?.code === status.UNIMPLEMENTED) {
-          peer.hasMethods = false;
-          super.send(to, { kind: 'raft', group: CLUSTER_GROUP, message: question });
-        }
       },
     );
   }

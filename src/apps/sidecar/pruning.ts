@@ -34,15 +34,13 @@ export interface PruningParts {
 }
 
 /**
- * Returns the earliest time that the members have reported. A member of release 0.2 reports none,
- * and counts as 0. Members without a sidecar are left out.
+ * Returns the earliest time that the members have reported. A member that cannot be reached and
+ * has reported none counts as 0. Members without a sidecar are left out.
  */
 export async function earliest(what: 'sent' | 'seen', parts: PruningParts): Promise<number> {
   const { store, settings } = parts;
   const times = (await store.members())
-    .filter(
-      ({ id, version }) => settings.reported('seen', id) !== null || /^(?:0\.2\.|$)/.test(version),
-    )
+    .filter(({ id, version }) => settings.reported('seen', id) !== null || version === '')
     .map(({ id }) => settings.reported(what, id) ?? 0);
   return times.length === 0 ? 0 : Math.min(...times);
 }

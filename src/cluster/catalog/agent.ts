@@ -6,6 +6,7 @@ import { pauseAfter } from '../../base/pure/polling.ts';
 import type { Target } from '../../database/requests/database-gate.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import type { Layout } from '../../replication/chain/layout.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
@@ -171,7 +172,7 @@ export class Agent {
     // A node that restarts while its peers are down relies on the catalog on its disk. If that were
     // outdated, a removed user could log in.
     const hasNewUsers = this.knowsUsers && this.#events.onUsers(catalog.users);
-    this.#isUnsaved ||= hasNewUsers || catalog.isUpgraded !== this.catalog.isUpgraded;
+    this.#isUnsaved ||= hasNewUsers || catalog.format !== this.catalog.format;
     if (this.#isUnsaved) this.#isUnsaved = !(await table.persist());
     this.#throwIfStopped();
     if (this.#isUnsaved) this.#tryAgain();
@@ -184,7 +185,9 @@ export class Agent {
 
   #match(catalog: Catalog, isCurrent: boolean): void {
     const { node } = this.#parts;
-    if (catalog.isUpgraded) node.refuseOlderNodes();
+    // A node that is alone may use all that its release offers, without a note in the catalog.
+    const isAlone = node.members.length === 1 && node.members[0]?.incarnation === node.incarnation;
+    node.opened.host.requireFormat(isAlone ? RELEASE_FORMAT : catalog.format);
     followHistory(node, catalog);
     const records = [...catalog.databases.values()];
     const moving = new Set([

@@ -1,6 +1,6 @@
 /**
- * Makes a database's leader replace the `soundex` codes of release 0.3, once no member has that
- * release; see `sqlite/functions/soundex.ts`. It looks at each database that is in memory, so it
+ * Makes a database's leader replace the `soundex` codes of release 0.3, once that release is
+ * refused; see `sqlite/functions/soundex.ts`. It looks at each database that is in memory, so it
  * also finds those that wake up later, or that are restored from an earlier state.
  */
 
@@ -8,6 +8,7 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { SQLITE_SOUNDEX } from '../../database/requests/abilities.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { RENEW_CODES } from '../../sqlite/execute/stored-codes.ts';
@@ -47,7 +48,7 @@ export class CodeRenewal {
     if (machine === undefined || named?.held.inside?.isReadyLeader !== true) return;
     const latest = this.#attempts.get(machine);
     if (latest !== undefined && clock.now() < latest.dueMs) return await latest.ended;
-    if (!this.#isClusterUpgraded()) return;
+    if (node.opened.host.leastFormat < RELEASE_FORMAT) return;
     const ended = this.#attempt(name, machine).catch((error: unknown) => {
       attempt.dueMs = clock.now() + RETRY_MS;
       const fields = { database: name, reason: messageOf(error) };
@@ -66,14 +67,6 @@ export class CodeRenewal {
     const problem = await run(this.#gateOf(name), RENEW_CODES, RENEW_MS);
     if (problem !== null) throw new Error(problem);
     this.#parts.logger.info?.('Rebuilt the soundex codes', { database: name, tables });
-  }
-
-  /** A member that this process has not met may have any release. */
-  #isClusterUpgraded(): boolean {
-    const { id: self, members, opened } = this.#parts.node;
-    return members
-      .filter(({ id, role }) => id !== self && role !== 'witness')
-      .every(({ incarnation }) => opened.host.abilitiesOf(incarnation)?.includes(SQLITE_SOUNDEX));
   }
 }
 

@@ -17,7 +17,7 @@ import type { ReplicatedDatabase } from '../../database/requests/replicated-data
 import { replicatedPart } from '../../database/requests/replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import { ENTRY_FORMAT } from '../../database/state/entry.ts';
+import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { newMark } from '../../database/state/import.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
@@ -128,7 +128,7 @@ export class DatabaseNode {
       },
       sleepAfterMs: Math.max(options.sleepAfterMs, IDLE_LIMITS * transactionLimits.idleMs),
       version: VERSION,
-      entryFormat: ENTRY_FORMAT,
+      entryFormat: RELEASE_FORMAT,
       abilities: abilitiesOf(sqlite.functions?.declarations.map(({ name }) => name) ?? []),
       openMachine: async (group, place) => {
         const records = options.keepsChanges && group !== CLUSTER_GROUP;
@@ -232,16 +232,6 @@ export class DatabaseNode {
   /** Whether this node leads the catalog. */
   get isLeader(): boolean {
     return this.#node.host.isLeader;
-  }
-
-  /** Returns the newest entry format of a member, or null if this process has never met it. */
-  formatOf(incarnation: Incarnation): number | null {
-    return this.#node.host.formatOf(incarnation);
-  }
-
-  /** Makes this node refuse peers that cannot read the header of a database. */
-  refuseOlderNodes(): void {
-    this.#node.host.leastFormat = ENTRY_FORMAT;
   }
 
   /**

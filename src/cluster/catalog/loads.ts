@@ -19,7 +19,6 @@ import type { Named } from './agent.ts';
 import { memberWithOldSoundex } from './code-renewal.ts';
 import type { Operations } from './operations.ts';
 import { type Parts, STEP_MS } from './parts.ts';
-import { olderMembers } from './reconciler.ts';
 import type { DatabaseRecord } from './records.ts';
 import type { LoadOptions } from './registry.ts';
 import { INDEX_GAP } from './staging.ts';
@@ -102,7 +101,7 @@ export class Load implements Disposable {
     if (bytes < node.copiedScriptBytes || node.isWitness || node.keepsChanges) return false;
     const { held, record } = operations.get(this.#name);
     // A copy would end the streams of the database, and its sinks would miss the script.
-    if (record.header.limits.changes || olderMembers(this.#parts).length > 0) return false;
+    if (record.header.limits.changes) return false;
     try {
       node.checkMayFound(record.settings.protocol === 'chain');
       await held.use((database) => database.caughtUp(STEP_MS));

@@ -9,13 +9,12 @@ const MEMBERS = ['a', 'b'].map((id) => ({ id, incarnation: id, role: 'voter' }) 
 const MAIN = { id: 1, name: 'main' };
 
 function actions(tables: Tables, situation: Partial<Situation> = {}) {
-  const usual = { members: MEMBERS, mayUpgrade: true, absentMs: () => 0 };
+  const usual = { members: MEMBERS, format: 3, absentMs: () => 0 };
   return nextActions(catalogOf(tables), { ...usual, ...situation });
 }
 
-test('the catalog is upgraded once all members can follow, but not for main on one node', () => {
+test('the catalog is upgraded, but not for main on one node', () => {
   assert.deepEqual(actions({}), [{ kind: 'upgrade' }]);
-  assert.deepEqual(actions({}, { mayUpgrade: false }), []);
   assert.deepEqual(actions({}, { members: MEMBERS.slice(1) }), []);
   assert.deepEqual(actions({ operations: [] }), []);
 });
@@ -49,4 +48,12 @@ test('the departure of a leaving node is recorded once', () => {
   const members = MEMBERS.map((member) => ({ ...member, role: 'leaving' }) as const);
   const tables = { operations: [], departures: [{ incarnation: 'a' }] };
   assert.deepEqual(actions(tables, { members }), [{ kind: 'depart', incarnation: 'b' }]);
+});
+
+test('a format is noted once, when all members have it', () => {
+  const noted = { operations: [], upgrades: [{ format: 4 }] };
+  assert.deepEqual(actions({ operations: [] }, { format: 4 }), [
+    { kind: 'note format', format: 4 },
+  ]);
+  assert.deepEqual([actions(noted, { format: 4 }), actions(noted, { format: 0 })], [[], []]);
 });

@@ -1,6 +1,7 @@
 /** What the catalog's leader must do next. This is a pure function of durable state and reports. */
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
 
@@ -10,8 +11,8 @@ export const LOST_MS = 6000;
 /** What the leader knows about the nodes. */
 export interface Situation {
   readonly members: readonly Member[];
-  /** Whether every member is known to understand headers. */
-  readonly mayUpgrade: boolean;
+  /** The lowest `RELEASE_FORMAT` of the members; 0 if the leader has not met them all. */
+  readonly format: number;
   /** How long the leader has been unable to reach a node; 0 if it is connected. */
   absentMs(incarnation: Incarnation): number;
 }
@@ -19,6 +20,7 @@ export interface Situation {
 /** An idempotent step. `transitions.ts` has the effect of each. */
 export type Action =
   | { readonly kind: 'upgrade' }
+  | { readonly kind: 'note format'; readonly format: number }
   | { readonly kind: 'align' | 'abort'; readonly id: GroupId }
   | { readonly kind: 'finish'; readonly token: string }
   | { readonly kind: 'depart'; readonly incarnation: Incarnation };
@@ -27,7 +29,9 @@ export type Action =
 export function nextActions(catalog: Catalog, situation: Situation): Action[] {
   const { databases, operations, departures } = catalog;
   const actions: Action[] = [];
-  if (wantsUpgrade(catalog, situation) && situation.mayUpgrade) actions.push({ kind: 'upgrade' });
+  if (wantsUpgrade(catalog, situation)) actions.push({ kind: 'upgrade' });
+  if (catalog.isUpgraded && situation.format > catalog.format)
+    actions.push({ kind: 'note format', format: situation.format });
   for (const record of databases.values()) {
     const { id, maker } = record;
     if (maker === null && !isAligned(record)) actions.push({ kind: 'align', id });
@@ -45,9 +49,10 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
 }
 
 /** Whether a step may become due without a change of the catalog. */
-export function isWaiting(catalog: Catalog, situation: Situation): boolean {
+export function isWaiting(catalog: Catalog): boolean {
   const isMade = ({ maker }: DatabaseRecord): boolean => maker !== null;
-  return wantsUpgrade(catalog, situation) || [...catalog.databases.values()].some(isMade);
+  const mayNote = catalog.isUpgraded && catalog.format < RELEASE_FORMAT;
+  return mayNote || [...catalog.databases.values()].some(isMade);
 }
 
 /** A single node with only `main` leaves its catalog empty, and so starts faster. */

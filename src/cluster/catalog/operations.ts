@@ -5,7 +5,7 @@ import { hexadecimal } from '../../base/pure/prng.ts';
 import type { Named } from './agent.ts';
 import { unknownDatabase } from './names.ts';
 import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
-import { olderMembers, type Reconciler } from './reconciler.ts';
+import type { Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, isAligned, recordOf } from './records.ts';
 import { aborted, type Content, stage } from './staging.ts';
 import { abort, begin, type Beginning, decide, force, seal, UPGRADE } from './transitions.ts';
@@ -61,22 +61,17 @@ export class Operations {
     if (!(await agent.until((catalog) => pending(catalog).length === 0, STEP_MS))) throw busy();
   }
 
-  /** Adds operations and headers to the catalog. @throws {QuorliteError} if versions are mixed */
+  /** Adds operations and headers to the catalog. */
   async upgrade(): Promise<void> {
     const { agent, table } = this.#parts;
     if (agent.catalog.isUpgraded) return;
-    const older = olderMembers(this.#parts).map(({ id }) => id);
     // The transition fails if another node was faster.
-    const tried = older.length === 0 ? table.change(UPGRADE, STEP_MS) : null;
+    const tried = table.change(UPGRADE, STEP_MS);
     await Promise.allSettled([tried]);
     await agent.catchUp(STEP_MS);
     if (await agent.until(({ isUpgraded }) => isUpgraded, 0)) return;
-    await tried?.catch(withoutEffect);
-    throw new QuorliteError(
-      'unavailable',
-      'Cannot change a database until every node runs this release. ' +
-        `Finish the upgrade: update and start ${older.join(', ')}, or remove that node`,
-    );
+    await tried.catch(withoutEffect);
+    throw busy();
   }
 
   /**

@@ -1,12 +1,20 @@
 import type { Timer } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
-import { ENTRY_FORMAT } from '../../database/state/entry.ts';
+import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { type Action, isWaiting, nextActions, type Situation } from './next-actions.ts';
 import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
-import { abandon, abort, finish, noteDeparture, noteHeader, UPGRADE } from './transitions.ts';
+import {
+  abandon,
+  abort,
+  finish,
+  noteDeparture,
+  noteFormat,
+  noteHeader,
+  UPGRADE,
+} from './transitions.ts';
 
 /** The pause after a failed step, and between two looks at steps that wait for a node. */
 const AGAIN_MS = 500;
@@ -37,14 +45,16 @@ export class Reconciler {
   look(): void {
     const { node, agent, clock } = this.#parts;
     if (this.#isStopped || !agent.isCurrent) return;
+    const formatOf = ({ incarnation }: Member): number =>
+      node.opened.host.formatOf(incarnation) ?? 0;
     const situation: Situation = {
       members: node.members,
-      mayUpgrade: olderMembers(this.#parts).length === 0,
+      format: Math.min(RELEASE_FORMAT, ...node.members.map(formatOf)),
       absentMs: (incarnation) => this.#absence.of(incarnation),
     };
     const actions = node.isLeader ? nextActions(agent.catalog, situation) : [];
     for (const action of [...actions, ...this.#givenUp()]) this.#start(action);
-    if (!node.isLeader || !isWaiting(agent.catalog, situation)) return;
+    if (!node.isLeader || !isWaiting(agent.catalog)) return;
     this.#timer ??= clock.after(AGAIN_MS, () => {
       this.#timer = null;
       this.look();
@@ -105,6 +115,8 @@ export class Reconciler {
     switch (action.kind) {
       case 'upgrade':
         return table.change(UPGRADE, STEP_MS);
+      case 'note format':
+        return table.change(noteFormat(action.format), STEP_MS);
       case 'align':
         return align(this.#parts, action.id);
       case 'abort':
@@ -145,9 +157,4 @@ export async function align({ node, table, agent }: Parts, id: GroupId): Promise
     if (!(error instanceof QuorliteError) || error.code !== 'not-kept') throw error;
     await table.change(abandon(id), STEP_MS);
   }
-}
-
-/** Returns the members that run release 0.2, or that this process has not met. */
-export function olderMembers({ node }: Parts): readonly Member[] {
-  return node.members.filter(({ incarnation }) => (node.formatOf(incarnation) ?? 0) < ENTRY_FORMAT);
 }

@@ -79,6 +79,8 @@ export interface Catalog {
   readonly newestId: number;
   /** Whether the catalog has operations and headers, which release 0.2 does not know. */
   readonly isUpgraded: boolean;
+  /** The `RELEASE_FORMAT` that all members have reached. Nodes with a lower one are refused. */
+  readonly format: number;
   readonly operations: readonly Operation[];
   /** The nodes on which no database is created any more. */
   readonly departures: ReadonlySet<Incarnation>;
@@ -98,8 +100,12 @@ export const QUERIES = {
   retired: 'SELECT * FROM retired',
   departures: 'SELECT incarnation FROM departures',
   users: 'SELECT name, document FROM users',
+  upgrades: 'SELECT max(format) AS format FROM upgrades',
   chains: 'SELECT id, layout FROM chains',
 } as const;
+
+/** Release 0.3 added operations, and noted no format. */
+const UPGRADED_FORMAT = 3;
 
 /** The rows that `QUERIES` returned, for the tables that exist. */
 export type Tables = Partial<Record<keyof typeof QUERIES, readonly Row[]>>;
@@ -114,6 +120,7 @@ export function catalogOf(tables: Tables, settings: string = '{}'): Catalog {
     retired: new Map(tables.retired?.map((row) => [Number(row['id']), recordOf(row, true)])),
     newestId: Number(tables.sqlite_sequence?.[0]?.['seq'] ?? 1),
     isUpgraded,
+    format: Number(tables.upgrades?.[0]?.['format'] ?? (isUpgraded ? UPGRADED_FORMAT : 0)),
     operations: (operations ?? []).map(operationOf),
     departures: new Set(departures.map((row) => String(row['incarnation']))),
     users: new Map(tables.users?.map((row) => [String(row['name']), String(row['document'])])),

@@ -57,6 +57,14 @@ export const UPGRADE: readonly Change[] = [
   ['ALTER TABLE databases ADD COLUMN generation INTEGER'],
 ];
 
+/** Notes that every member has `format`, so that nodes of older releases are refused. */
+export function noteFormat(format: number): Change[] {
+  return [
+    ['CREATE TABLE IF NOT EXISTS upgrades (format INTEGER PRIMARY KEY)'],
+    ['INSERT OR IGNORE INTO upgrades VALUES (?)', BigInt(format)],
+  ];
+}
+
 /** How many ended operations, and how many departed nodes, stay listed for delayed requests. */
 const KEPT_MAX = 1000;
 

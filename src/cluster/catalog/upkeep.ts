@@ -141,7 +141,7 @@ export class Upkeep {
     const now = databases.get(record.id);
     if (now === undefined) return;
     // Release 0.2 closed the database for a successor. If only the database is left, that failed.
-    if (closedBy !== 0 && !databases.has(closedBy)) headers.reopen(closedBy, STEP_MS);
+    if (closedBy !== 0 && !databases.has(closedBy)) headers.reopen(STEP_MS);
     // After `quorlite recover`, the two logs can have lost different entries.
     if (!isDeepStrictEqual(now.header, record.header) || agrees(current, record)) return;
     await database.caughtUp(STEP_MS);

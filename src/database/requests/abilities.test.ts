@@ -5,6 +5,8 @@ import { Client, statementOf } from '../../sqlite/execute/client.suite.ts';
 import { Abilities, abilitiesOf, MODULES } from './abilities.ts';
 
 /** Returns the error for `sql` on a leader with the function `slug`, or ''. */
+const OLD = [...MODULES, 'user:*'];
+
 function refusal(sql: string, peer: readonly string[] | null): string {
   const abilities = new Abilities({
     abilities: abilitiesOf(['Slug']),
@@ -14,7 +16,7 @@ function refusal(sql: string, peer: readonly string[] | null): string {
   return abilities.refusalOf({ statements: [statementOf(sql)] })?.message ?? '';
 }
 
-test('a schema that calls a new function is refused while a member has release 0.2', () => {
+test('a schema that calls a new function is refused while a member lacks it', () => {
   const refused = [
     "CREATE TABLE t (a CHECK (a NOT REGEXP 'x'))",
     'SELECT 1; create table t (id DEFAULT ("UUID7"()))',
@@ -24,7 +26,7 @@ test('a schema that calls a new function is refused while a member has release 0
     'CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; UPDATE t SET a = uuid4(); END',
   ];
   for (const sql of refused) {
-    assert.match(refusal(sql, []), /node n2 lacks the built-in \w+\. Upgrade it/, sql);
+    assert.match(refusal(sql, OLD), /node n2 lacks the built-in \w+\. Upgrade it/, sql);
     assert.equal(refusal(sql, abilitiesOf([])) + refusal(sql, null), '');
   }
   const accepted = [
@@ -35,7 +37,7 @@ test('a schema that calls a new function is refused while a member has release 0
     'CREATE TEMP TABLE t AS SELECT uuid4()',
     'CREATE VIRTUAL TABLE f USING fts5(a)',
   ];
-  for (const sql of accepted) assert.equal(refusal(sql, []), '', sql);
+  for (const sql of accepted) assert.equal(refusal(sql, OLD), '', sql);
 });
 
 test('a member must have the same kind of function, and every module', () => {

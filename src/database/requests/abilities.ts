@@ -23,9 +23,6 @@ const USER = 'user:';
 /** Stands for user functions that are not known. They are assumed to be the same as our own. */
 const ANY_USER = `${USER}*`;
 
-/** What release 0.2, which announces nothing, is taken to have. */
-const UNANNOUNCED = [...MODULES, ANY_USER];
-
 /** Half of what a handshake can hold. */
 const BYTES_MAX = 8192;
 
@@ -41,7 +38,7 @@ export function abilitiesOf(userFunctions: readonly string[]): readonly string[]
   ];
 }
 
-/** The cluster as this node knows it. An empty list means that a node announced nothing. */
+/** The cluster as this node knows it. */
 export interface Announcements {
   readonly abilities: readonly string[];
   readonly config: { readonly members: readonly Pick<Member, 'id' | 'incarnation'>[] };
@@ -78,7 +75,7 @@ export class Abilities {
   #lackedBy(announced: readonly string[]): readonly string[] {
     const known = this.#lacking.get(announced);
     if (known !== undefined) return known;
-    const has = new Set(announced.length === 0 ? UNANNOUNCED : announced);
+    const has = new Set(announced);
     const lacking = this.#host.abilities.filter(
       (name) =>
         !has.has(name) && name !== ANY_USER && !(name.startsWith(USER) && has.has(ANY_USER)),

@@ -37,7 +37,7 @@ import { readKey, type RequestKey, writeKey } from '../../sqlite/request/request
 /** The newest version of the forwarded request format that this node understands. */
 const VERSION = 3;
 
-/** The newest version of release 0.2. It has no epoch, and no reads with BEGIN. */
+/** The version with transactions and keys. It has no epoch, and no reads with BEGIN. */
 const VERSION_TRANSACTIONS = 2;
 
 /** The oldest format version. Requests use it when possible, so that old nodes accept them. */

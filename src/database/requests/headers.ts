@@ -17,7 +17,7 @@ export interface HeadersOptions {
   readonly replica: Replica;
   readonly machine: Pick<
     DatabaseEngine,
-    'header' | 'setHeader' | 'closedBy' | 'setClosedBy' | 'changedIndex'
+    'header' | 'setHeader' | 'closedBy' | 'reopen' | 'changedIndex'
   >;
   readonly rpc: Rpc;
   readonly clock: Clock;
@@ -36,7 +36,6 @@ export class Headers {
   constructor(options: HeadersOptions) {
     this.#options = options;
     options.rpc.handle(TOPIC.header, (_from, body, answer) => this.#onHeader(body, answer));
-    options.rpc.handle(TOPIC.close, (_from, body, answer) => this.#onClose(body, answer));
   }
 
   /** The newest header that this node has. */
@@ -44,7 +43,7 @@ export class Headers {
     return this.#options.machine.header;
   }
 
-  /** The group for which a node of release 0.2 has closed this database, or 0. */
+  /** The group for which release 0.2 has left this database closed, or 0. */
   get closedBy(): GroupId {
     return this.#options.machine.closedBy;
   }
@@ -69,9 +68,13 @@ export class Headers {
     }
   }
 
-  /** On the leader, ends the closing for group `by`. A failure is left to the next attempt. */
-  reopen(by: GroupId, timeoutMs: number): void {
-    this.#onClose(new ByteWriter(16).u8(0).u53(by).u32(timeoutMs).view(), () => {});
+  /** On the leader, undoes `closedBy`. A failure is left to the next attempt. */
+  reopen(timeoutMs: number): void {
+    const run = (): Uint8Array => {
+      this.#options.machine.reopen();
+      return NO_BYTES;
+    };
+    this.#propose(run, timeoutMs, () => {});
   }
 
   #askLeader(body: Uint8Array, timeoutMs: number): Promise<Revision | QuorliteError> {
@@ -108,20 +111,6 @@ export class Headers {
       else if (result.length === 0) answer('not-kept: The data of the database is lost', result);
       else answer(null, new ByteWriter(16).raw(result).u53(replica.applied).view());
     });
-  }
-
-  /** Release 0.2 closes a database that it replaces, and reopens it if the replacement fails. */
-  #onClose(body: Uint8Array, answer: Respond): void {
-    const { machine } = this.#options;
-    const reader = new ByteReader(body);
-    const [closes, by, timeoutMs] = [reader.u8() === 1, reader.u53(), reader.u32()];
-    const run = (): Uint8Array => {
-      const now = machine.closedBy;
-      const opened = by === 0 || by === now ? 0 : now;
-      // Of two attempts, record the newer one, which has the higher group id.
-      return Uint8Array.of(Number(machine.setClosedBy(closes ? Math.max(now, by) : opened)));
-    };
-    this.#propose(reader.failed ? null : run, timeoutMs, answer);
   }
 
   #propose(run: (() => Uint8Array) | null, timeoutMs: number, answer: Respond): void {

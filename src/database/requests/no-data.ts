@@ -18,7 +18,7 @@ export type DatabaseEngine = Pick<
   | 'changedIndex'
   | 'lastWrite'
   | 'closedBy'
-  | 'setClosedBy'
+  | 'reopen'
   | 'digestAt'
   | 'holdNext'
   | 'contentHash'
@@ -55,7 +55,7 @@ export const NO_DATA: DatabaseEngine = {
   query: refuse,
   keep: refuse,
   setHeader: refuse,
-  setClosedBy: refuse,
+  reopen: refuse,
   holdNext: refuse,
   backup: refuse,
   pageSource: refuse,

@@ -39,6 +39,12 @@ import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
 /** The newest log entry format that this version of quorlite can read and write. */
 export const ENTRY_FORMAT = 3;
 
+/**
+ * What this release announces as `Hello.entryFormat`. It is raised by every release that stores
+ * something which the one before would misread: 3 is release 0.3, and 4 is release 0.4.
+ */
+export const RELEASE_FORMAT = 4;
+
 /** The newest format of release 0.2. It has optional fields, but no header. */
 const ENTRY_FORMAT_FIELDS = 2;
 

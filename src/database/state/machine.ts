@@ -235,16 +235,14 @@ export class DatabaseMachine implements Machine {
     return withCloser(this.#sequence.complete.settings, 0);
   }
 
-  /** The group for which a node of release 0.2 has closed this database, or 0. */
+  /** The group for which release 0.2 has left this database closed, or 0. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
   }
 
-  /** Sets the id of this database's replacement, or 0 for none. Returns whether the id changed. */
-  setClosedBy(by: GroupId): boolean {
-    const isChanged = by !== this.closedBy;
-    this.#settings = withCloser(this.#settings, by);
-    return isChanged;
+  /** Makes the next entry set `closedBy` to 0. */
+  reopen(): void {
+    this.#settings = withCloser(this.#settings, 0);
   }
 
   get hasChanges(): boolean {

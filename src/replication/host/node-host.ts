@@ -45,8 +45,7 @@ export class NodeHost implements TransportEvents {
   /** Handles requests to add a node to the cluster or to remove one. */
   readonly requests: ClusterRequests;
   readonly measures: Measures = new Measures();
-  /** Peers that understand only older entry formats than this are refused. */
-  leastFormat = 0;
+  #leastFormat = 0;
   /** The entry format of each node that this process has been connected to. */
   readonly #formats = new Map<Incarnation, number>();
   readonly #abilities = new Map<Incarnation, readonly string[]>();
@@ -101,7 +100,6 @@ export class NodeHost implements TransportEvents {
           const entryFormat = this.formatOf(member.incarnation) ?? options.entryFormat;
           return this.admit({ ...this.#hello(), ...member, entryFormat, cluster: null });
         },
-        hasSeen: (id) => this.#newRoster().seen.has(id),
         mayJoin: options.mayJoin,
         schedule: () => this.#host.schedule(CLUSTER_GROUP),
       },
@@ -131,6 +129,20 @@ export class NodeHost implements TransportEvents {
   /** Returns the newest entry format of a node, or null if this process has never met it. */
   formatOf(incarnation: Incarnation): number | null {
     return this.#formats.get(incarnation) ?? null;
+  }
+
+  /** Peers with a lower `Hello.entryFormat` are refused. */
+  get leastFormat(): number {
+    return this.#leastFormat;
+  }
+
+  /** Raises `leastFormat`, also for the peers that are connected. */
+  requireFormat(format: number): void {
+    if (format <= this.#leastFormat) return;
+    this.#leastFormat = format;
+    const { transport } = this.#ports;
+    for (const { id, entryFormat } of transport.connected())
+      if (entryFormat < format) transport.disconnect(id, 'the peer runs an older release');
   }
 
   /** What this node announces; see `Hello.abilities`. */

@@ -1,7 +1,7 @@
 /**
  * Numbers that identify the type of a request or one-way message between nodes. They are listed
  * together to prevent collisions, and are never reused. 6 and 32774 are also taken, by
- * `src/replication/peer/calls.ts`, and 17 by release 0.2.
+ * `src/replication/peer/calls.ts`, and 17 and 25 by release 0.2.
  */
 export const TOPIC = {
   /** Sends a chunk of a snapshot. The response is the offset that the receiver needs next. */
@@ -37,8 +37,6 @@ export const TOPIC = {
   hold: 23,
   /** Requests the rows that were changed after a given log index. */
   changes: 24,
-  /** Asks the leader to close or reopen a database. Only release 0.2 sends it. */
-  close: 25,
   /** Asks the leader to write the header of a database. */
   header: 26,
   /** Asks a node to list, fork or restore from its own history. */

@@ -65,7 +65,7 @@ export class Survey {
           led.set(peer, theirs.led);
           this.#compare(theirs);
         }
-        // A node of release 0.2 refuses the question, which shows that it runs.
+        // A node that has not joined yet refuses the question, which shows that it runs.
         if (!result.ok && result.code !== 'refused') silent.add(peer);
         if (--missing === 0) done({ led, silent });
       });

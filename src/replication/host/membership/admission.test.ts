@@ -43,7 +43,7 @@ const hello: Hello = {
   clientAddress: 'h:4',
   role: 'voter',
   zone: '',
-  version: '0.1.0',
+  version: '0.3.0',
   entryFormat: 1,
   founders: '',
   recovering: [],
@@ -73,4 +73,13 @@ test('admit() lets a removed node rejoin under its old id with an empty data dir
   const back = { ...hello, id: 'n9', incarnation: 'new' };
   assert.equal(admit(view, { ...back, cluster: null }), null);
   assert.equal(admit(view, back), null, 'n9 is admitted before n1 learns that it rejoined');
+});
+
+test('admit() tells a node of release 0.2 what to do, without making it stop', () => {
+  const old = { ...hello, version: '0.2.0', entryFormat: 2 };
+  assert.match(
+    admit(view, old) ?? '',
+    /^unavailable: Node n2 runs quorlite 0.2.0.* Stop all nodes/,
+  );
+  assert.match(admit({ ...view, leastFormat: 3 }, old) ?? '', /^wrong-version: .*Update the node/);
 });

@@ -3,6 +3,9 @@ import type { ClusterId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Config, Member } from '../../raft/config.ts';
 
+/** The releases before the previous one. Only their stored data is supported. */
+const UNSUPPORTED = /^0\.[12]\./;
+
 /** The local state against which the handshake of a connecting node is checked. */
 export interface AdmissionView {
   readonly id: NodeId;
@@ -11,7 +14,7 @@ export interface AdmissionView {
   readonly config: Config | null;
   /** The data directory ids of the nodes that are known to have been removed from the cluster. */
   readonly removed: ReadonlySet<Incarnation>;
-  /** The entry format that every node must understand. */
+  /** The `Hello.entryFormat` that every node must have. */
   readonly leastFormat?: number;
 }
 
@@ -52,6 +55,13 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
     return (
       `wrong-version: Cannot join: node ${peer.id} runs an older quorlite than this cluster has ` +
       'been upgraded to. Update the node'
+    );
+  }
+  // This is no `wrong-version`, which would stop the peer: it may belong to a working majority.
+  if (UNSUPPORTED.test(peer.version)) {
+    return (
+      `unavailable: Node ${peer.id} runs quorlite ${peer.version}, which cannot work with the ` +
+      `newer release of node ${view.id}. Stop all nodes, and start them all with the newer release`
     );
   }
   const member = view.config?.members.find(({ id }) => id === peer.id);

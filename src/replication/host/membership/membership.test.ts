@@ -190,7 +190,6 @@ test('a node can rejoin with a new data directory only after its removal has com
     port: {
       inside: () => ({ group: 1, cluster: '', replica, membership }),
       refusal: () => null,
-      hasSeen: () => true,
       mayJoin: PLAIN_PARTICIPATION.mayJoin,
       schedule: () => {},
     },

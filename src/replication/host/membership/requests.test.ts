@@ -44,7 +44,6 @@ function pair(leaderOfB: NodeId) {
     const port = {
       inside: () => inside,
       refusal: () => null,
-      hasSeen: () => true,
       mayJoin: PLAIN_PARTICIPATION.mayJoin,
       leaving: () => [],
       isNeeded: () => false,

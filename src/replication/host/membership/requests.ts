@@ -26,8 +26,6 @@ export interface RequestsPort {
   inside(): MemberContext | null;
   /** Returns the reason to reject a joining node, or null to accept it. */
   refusal(member: Member): string | null;
-  /** Whether this process has seen a committed configuration with the member `id`. */
-  hasSeen(id: NodeId): boolean;
   /** Checks the credentials of a join request. */
   readonly mayJoin: JoinGuard;
   schedule(): void;
@@ -130,7 +128,7 @@ export class ClusterRequests {
     atLeader(replica, request, this.#ports, () => {
       // A request for a former member may be the retry of one whose response was lost.
       const { members, departed = [] } = membership.config;
-      if ([...members, ...departed].some((one) => one.id === id) || this.#port.hasSeen(id)) {
+      if ([...members, ...departed].some((one) => one.id === id)) {
         membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
         return;
       }

@@ -1,4 +1,4 @@
-import type { Incarnation, NodeId } from '../../../base/pure/ids.ts';
+import type { Incarnation } from '../../../base/pure/ids.ts';
 import type { Config, Member } from '../../raft/config.ts';
 
 /**
@@ -9,8 +9,6 @@ export class Roster {
   readonly #self: Incarnation;
   /** The members whose removal is committed, each identified by its data directory's random id. */
   readonly removed: Set<Incarnation> = new Set();
-  /** The ids of all members seen. A leader of release 0.2 does not keep `Config.departed`. */
-  readonly seen: Set<NodeId> = new Set();
   /** Whether a peer has reported that this node was removed. */
   #isRefused = false;
   /** Whether this node had the role `leaving` in the first configuration that it saw. */
@@ -66,7 +64,6 @@ export class Roster {
     const { departed = [] } = settled;
     for (const { incarnation } of [...before, ...departed]) this.removed.add(incarnation);
     for (const { incarnation } of settled.members) this.removed.delete(incarnation);
-    for (const { id } of [...settled.members, ...departed]) this.seen.add(id);
     const gone = before.filter(({ incarnation }) => this.removed.has(incarnation));
     this.#gone = [...this.#gone, ...gone];
     this.#members = settled.members;
