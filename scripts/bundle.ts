@@ -34,8 +34,8 @@ const LEAN_HTTP: Plugin = {
  */
 export async function bundle(): Promise<void> {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
-  const { dependencies, peerDependencies } = manifest;
-  const packages = Object.keys({ ...dependencies, ...peerDependencies });
+  const { dependencies, optionalDependencies, peerDependencies } = manifest;
+  const packages = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
   const exported = exportedSources(manifest).flatMap(
     ({ source }) => /^src\/(.*)\.ts$/.exec(source)?.[1] ?? [],
   );

@@ -9,7 +9,9 @@ const NATIVE = 'lmdb';
 /** Files that no program reads. */
 const UNUSED = /\.(?:map|[cm]?ts)$/;
 
-type Manifest = Partial<Record<'dependencies' | 'peerDependencies', Record<string, string>>>;
+type Manifest = Partial<
+  Record<'dependencies' | 'optionalDependencies' | 'peerDependencies', Record<string, string>>
+>;
 
 /**
  * Lists the files that the built package needs to run by itself, relative to the repository: its
@@ -20,7 +22,8 @@ export function standaloneFiles(): string[] {
   const packages = new Set([ROOT]);
   for (const directory of packages) {
     const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
-    const optional = directory === ROOT ? manifest.peerDependencies : {};
+    const optional =
+      directory === ROOT ? { ...manifest.optionalDependencies, ...manifest.peerDependencies } : {};
     for (const name of Object.keys({ ...manifest.dependencies, ...optional }))
       if (name !== NATIVE && !name.startsWith('@types/')) packages.add(find(name, directory));
   }

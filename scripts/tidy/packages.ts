@@ -33,8 +33,8 @@ function checkVersions(repository: Repository): Finding[] {
 }
 
 function checkDeclared(repository: Repository): Finding[] {
-  const { dependencies, peerDependencies } = readManifest(repository);
-  const declared = { ...dependencies, ...peerDependencies };
+  const { dependencies, optionalDependencies, peerDependencies } = readManifest(repository);
+  const declared = { ...dependencies, ...optionalDependencies, ...peerDependencies };
   return repository.sources
     .filter(({ path }) => path.startsWith('src/') && !isTest(path))
     .flatMap((file) =>

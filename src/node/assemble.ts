@@ -1,5 +1,4 @@
 import { PeerTls } from '../base/net/tls-peers.ts';
-import { clientUrl } from '../base/pure/address.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import type { Address } from '../base/pure/ids.ts';
@@ -7,12 +6,9 @@ import type { Random } from '../base/pure/prng.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
-import { AutoBackups } from '../cluster/backups/auto-backups.ts';
+import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
 import type { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { AssemblyPorts, NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
-import type { Discovery } from '../cluster/discovery/discovery.ts';
-import { parseDiscovery } from '../cluster/discovery/parse.ts';
-import { keepReporting } from '../cluster/discovery/reporting.ts';
 import { readCdcConfig } from '../cluster/sinks/cdc-config.ts';
 import { openTarget } from '../cluster/sinks/open-target.ts';
 import { Sinks } from '../cluster/sinks/sinks.ts';
@@ -20,23 +16,25 @@ import { readAuthFile } from '../cluster/users/auth-file.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import { isHashed } from '../cluster/users/password.ts';
 import { Users } from '../cluster/users/users.ts';
-import type { BackupCounts } from '../database/requests/report.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
-import type { Exposition } from '../server/metrics/exposition.ts';
-import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
-import { writeSinks } from '../server/metrics/sinks.ts';
 import { authenticatesPeers } from './check.ts';
-import { guide } from './guide.ts';
 import { guardOf } from './join-guard.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { makeDatabases, openNode } from './open-node.ts';
-import { type Servers, startServers } from './servers.ts';
+import type { Servers, Shown } from './servers.ts';
 
 /** Time allowed for running requests to finish at shutdown. */
 const GRACE_MS = 10_000;
 /** Time allowed for transferring leadership at shutdown. */
 const HAND_OVER_MS = 2000;
+
+const NO_SERVERS: Servers = {
+  httpUrl: null,
+  clientAddress: '',
+  grpcAddress: '',
+  stop: () => Promise.resolve(),
+};
 
 /** The ports of a node, and of its archive. */
 export interface NodePorts extends AssemblyPorts {
@@ -68,23 +66,27 @@ export async function assembleNode(
   const { clock = SYSTEM_CLOCK, random = new SystemRandom(), openSink = openTarget } = ports;
   const { logger, auth, sidecar } = settings;
   const users = new Users(auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text)));
-  const backups = new AutoBackups(settings, process.env);
+  const backups = await backupsOf(settings);
   const { cdcConfig, directory } = settings;
   const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);
   const sinks = new Sinks({ clock, open: openSink, directory, own, logger });
   const databases = makeDatabases({ logger, users, ports });
-  const discovery = discoveryOf(settings);
+  const discovery = settings.discovery && (await import('./discovery.ts')).discoveryOf(settings);
   const archive = await archiveOf(settings, ports);
   if (archive?.isRestoring === true) databases.holdUntil(() => !archive.isRestoring);
-  const shown = { backups, archive, sinks, discovery };
-  const parts = { databases, users, logger, ...reportsOf(shown, databases, settings) };
+  const parts = { databases, users, backups, archive, sinks, discovery };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;
   // The callback is only called once a leader is known, so `node` is assigned by then.
-  const server = await startServers(settings, parts, (id) => node.grpcAddressOf(id));
+  const server =
+    settings.http === null && settings.grpc === undefined
+      ? NO_SERVERS
+      : await (
+          await import('./servers.ts')
+        ).startServers(settings, parts, (id) => node.grpcAddressOf(id));
   const { httpUrl, clientAddress, grpcAddress } = server;
   try {
-    const { initialFile } = backups;
+    const initialFile = backups?.initialFile ?? null;
     const joinAs = credentialsOf(settings.joinAs, users);
     const mayJoin = authenticatesPeers(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
     const given = {
@@ -118,16 +120,19 @@ export async function assembleNode(
 }
 
 /** The services that run alongside a node. */
-interface Services {
+interface Services extends Shown {
   readonly server: Servers;
-  readonly backups: AutoBackups;
-  readonly archive: ArchiveService | null;
-  readonly sinks: Sinks;
-  readonly discovery: Discovery | null;
   readonly clientAddress: Address;
 }
 
-/** Loads the code for archives only if the node needs it. */
+// The code of a service is loaded only if the node needs it.
+
+async function backupsOf(settings: NodeSettings): Promise<AutoBackups | null> {
+  if (settings.autoBackup === null && settings.autoRestore === null) return null;
+  const { AutoBackups } = await import('../cluster/backups/auto-backups.ts');
+  return new AutoBackups(settings, process.env);
+}
+
 async function archiveOf(
   settings: NodeSettings,
   { makeArchive }: Partial<NodePorts>,
@@ -136,30 +141,6 @@ async function archiveOf(
     return null;
   if (makeArchive !== undefined) return makeArchive(settings);
   return new (await import('../cluster/archive/service.ts')).ArchiveService(settings);
-}
-
-/** Returns what the services add to `/status` and `/metrics`. */
-function reportsOf(
-  { backups, archive, sinks, discovery }: Omit<Services, 'server' | 'clientAddress'>,
-  databases: NodeDatabases,
-  { sidecar }: NodeSettings,
-) {
-  return {
-    sections: (): Readonly<Record<string, unknown>> => ({
-      ...(backups.status === null ? {} : { auto_backups: backups.status }),
-      ...(archive?.status ? { archive: archive.status } : {}),
-      ...(discovery === null ? {} : { disco: discovery.status() }),
-      ...(sinks.status === null ? {} : { sinks: sinks.status }),
-      ...sidecar?.sections(),
-    }),
-    backupCounts: (): BackupCounts | null => backups.counts,
-    readiness: sidecar?.readiness.bind(sidecar),
-    writeMetrics: (out: Exposition): void => {
-      writeSinks(out, sinks.reports);
-      writeHistoryMetrics(out, databases.history, archive?.status ?? null);
-      sidecar?.writeMetrics(out);
-    },
-  };
 }
 
 function runServices(
@@ -179,7 +160,7 @@ function runServices(
       );
     return reason ?? failure;
   });
-  const backedUp = backups.run(node);
+  const backedUp = backups?.run(node);
   const ending = new AbortController();
   const delivered = sinks.run(node, ending.signal);
   const replicated = sidecar?.run(node, ending.signal).catch(async (error: unknown) => {
@@ -190,59 +171,20 @@ function runServices(
     ending.abort();
   });
   const found =
-    discovery === null
-      ? Promise.resolve()
-      : useDiscovery(node, { discovery, clientAddress }, settings);
+    discovery &&
+    import('./discovery.ts').then(({ useDiscovery }) =>
+      useDiscovery(node, { discovery, clientAddress }, settings),
+    );
   let stopping: Promise<void> | null = null;
   const stop = (): Promise<void> => {
     ending.abort();
     stopping ??= Promise.all([delivered, replicated])
       .then(() => shutDown(node, { server, archive }, settings))
       .then(() => backedUp)
-      .then(() => found);
+      .then(() => found ?? undefined);
     return stopping;
   };
   return { stopped, stop };
-}
-
-/**
- * Creates the client for the node's discovery service. Returns null if none is configured.
- *
- * @throws {QuorliteError} `configuration` if the discovery settings are invalid
- */
-export function discoveryOf({
-  discovery,
-  peerAddress,
-  peerAdvertise,
-}: NodeSettings): Discovery | null {
-  if (discovery === null) return null;
-  const self = peerAdvertise ?? peerAddress ?? '';
-  return parseDiscovery(discovery, { self, environment: process.env });
-}
-
-/**
- * Finds peers through `discovery`, and registers this node there while it is the leader. Resolves
- * after the node stops; never rejects.
- */
-async function useDiscovery(
-  node: RunningNode,
-  { discovery, clientAddress }: { readonly discovery: Discovery; readonly clientAddress: Address },
-  { role, peerAdvertise, bootstrapExpect: expect, clusterSecret, logger }: NodeSettings,
-): Promise<void> {
-  const { id, database, stopped } = node;
-  const ending = new AbortController();
-  void stopped.then(() => ending.abort());
-  const self = {
-    id,
-    incarnation: database.status().incarnation,
-    peerAddress: peerAdvertise ?? node.peerAddress,
-    clientUrl: clientAddress === '' ? '' : clientUrl(clientAddress),
-  };
-  discovery.listen?.({ address: node.peerAddress, secret: clusterSecret ?? '' }, ending.signal);
-  const mayBootstrap = role === 'voter';
-  await guide({ node, discovery, self, mayBootstrap, expect, logger }, ending.signal);
-  const leader = () => (database.leader()?.id === id ? self : null);
-  await keepReporting({ discovery, leader, logger }, ending.signal);
 }
 
 /** Expands a bare user name to `user:password`, using this node's users file. */

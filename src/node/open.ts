@@ -13,7 +13,7 @@ import type { Address } from '../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../base/pure/logger.ts';
 import type { Role } from '../base/pure/role.ts';
 import { abortable } from '../base/system/abortable.ts';
-import { setMemoryBytes } from '../base/system/memory.ts';
+import { memoryShare, setMemoryBytes } from '../base/system/memory.ts';
 import { checkNodeVersion } from '../base/system/node-version.ts';
 import { storeForeignKeys } from '../cluster/catalog/ask.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
@@ -23,7 +23,7 @@ import { type NamesOf, warnOfUnknown } from '../sdk/api/known-options.ts';
 import { DEFAULTS, type Defaults } from '../sdk/api/options.ts';
 import { Quorlite } from '../sdk/api/quorlite.ts';
 import { traced } from '../sdk/api/traced-port.ts';
-import { DEFAULT_HTTP_LIMITS, DEFAULT_WRITE_QUEUE } from '../server/server.ts';
+import { DEFAULT_WRITE_QUEUE } from '../sqlite/request/write-queue-options.ts';
 import { type AssembledNode, assembleNode } from './assemble.ts';
 import { checkSettings, type OptionNames } from './check.ts';
 import { NODE_DEFAULTS } from './defaults.ts';
@@ -367,7 +367,7 @@ function completeServer(server: NonNullable<OpenOptions['http']>): HttpSettings 
     allowOrigin: null,
     allowAnonymous: false,
     writeQueue: DEFAULT_WRITE_QUEUE,
-    bodyBytesMax: DEFAULT_HTTP_LIMITS.bodyBytesMax,
+    bodyBytesMax: memoryShare('body'),
     ...server,
     tls: server.tls === undefined ? null : completeTls(server.tls),
   };

@@ -4,10 +4,20 @@ import { clientUrl, parseAddress, secureClientAddress } from '../base/pure/addre
 import type { Address, NodeId } from '../base/pure/ids.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { VERSION } from '../base/pure/version.ts';
+import { loadOptional } from '../base/system/package-files.ts';
+import type { ArchiveService } from '../cluster/archive/service.ts';
+import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
 import type { NodeDatabases } from '../cluster/catalog/databases.ts';
+import type { Discovery } from '../cluster/discovery/discovery.ts';
+import type { Sinks } from '../cluster/sinks/sinks.ts';
+import type { BackupCounts } from '../database/requests/report.ts';
+import type { Exposition } from '../server/metrics/exposition.ts';
+import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
+import { writeSinks } from '../server/metrics/sinks.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
+import type { NodeSettings } from './node-settings.ts';
 import { connectionsPossible } from './open-files.ts';
-import type { GrpcSettings, HttpSettings } from './server-settings.ts';
+import type { GrpcSettings } from './server-settings.ts';
 
 /** The running servers that a node's clients connect to. HTTP and gRPC are both optional. */
 export interface Servers {
@@ -21,12 +31,15 @@ export interface Servers {
   stop(graceMs: number): Promise<void>;
 }
 
-type Parts = Pick<
-  HttpServerOptions,
-  'users' | 'logger' | 'sections' | 'backupCounts' | 'writeMetrics' | 'readiness'
-> & {
-  readonly databases: NodeDatabases;
-};
+/** The services whose state the servers show. */
+export interface Shown {
+  readonly backups: AutoBackups | null;
+  readonly archive: ArchiveService | null;
+  readonly sinks: Sinks;
+  readonly discovery: Discovery | null;
+}
+
+type Parts = Shown & Pick<HttpServerOptions, 'users'> & { readonly databases: NodeDatabases };
 
 /**
  * Starts the configured HTTP and gRPC servers. `addressOf` returns another node's gRPC address.
@@ -34,13 +47,15 @@ type Parts = Pick<
  * @throws {QuorliteError} `address` or `configuration`. No server is left running after an error.
  */
 export async function startServers(
-  { http, grpc }: { readonly http: HttpSettings | null; readonly grpc?: GrpcSettings | undefined },
-  parts: Parts,
+  settings: NodeSettings,
+  given: Parts,
   addressOf: (id: NodeId) => Promise<Address>,
 ): Promise<Servers> {
+  const { http, grpc, logger } = settings;
+  const { databases, users } = given;
+  const parts = { databases, users, logger, ...reportsOf(given, settings) };
   // If both HTTP and gRPC are enabled, each gets half of the available file descriptors.
   const connectionsMax = Math.ceil(connectionsPossible() / (http && grpc ? 2 : 1));
-  const { logger } = parts;
   const common = { logger, connectionsMax };
   let grpcAddress = '';
   const server =
@@ -61,7 +76,10 @@ export async function startServers(
   if (http !== null) await server?.listen(http.listen);
   if (grpc !== undefined) {
     try {
-      const { startGrpcServer } = await import('../server/grpc/server.ts');
+      const { startGrpcServer } = await loadOptional(
+        'serve gRPC',
+        import('../server/grpc/server.ts'),
+      );
       const inFlight = server?.inFlight ?? null;
       const options = { ...parts, ...optionsOf(grpc, ['h2'], common), inFlight, addressOf };
       const listener = await startGrpcServer(grpc.listen, options);
@@ -78,6 +96,29 @@ export async function startServers(
   const httpUrl = server === null ? null : clientUrl(withScheme(server.address));
   const clientAddress = server === null ? '' : withScheme(http?.advertise ?? server.address);
   return { httpUrl, clientAddress, grpcAddress, stop };
+}
+
+/** Returns what the services add to `/status` and `/metrics`. */
+function reportsOf(
+  { backups, archive, sinks, discovery, databases }: Parts,
+  { sidecar }: NodeSettings,
+) {
+  return {
+    sections: (): Readonly<Record<string, unknown>> => ({
+      ...(backups?.status ? { auto_backups: backups.status } : {}),
+      ...(archive?.status ? { archive: archive.status } : {}),
+      ...(discovery === null ? {} : { disco: discovery.status() }),
+      ...(sinks.status === null ? {} : { sinks: sinks.status }),
+      ...sidecar?.sections(),
+    }),
+    backupCounts: (): BackupCounts | null => backups?.counts ?? null,
+    readiness: sidecar?.readiness.bind(sidecar),
+    writeMetrics: (out: Exposition): void => {
+      writeSinks(out, sinks.reports);
+      writeHistoryMetrics(out, databases.history, archive?.status ?? null);
+      sidecar?.writeMetrics(out);
+    },
+  };
 }
 
 function optionsOf(

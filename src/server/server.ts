@@ -55,7 +55,6 @@ import type { StatusSources } from './rqlite/status.ts';
 import { WriteQueues } from './rqlite/write-queues.ts';
 
 export { DEFAULT_HTTP_LIMITS, type HttpLimits } from './http/limits.ts';
-export { DEFAULT_WRITE_QUEUE } from './rqlite/write-queue.ts';
 
 /** The settings and dependencies of the HTTP server. */
 export interface HttpServerOptions extends GateOptions {

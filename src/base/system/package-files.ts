@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 
-import { QuorliteError } from '../pure/errors.ts';
+import { messageOf, QuorliteError } from '../pure/errors.ts';
 
 /**
  * The URL of this module. In an application's bundle it is the URL of the bundle, or undefined if
@@ -34,6 +34,24 @@ export function checkPackageFiles(attempted: string): void {
       'code is in a bundle. Install quorlite beside the bundle, and keep it external: ' +
       '--external:quorlite for esbuild, ssr.external for Vite, serverExternalPackages for Next.js',
   );
+}
+
+/**
+ * Waits for the import of a module that needs optional packages. `attempted` completes "Cannot …".
+ *
+ * @throws {QuorliteError} `configuration` if a package is not installed
+ */
+export async function loadOptional<T>(attempted: string, imported: Promise<T>): Promise<T> {
+  try {
+    return await imported;
+  } catch (cause) {
+    const name = /^Cannot find package '([^']+)'/.exec(messageOf(cause))?.[1];
+    if (name === undefined) throw cause;
+    const advice =
+      'Install quorlite with its optional dependencies: npm install --include=optional';
+    const text = `Cannot ${attempted}: the package ${name} is missing. ${advice}`;
+    throw new QuorliteError('configuration', text, { cause });
+  }
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The keys of a profile or a role, from AWS's own providers. */
 
 import type { HttpClient } from '../../base/net/http-client.ts';
+import { loadOptional } from '../../base/system/package-files.ts';
 
 /** A provider waits at most this long for the answer of AWS's token services. */
 const ANSWER_MS = 30_000;
@@ -33,7 +34,10 @@ export async function loadProvider(
   region: string,
   http: HttpClient,
 ): Promise<() => Promise<Credentials>> {
-  const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+  const { defaultProvider } = await loadOptional(
+    'look for AWS credentials',
+    import('@aws-sdk/credential-provider-node'),
+  );
   const handle = async (request: AwsRequest): Promise<{ response: object }> => {
     const { protocol, hostname, port, path, query, method, headers, body = '' } = request;
     const url = new URL(`${protocol}//${hostname}${port === undefined ? '' : `:${port}`}${path}`);

@@ -2,6 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Environment } from '../../base/pure/fields.ts';
+import { loadOptional } from '../../base/system/package-files.ts';
 
 /** The region if nothing names one. Most other services accept it too. */
 export const DEFAULT_REGION = 'us-east-1';
@@ -56,7 +57,10 @@ export function withVariables(given: GivenService, environment: Environment): Gi
 /** Fills in the rest from AWS's profile, or with defaults. @throws {QuorliteError} */
 export async function withProfile({ region, endpoint }: GivenService): Promise<Service> {
   if (region !== null && endpoint !== null) return { region, endpoint };
-  const { getProfileName, loadSharedConfigFiles } = await import('@smithy/core/config');
+  const { getProfileName, loadSharedConfigFiles } = await loadOptional(
+    "look for the region or endpoint in AWS's profile",
+    import('@smithy/core/config'),
+  );
   const { configFile, credentialsFile } = await loadSharedConfigFiles({ ignoreCache: true });
   const name = getProfileName({});
   const profile = { ...credentialsFile[name], ...configFile[name] };

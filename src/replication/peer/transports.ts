@@ -1,6 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
-import { checkPackageFiles } from '../../base/system/package-files.ts';
+import { checkPackageFiles, loadOptional } from '../../base/system/package-files.ts';
 import { type TcpOptions, TcpTransport } from './tcp.ts';
 import type { Transport } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
@@ -42,7 +42,7 @@ export async function loadTransport(
 export async function loadTunnel(name: 'grpc' | 'websocket'): Promise<Tunnel> {
   if (name === 'grpc') {
     checkPackageFiles('use the transport grpc');
-    return (await import('./grpc.ts')).GRPC_TUNNEL;
+    return (await loadOptional('use the transport grpc', import('./grpc.ts'))).GRPC_TUNNEL;
   }
   try {
     return (await import('./websocket.ts')).WEBSOCKET_TUNNEL;

@@ -1,7 +1,7 @@
 import { silentLogger } from '../../base/pure/logger.ts';
 import type { UserDirectory } from '../../cluster/users/directory.ts';
 import { Users } from '../../cluster/users/users.ts';
-import { DEFAULT_WRITE_QUEUE } from '../rqlite/write-queue.ts';
+import { DEFAULT_WRITE_QUEUE } from '../../sqlite/request/write-queue-options.ts';
 import { HttpServer, type HttpServerOptions } from '../server.ts';
 import { databasesOf, FakeDatabase } from './fake-database.suite.ts';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from './limits.ts';

@@ -8,10 +8,11 @@ import { parseUser } from '../../cluster/users/user.ts';
 import { Users } from '../../cluster/users/users.ts';
 import type { WriteRequest } from '../../database/requests/request.ts';
 import type { WriteQueueOptions } from '../../sqlite/request/write-queue-options.ts';
+import { DEFAULT_WRITE_QUEUE } from '../../sqlite/request/write-queue-options.ts';
 import { FakeDatabase, replyOf } from '../http/fake-database.suite.ts';
 import { post, setUp } from '../http/server.suite.ts';
 import { plainStatement } from './statements.ts';
-import { DEFAULT_WRITE_QUEUE, WriteQueue } from './write-queue.ts';
+import { WriteQueue } from './write-queue.ts';
 
 const OK = '{"last_insert_id":1}';
 

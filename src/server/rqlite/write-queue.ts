@@ -18,14 +18,6 @@ import { mayBegin, mayEnd } from '../../sqlite/text/control.ts';
 import { requestKey } from '../idempotency.ts';
 import { errorsIn, resultsIn } from './results.ts';
 
-/** The default options of a write queue. They match rqlite's. */
-export const DEFAULT_WRITE_QUEUE: WriteQueueOptions = {
-  capacity: 1024,
-  batchSize: 128,
-  timeoutMs: 50,
-  transaction: false,
-};
-
 /** Queue statistics for `/status`. */
 export interface WriteQueueStatus {
   readonly waiting: number;

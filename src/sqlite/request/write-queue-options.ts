@@ -9,3 +9,11 @@ export interface WriteQueueOptions {
   /** Whether each batch runs as one transaction. */
   readonly transaction: boolean;
 }
+
+/** The default options of a write queue. They match rqlite's. */
+export const DEFAULT_WRITE_QUEUE: WriteQueueOptions = {
+  capacity: 1024,
+  batchSize: 128,
+  timeoutMs: 50,
+  transaction: false,
+};

@@ -12,7 +12,7 @@ import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
 import { RemovedError } from '../../../replication/host/membership/admission.ts';
-import { DEFAULT_WRITE_QUEUE } from '../../../server/server.ts';
+import { DEFAULT_WRITE_QUEUE } from '../../../sqlite/request/write-queue-options.ts';
 import { describeFailure } from '../failure.ts';
 import { createLogger } from '../logger.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';

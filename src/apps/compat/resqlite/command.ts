@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 
+import { loadOptional } from '../../../base/system/package-files.ts';
 import { addGoCommand } from '../../cli/command.ts';
 
 const NOTES = `Flags for running a node:
@@ -25,7 +26,8 @@ export function addResqliteCommand(program: Command, onExit: (code: number) => v
       usage: '[flags]',
       about: 'flags for running a node or the SQL client, as listed below',
       notes: NOTES,
-      run: async (all) => (await import('./resqlite.ts')).resqlite(all),
+      run: async (all) =>
+        (await loadOptional('run resqlite', import('./resqlite.ts'))).resqlite(all),
     },
     onExit,
   );

@@ -1,17 +1,22 @@
+import { clientUrl } from '../base/pure/address.ts';
 import { messageOf } from '../base/pure/errors.ts';
+import type { Address } from '../base/pure/ids.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { SYSTEM_CLOCK } from '../base/system/system.ts';
 import { sleep } from '../base/system/waiting.ts';
 import type { RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveredNode, Discovery } from '../cluster/discovery/discovery.ts';
+import { parseDiscovery } from '../cluster/discovery/parse.ts';
+import { keepReporting } from '../cluster/discovery/reporting.ts';
 import { EMPTY_JOIN_PLAN } from '../replication/host/membership/founding.ts';
 import type { JoinPlan } from '../replication/host/membership/join-plan.ts';
+import type { NodeSettings } from './node-settings.ts';
 
 /** Interval between queries to the discovery service. */
 const POLL_MS = 1000;
 
 /** The settings for finding peers through service discovery. */
-export interface GuideOptions {
+interface GuideOptions {
   readonly node: RunningNode;
   readonly discovery: Discovery;
   /** The identity and addresses that this node advertises. */
@@ -24,10 +29,50 @@ export interface GuideOptions {
 }
 
 /**
+ * Creates the client for the node's discovery service. Returns null if none is configured.
+ *
+ * @throws {QuorliteError} `configuration` if the discovery settings are invalid
+ */
+export function discoveryOf({
+  discovery,
+  peerAddress,
+  peerAdvertise,
+}: NodeSettings): Discovery | null {
+  if (discovery === null) return null;
+  const self = peerAdvertise ?? peerAddress ?? '';
+  return parseDiscovery(discovery, { self, environment: process.env });
+}
+
+/**
+ * Finds peers through `discovery`, and registers this node there while it is the leader. Resolves
+ * after the node stops; never rejects.
+ */
+export async function useDiscovery(
+  node: RunningNode,
+  { discovery, clientAddress }: { readonly discovery: Discovery; readonly clientAddress: Address },
+  { role, peerAdvertise, bootstrapExpect: expect, clusterSecret, logger }: NodeSettings,
+): Promise<void> {
+  const { id, database, stopped } = node;
+  const ending = new AbortController();
+  void stopped.then(() => ending.abort());
+  const self = {
+    id,
+    incarnation: database.status().incarnation,
+    peerAddress: peerAdvertise ?? node.peerAddress,
+    clientUrl: clientAddress === '' ? '' : clientUrl(clientAddress),
+  };
+  discovery.listen?.({ address: node.peerAddress, secret: clusterSecret ?? '' }, ending.signal);
+  const mayBootstrap = role === 'voter';
+  await guide({ node, discovery, self, mayBootstrap, expect, logger }, ending.signal);
+  const leader = () => (database.leader()?.id === id ? self : null);
+  await keepReporting({ discovery, leader, logger }, ending.signal);
+}
+
+/**
  * Polls the discovery service and tells the node which addresses to join. Stops when the node knows
  * a leader or `signal` is aborted. Never rejects.
  */
-export async function guide(options: GuideOptions, signal: AbortSignal): Promise<void> {
+async function guide(options: GuideOptions, signal: AbortSignal): Promise<void> {
   const { node, logger } = options;
   let last = '';
   while (!signal.aborted && node.database.leader() === null) {
