@@ -13,8 +13,7 @@ import { NO_DATA } from '../src/database/requests/no-data.ts';
 import type { TransactionLimits } from '../src/database/requests/open-transactions.ts';
 import { ReadService } from '../src/database/requests/read.ts';
 import { NO_BOUNDS } from '../src/database/requests/request.ts';
-import { rpcOver } from '../src/database/requests/rpc-over-calls.ts';
-import type { Rpc } from '../src/database/requests/rpc.ts';
+import { type Rpc, rpcOver } from '../src/database/requests/rpc.ts';
 import {
   Verification,
   type Verified,

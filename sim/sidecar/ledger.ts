@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict';
 
 import { CONFLICTS } from '../../src/apps/sidecar/file/layout.ts';
-import { quoted } from '../../src/apps/sidecar/file/sql-text.ts';
+import { quoted } from '../../src/sqlite/text/quote.ts';
 import type { Site } from './site.ts';
 
 const TOKEN = /^v\d+$/;

@@ -1,6 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite';
 
-import { quoted } from '../../src/apps/sidecar/file/sql-text.ts';
+import { quoted } from '../../src/sqlite/text/quote.ts';
 
 /** The rows of a query, as arrays. */
 export function rowsOf(database: DatabaseSync, sql: string): unknown[][] {

@@ -2,9 +2,9 @@
 
 import { workerData } from 'node:worker_threads';
 
+import { quoted } from '../../sqlite/text/quote.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
 import { openFile } from './file/install.ts';
-import { quoted } from './file/sql-text.ts';
 import type { Restore } from './restore.ts';
 import { keyColumns } from './schema/columns.ts';
 import { loadTracked, sharedNames } from './schema/tracked.ts';

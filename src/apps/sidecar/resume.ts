@@ -2,10 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { foldName } from '../../base/pure/text.ts';
+import { quoted } from '../../sqlite/text/quote.ts';
 import type { AppFile } from './file/app-file.ts';
 import { isInstalled, openExisting } from './file/install.ts';
 import { type Keep, VERSIONS } from './file/layout.ts';
-import { quoted } from './file/sql-text.ts';
 import { cellToHex } from './rows/cell.ts';
 import type { Key } from './rows/row.ts';
 import { Table } from './rows/table.ts';

@@ -3,10 +3,10 @@
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { quoted } from '../../sqlite/text/quote.ts';
 import type { AppFile } from './file/app-file.ts';
 import { isInstalled } from './file/install.ts';
 import { CONFLICTS, FILE_VERSION } from './file/layout.ts';
-import { quoted } from './file/sql-text.ts';
 import { REASONS } from './rows/conflicts.ts';
 import { keyColumns, readColumns } from './schema/columns.ts';
 

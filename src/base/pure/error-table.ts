@@ -70,8 +70,11 @@ export function knownCode(name: string): ErrorCode | null {
   return Object.hasOwn(CONSEQUENCES, name) ? (name as ErrorCode) : null;
 }
 
-/** Encodes an error as `code: message` for a response to another node. */
-export function encodeError(error: QuorliteError): string {
+/** An error as it is sent to another node. */
+export type ErrorText = `${ErrorCode}: ${string}`;
+
+/** Encodes an error for a response to another node. */
+export function encodeError(error: QuorliteError): ErrorText {
   return `${error.code}: ${error.message}`;
 }
 

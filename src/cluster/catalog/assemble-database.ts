@@ -8,7 +8,7 @@ import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-
 import { ReadService } from '../../database/requests/read.ts';
 import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import { rpcOver } from '../../database/requests/rpc-over-calls.ts';
+import { rpcOver } from '../../database/requests/rpc.ts';
 import { Verification } from '../../database/requests/verify.ts';
 import { WriteService } from '../../database/requests/write.ts';
 import type { Group } from '../../replication/host/groups/group.ts';

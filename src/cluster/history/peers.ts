@@ -2,7 +2,7 @@ import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import { rpcOver } from '../../database/requests/rpc-over-calls.ts';
+import { rpcOver } from '../../database/requests/rpc.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { DatabaseNode } from '../catalog/database-node.ts';
 

@@ -1,11 +1,13 @@
-import type { NodeId } from '../../base/pure/ids.ts';
-import type { CallHandler } from '../../replication/peer/calls.ts';
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import type { ErrorText } from '../../base/pure/error-table.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { CallHandler, CallResult, Calls } from '../../replication/peer/calls.ts';
 
 /**
  * A callback that responds to another node's request. Call it exactly once. `error` is null on
  * success, and otherwise has the form `code: message`.
  */
-export type Respond = (error: string | null, body: Uint8Array) => void;
+export type Respond = (error: ErrorText | null, body: Uint8Array) => void;
 
 /** The outcome of a request to another node. */
 export type RpcOutcome =
@@ -13,8 +15,8 @@ export type RpcOutcome =
   | { readonly kind: 'not-sent'; readonly reason: string }
   /** The request was sent but got no response, so it may have been executed. */
   | { readonly kind: 'lost'; readonly reason: string }
-  /** The other node responded. `error` is null on success, or has the form `code: message`. */
-  | { readonly kind: 'answered'; readonly error: string | null; readonly body: Uint8Array };
+  /** The other node responded. `error` is null on success. */
+  | { readonly kind: 'answered'; readonly error: ErrorText | null; readonly body: Uint8Array };
 
 /** An RPC interface between the replicas of one database on different nodes. */
 export interface Rpc {
@@ -32,4 +34,31 @@ export interface Rpc {
     done: (answer: RpcOutcome) => void,
   ): () => void;
   handle(topic: number, handler: CallHandler): void;
+}
+
+/** Adapts the node's RPC layer so that it sends and handles the requests of a single group. */
+export function rpcOver(calls: Calls, group: GroupId): Rpc {
+  return {
+    ask: ({ to, topic, body, timeoutMs }, done) =>
+      calls.call(to, { group, topic, body, timeoutMs }, (result) => done(outcomeOf(result))),
+    handle: (topic, handler) => {
+      calls.handle(group, topic, handler);
+    },
+  };
+}
+
+/** Classifies a call by whether the other node may have executed it. */
+function outcomeOf(result: CallResult): RpcOutcome {
+  if (result.ok) return { kind: 'answered', error: null, body: result.body };
+  switch (result.code) {
+    case 'not-connected':
+    case 'overloaded':
+      return { kind: 'not-sent', reason: result.message };
+    case 'timeout':
+    case 'disconnected':
+    case 'stopping':
+      return { kind: 'lost', reason: result.message };
+    case 'refused':
+      return { kind: 'answered', error: result.message, body: NO_BYTES };
+  }
 }

@@ -197,7 +197,8 @@ export class Verification {
             this.#hashOf(member, request, done);
           });
         }
-      } else if (answer.error !== null) done({ hash: null, error: answer.error });
+      } else if (answer.error !== null)
+        done({ hash: null, error: decodeError(answer.error, 'not-ready').message });
       else done({ hash: decodeText(answer.body), error: null });
     });
   }
@@ -217,8 +218,8 @@ export class Verification {
         resolve: (hash) => {
           answer(null, encodeText(hash));
         },
-        reject: ({ message }) => {
-          answer(message, NO_BYTES);
+        reject: (error) => {
+          answer(encodeError(error), NO_BYTES);
         },
       },
     );

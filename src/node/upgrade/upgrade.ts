@@ -7,14 +7,13 @@
  * entry (Raft §5.4.1). The first such node to claim it in the catalog is the source, for ever.
  */
 
-import { setTimeout as delay } from 'node:timers/promises';
-
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Value } from '../../base/pure/value.ts';
-import { SystemClock } from '../../base/system/system.ts';
+import { SYSTEM_CLOCK, SystemClock } from '../../base/system/system.ts';
+import { retry } from '../../base/system/waiting.ts';
 import type { DatabaseNode } from '../../cluster/catalog/database-node.ts';
 import type { NodeDatabases } from '../../cluster/catalog/databases.ts';
 import type { NodeOptions } from '../../cluster/catalog/node-options.ts';
@@ -127,20 +126,19 @@ export class Upgrade {
 
   /** Repeats `attempt` until it does not throw. Returns false if the node stops first. */
   async #retry({ signal }: UpgradeParts, attempt: () => Promise<void> | void): Promise<boolean> {
-    for (let remindAt = performance.now() + REMIND_MS; !signal.aborted; await delay(RETRY_MS)) {
-      try {
-        await attempt();
-        return !signal.aborted;
-      } catch (error) {
-        if (performance.now() < remindAt) continue;
-        remindAt = performance.now() + REMIND_MS;
-        this.#logger.warn?.(
-          'The upgrade from release 0.1 is waiting. Start all nodes with this release',
-          { reason: messageOf(error) },
-        );
-      }
-    }
-    return false;
+    let remindAt = performance.now() + REMIND_MS;
+    const when = (error: unknown): boolean => {
+      if (performance.now() < remindAt) return true;
+      remindAt = performance.now() + REMIND_MS;
+      const text = 'The upgrade from release 0.1 is waiting. Start all nodes with this release';
+      this.#logger.warn?.(text, { reason: messageOf(error) });
+      return true;
+    };
+    const pauses = { pauseMs: RETRY_MS, pauseMsMax: RETRY_MS };
+    const retrying = { ...pauses, clock: SYSTEM_CLOCK, deadline: Infinity, when, signal };
+    // Only the signal makes a failure final.
+    if (!signal.aborted) await retry(retrying, attempt).catch(() => {});
+    return !signal.aborted;
   }
 
   /** Takes the next steps. Throws until there is a source, or this node has nothing to offer. */

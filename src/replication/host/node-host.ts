@@ -1,4 +1,5 @@
 import type { Timer } from '../../base/pure/clock.ts';
+import type { ErrorText } from '../../base/pure/error-table.ts';
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Hello, Packet, TransportEvents } from '../peer/transport.ts';
@@ -278,7 +279,7 @@ export class NodeHost implements TransportEvents {
     this.chains.onDisconnected(peer);
   }
 
-  admit(peer: Hello): string | null {
+  admit(peer: Hello): ErrorText | null {
     const { removed } = this.#newRoster();
     const { id } = this.#options;
     const { config, leastFormat } = this;

@@ -1,6 +1,7 @@
 import { assert } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
+import type { ErrorText } from '../../base/pure/error-table.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { type Random, below } from '../../base/pure/prng.ts';
 import { channelOf } from './codec.ts';
@@ -17,7 +18,8 @@ export interface CallRequest {
 /** The result of a call: the response body or a failure. */
 export type CallResult =
   | { readonly ok: true; readonly body: Uint8Array }
-  | { readonly ok: false; readonly code: CallFailure; readonly message: string };
+  | { readonly ok: false; readonly code: Exclude<CallFailure, 'refused'>; readonly message: string }
+  | { readonly ok: false; readonly code: 'refused'; readonly message: ErrorText };
 
 /** Why a call failed. This also determines whether the peer may have executed it. */
 export type CallFailure =
@@ -25,7 +27,7 @@ export type CallFailure =
   | 'not-connected'
   /** The request was not sent, because too many calls to this peer are awaiting a response. */
   | 'overloaded'
-  /** The peer returned an error. `message` has the form `code: text`. */
+  /** The peer returned an error. */
   | 'refused'
   /** The call timed out. The peer may have executed it or may still do so. */
   | 'timeout'
@@ -34,11 +36,8 @@ export type CallFailure =
   /** This node is shutting down. The peer may have executed the call. */
   | 'stopping';
 
-/**
- * Sends the response to a request, and must be called only once. `error` is null on success, and
- * otherwise a string of the form `code: text`.
- */
-export type Answer = (error: string | null, body: Uint8Array) => void;
+/** Sends the response to a request, and must be called only once. `error` is null on success. */
+export type Answer = (error: ErrorText | null, body: Uint8Array) => void;
 
 /**
  * Handles the calls of one topic (request type). It may respond immediately or later. If it returns
@@ -128,7 +127,7 @@ export class Calls {
    */
   call(to: NodeId, question: CallRequest, done: (result: CallResult) => void): () => void {
     const { group, topic, body, timeoutMs } = question;
-    const fail = (code: CallFailure, message: string): (() => void) => {
+    const fail = (code: Exclude<CallFailure, 'refused'>, message: string): (() => void) => {
       this.#clock.defer(() => {
         done({ ok: false, code, message });
       });
@@ -231,7 +230,7 @@ export class Calls {
       call,
       answer.error === null
         ? { ok: true, body: answer.body }
-        : { ok: false, code: 'refused', message: answer.error },
+        : { ok: false, code: 'refused', message: answer.error as ErrorText },
     );
   }
 

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, fromHex, NO_BYTES } from '../../base/pure/bytes.ts';
-import { encodeError } from '../../base/pure/error-table.ts';
+import { encodeError, type ErrorText } from '../../base/pure/error-table.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { OpenedNode } from '../host/open-node.ts';
 import type { Answer } from '../peer/calls.ts';
@@ -97,7 +97,7 @@ export class Proposer {
 }
 
 /** Returns the error text for a failed proposal. */
-function errorOf(outcome: CommandOutcome): string {
+function errorOf(outcome: CommandOutcome): ErrorText {
   if (outcome.kind === 'declined') return encodeError(outcome.error);
   if (outcome.kind === 'applied')
     return 'forgotten: cannot tell whether the command already ran: its idempotency key expired';

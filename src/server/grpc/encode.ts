@@ -8,13 +8,26 @@
 import { ByteWriter, SMALL_END } from '../../base/pure/bytes.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { TypedResult } from '../../sqlite/result/typed-reader.ts';
+import { tagOf, writeSint64 } from '../protobuf.ts';
 import type { Done } from './messages.ts';
 
-/** Protobuf tags (field number * 8 + wire type) for the fields in `proto/quorlite/v1/sql.proto`. */
-const RESPONSE = { result: 0x0a, index: 0x10 };
-const RESULT = { column: 0x0a, row: 0x12, rowsAffected: 0x18, lastInsertRowid: 0x20, error: 0x2a };
-const ROW = { value: 0x0a };
-const VALUE = { integer: 0x08, real: 0x11, text: 0x1a, blob: 0x22 };
+/** The tags of the fields in `proto/quorlite/v1/sql.proto`. */
+const RESPONSE = { result: tagOf(1, 'delimited'), index: tagOf(2, 'varint') };
+const RESULT = {
+  column: tagOf(1, 'delimited'),
+  row: tagOf(2, 'delimited'),
+  rowsAffected: tagOf(3, 'varint'),
+  lastInsertRowid: tagOf(4, 'varint'),
+  error: tagOf(5, 'delimited'),
+};
+const ROW = { value: tagOf(1, 'delimited') };
+const VALUE = {
+  integer: tagOf(1, 'varint'),
+  real: tagOf(2, 'fixed64'),
+  text: tagOf(3, 'delimited'),
+  blob: tagOf(4, 'delimited'),
+};
+const PAIR = { first: tagOf(1, 'delimited'), second: tagOf(2, 'delimited') };
 
 /**
  * Encodes a `BatchResponse` message. If `results` has exactly one element, the same bytes are also
@@ -61,7 +74,7 @@ export function encodeRows({ columns, types, values }: Done, withColumns: boolea
 
 /** Encodes a protobuf `Column` or `Error` message. Each consists of two string fields. */
 function pairOf(first: string, second: string): Uint8Array {
-  return new ByteWriter().u8(0x0a).text(first).u8(0x12).text(second).view();
+  return new ByteWriter().u8(PAIR.first).text(first).u8(PAIR.second).text(second).view();
 }
 
 function writeValue(writer: ByteWriter, value: Value): void {
@@ -75,9 +88,5 @@ function writeValue(writer: ByteWriter, value: Value): void {
 function writeInteger(writer: ByteWriter, value: bigint): void {
   const number = Number(value);
   if (Math.abs(number) < SMALL_END) writer.small(number);
-  else {
-    let rest = (value << 1n) ^ (value >> 63n);
-    for (; rest >= 128n; rest >>= 7n) writer.u8(Number(rest & 127n) | 128);
-    writer.u8(Number(rest));
-  }
+  else writeSint64(value, (byte) => void writer.u8(byte));
 }

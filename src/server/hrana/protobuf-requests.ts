@@ -6,6 +6,7 @@
 import { ByteReader } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { CONDITION_DEPTH_MAX } from '../../sqlite/request/limits.ts';
+import { readSint64, readVarint64, skipValue, WIRE } from '../protobuf.ts';
 import { malformed } from './error.ts';
 import type { JsonObject } from './json.ts';
 
@@ -23,13 +24,11 @@ export interface RequestMessage {
 type Field = readonly [key: string | [string], of: Scalar | RequestMessage, type?: string];
 type Scalar = 'int32' | 'uint32' | 'bool' | 'sint64' | 'double' | 'string' | 'bytes';
 
-const WIRE = { varint: 0, fixed64: 1, delimited: 2, fixed32: 5 } as const;
-
 const SCALARS: Record<Scalar, readonly [wire: number, read: (reader: ByteReader) => unknown]> = {
-  int32: [WIRE.varint, (reader) => Number(BigInt.asIntN(32, varintOf(reader)))],
+  int32: [WIRE.varint, (reader) => Number(BigInt.asIntN(32, readVarint64(reader)))],
   uint32: [WIRE.varint, (reader) => reader.varint()],
-  bool: [WIRE.varint, (reader) => varintOf(reader) !== 0n],
-  sint64: [WIRE.varint, (reader) => String(zigzagOf(varintOf(reader)))],
+  bool: [WIRE.varint, (reader) => readVarint64(reader) !== 0n],
+  sint64: [WIRE.varint, (reader) => String(readSint64(reader))],
   double: [WIRE.fixed64, (reader) => reader.f64()],
   string: [WIRE.delimited, (reader) => reader.text()],
   bytes: [WIRE.delimited, (reader) => Buffer.from(reader.blob()).toString('base64')],
@@ -136,7 +135,7 @@ export function decodeRequest(bytes: Uint8Array, root: RequestMessage): JsonObje
       const tag = reader.varint();
       const field = message[Math.floor(tag / 8)];
       if (field === undefined) {
-        skip(reader, tag % 8);
+        skipValue(reader, tag % 8);
         continue;
       }
       const [key, of, type] = field;
@@ -165,30 +164,6 @@ function withId(key: string, type: string, message: RequestMessage = {}): Reques
 
 function sqlFrom(number: number): RequestMessage {
   return { [number]: ['sql', 'string'], [number + 1]: ['sql_id', 'int32'] };
-}
-
-function skip(reader: ByteReader, wire: number): void {
-  if (wire === WIRE.varint) varintOf(reader);
-  else if (wire === WIRE.delimited) reader.blob();
-  else if (wire === WIRE.fixed64) reader.raw(8);
-  else if (wire === WIRE.fixed32) reader.raw(4);
-  else reader.fail();
-}
-
-/** Reads a varint of up to 64 bits. */
-function varintOf(reader: ByteReader): bigint {
-  let value = 0n;
-  for (let shift = 0n; shift < 64n; shift += 7n) {
-    const byte = reader.u8();
-    value |= BigInt(byte & 127) << shift;
-    if (byte < 128) return value;
-  }
-  reader.fail();
-  return 0n;
-}
-
-function zigzagOf(value: bigint): bigint {
-  return (value >> 1n) ^ -(value & 1n);
 }
 
 function tooLarge(what: string): QuorliteError {

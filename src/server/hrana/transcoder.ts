@@ -8,6 +8,7 @@
 
 import { assert } from '../../base/pure/assert.ts';
 import { MARK } from '../../sqlite/result/json-bytes.ts';
+import { tagOf, type WIRE, writeSint64, writeVarint64 } from '../protobuf.ts';
 import type { Field, ResponseMessage } from './protobuf-responses.ts';
 
 /** Yields whenever other work should get a turn. */
@@ -16,7 +17,6 @@ type Steps = Generator<void, void>;
 /** The amount of JSON between two pauses. It takes a few milliseconds. */
 const STEP_BYTES = 524_288;
 
-const WIRE = { varint: 0, fixed64: 1, delimited: 2 } as const;
 const VALUE = { null: 1, integer: 2, float: 3, text: 4, blob: 5 } as const;
 const BACKSLASH = 0x5c;
 const MINUS = 0x2d;
@@ -79,7 +79,7 @@ export class Transcoder {
       if (shape === 'list') yield* this.#nested(field);
       else {
         const start = this.#open(number);
-        this.#tag(1, WIRE.varint).#varint(position);
+        this.#tag(1, 'varint').#varint(position);
         yield* this.#nested([2, of]);
         this.#close(start);
       }
@@ -100,9 +100,10 @@ export class Transcoder {
     else if (of === 'string') this.#string(number);
     else if (of === 'sint64') this.#sint64(number);
     else if (of === 'ignored') this.#word();
-    else if (of === 'bool') this.#tag(number, WIRE.varint).#varint(Number(this.#bare() === 'true'));
+    else if (of === 'bool') this.#tag(number, 'varint').#varint(Number(this.#bare() === 'true'));
     else if (of === 'integer') {
-      this.#tag(number, WIRE.varint).#bigVarint(BigInt.asUintN(64, BigInt(this.#bare())));
+      this.#tag(number, 'varint');
+      writeVarint64(BigInt(this.#bare()), this.#put);
     } else return false;
     return true;
   }
@@ -123,7 +124,7 @@ export class Transcoder {
     switch (this.#json[this.#at + '{"type":"'.length]) {
       case LETTER.n:
         this.#at += '{"type":"null"'.length;
-        this.#tag(VALUE.null, WIRE.delimited).#varint(0);
+        this.#tag(VALUE.null, 'delimited').#varint(0);
         return;
       case LETTER.i:
         this.#at += '{"type":"integer","value":'.length;
@@ -131,7 +132,7 @@ export class Transcoder {
         return;
       case LETTER.f:
         this.#at += '{"type":"float","value":'.length;
-        this.#tag(VALUE.float, WIRE.fixed64);
+        this.#tag(VALUE.float, 'fixed64');
         this.#end = this.#output.writeDoubleLE(Number(this.#bare()), this.#end);
         return;
       case LETTER.t:
@@ -170,10 +171,9 @@ export class Transcoder {
     let [at, size] = [this.#at + (isNegative ? 2 : 1), 0];
     for (; json[at] !== MARK.quote && at < json.length; at++)
       size = size * 10 + (json[at] ?? 0) - ZERO;
-    this.#tag(number, WIRE.varint);
+    this.#tag(number, 'varint');
     if (at - this.#at > EXACT_DIGITS) {
-      const value = BigInt(this.#word());
-      this.#bigVarint((value << 1n) ^ (value >> 63n));
+      writeSint64(BigInt(this.#word()), this.#put);
     } else this.#varint(size * 2 - Number(isNegative));
     this.#at = at + 1;
   }
@@ -203,7 +203,7 @@ export class Transcoder {
 
   /** Begins a field, and reserves one byte for its length. Returns the start of its data. */
   #open(number: number): number {
-    this.#tag(number, WIRE.delimited);
+    this.#tag(number, 'delimited');
     return ++this.#end;
   }
 
@@ -218,21 +218,19 @@ export class Transcoder {
     this.#end += length;
   }
 
-  #tag(number: number, wire: number): this {
-    this.#output[this.#end++] = number * 8 + wire;
+  #tag(number: number, wire: keyof typeof WIRE): this {
+    this.#output[this.#end++] = tagOf(number, wire);
     return this;
   }
+
+  readonly #put = (byte: number): void => {
+    this.#output[this.#end++] = byte;
+  };
 
   #varint(value: number): void {
     let rest = value;
     for (; rest >= 128; rest = Math.floor(rest / 128))
       this.#output[this.#end++] = (rest % 128) | 128;
     this.#output[this.#end++] = rest;
-  }
-
-  #bigVarint(value: bigint): void {
-    let rest = value;
-    for (; rest >= 128n; rest >>= 7n) this.#output[this.#end++] = Number(rest & 127n) | 128;
-    this.#output[this.#end++] = Number(rest);
   }
 }

@@ -13,6 +13,7 @@ import { HranaError } from '../hrana/error.ts';
 import { decodeRequest, type RequestMessage } from '../hrana/protobuf-requests.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
+import { tagOf } from '../protobuf.ts';
 import { countOf, type PageLayout, sendPages } from './send-pages.ts';
 
 /** Dependencies of the route. */
@@ -37,8 +38,15 @@ const REQUEST: RequestMessage = {
   7: ['query', 'string'],
 };
 
-/** The tags of the response: a field's number times 8, plus 2 if it has a length. */
-const TAG = { revision: 10, size: 16, raw: 26, protocol: 64, number: 8, page: 18 } as const;
+/** The tags of the response's header, and of a page. */
+const TAG = {
+  revision: tagOf(1, 'delimited'),
+  size: tagOf(2, 'varint'),
+  raw: tagOf(3, 'delimited'),
+  protocol: tagOf(8, 'varint'),
+  number: tagOf(1, 'varint'),
+  page: tagOf(2, 'delimited'),
+};
 const PAGES_PROTOCOL = 1;
 
 /** https://www.sqlite.org/fileformat.html#the_database_header */

@@ -3,7 +3,7 @@ import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { type ChangedTable, encodeTable } from '../rows/table.ts';
 import { ChangesWriter, type WrittenTable } from '../rows/writer.ts';
 import type { Control } from '../text/control.ts';
-import { quoted } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { CHANGE, type RowChange } from '../wasm/row-change.ts';
 import type { Statement } from '../wasm/statement.ts';

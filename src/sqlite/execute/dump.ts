@@ -16,7 +16,8 @@ import { foreignCollations } from '../load/check.ts';
 import { columnsOf } from '../load/rebuild.ts';
 import { TYPE } from '../result/row-source.ts';
 import type { SendPiece } from '../result/rows-writer.ts';
-import { closingOfComment, literal, quoted } from '../text/names.ts';
+import { closingOfComment, literal } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import type { Connection } from '../wasm/connection.ts';
 import type { Statement } from '../wasm/statement.ts';
 

@@ -1,6 +1,7 @@
 /** Changes of the schema table that SQLite has no statement for. The authorizer must be off. */
 
-import { literal, quoted } from '../text/names.ts';
+import { literal } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import { OLD_FTS, optionOf, parseVirtualTable } from '../text/virtual-table.ts';
 import type { Connection } from '../wasm/connection.ts';
 import type { SqliteError } from '../wasm/errors.ts';

@@ -9,7 +9,8 @@
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { foldName } from '../../base/pure/text.ts';
 import { generatedAs } from '../text/alter-column.ts';
-import { literal, quoted } from '../text/names.ts';
+import { literal } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { textFrom } from './schema.ts';

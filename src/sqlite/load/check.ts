@@ -2,7 +2,8 @@
 
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { foldName } from '../../base/pure/text.ts';
-import { literal, quoted, tokensIn, unquote } from '../text/names.ts';
+import { literal, tokensIn, unquote } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { firstDamage, MISFIT } from './findings.ts';

@@ -5,7 +5,8 @@
  */
 
 import { foldName } from '../../base/pure/text.ts';
-import { quoted, type Token, tokensIn, unquote } from '../text/names.ts';
+import { type Token, tokensIn, unquote } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 
 /** What is known about the tables of a database, by their names in lower case. */
 export interface Tables {

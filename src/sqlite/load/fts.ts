@@ -4,7 +4,8 @@
  */
 
 import { foldName } from '../../base/pure/text.ts';
-import { literal, quoted, tokensIn, unquote } from '../text/names.ts';
+import { literal, tokensIn, unquote } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import { OLD_FTS, optionOf, parseVirtualTable, type VirtualTable } from '../text/virtual-table.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { type Tables, withRowid } from './docid.ts';

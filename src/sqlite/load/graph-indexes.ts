@@ -4,8 +4,8 @@
  */
 
 import { completeVectorIndex } from '../execute/vector-index.ts';
-import { quoted } from '../text/names.ts';
 import { schemaNeeds } from '../text/needs.ts';
+import { quoted } from '../text/quote.ts';
 import { MARKER } from '../vector/index-definition.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { SqliteError } from '../wasm/errors.ts';

@@ -1,7 +1,7 @@
 /** Builds again what a loaded file has derived from its rows. Each function returns warnings. */
 
 import { renewCodes } from '../execute/stored-codes.ts';
-import { quoted } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { LACKING } from './check.ts';

@@ -1,7 +1,8 @@
 /** Finds out what a loaded schema needs and lacks, by preparing statements that use all of it. */
 
 import { BUILT_IN } from '../../base/pure/built-in.ts';
-import { literal, quoted } from '../text/names.ts';
+import { literal } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import { textRows } from './check.ts';

@@ -70,11 +70,6 @@ export function unquote(text: string): string {
   return '\'"`'.includes(quote) ? text.slice(1, -1).replaceAll(quote + quote, quote) : text;
 }
 
-/** Quotes a name. */
-export function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
-}
-
 /** Returns the SQL literal for a text. */
 export function literal(text: string): string {
   return `'${text.replaceAll("'", "''")}'`;

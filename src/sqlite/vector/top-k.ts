@@ -1,12 +1,18 @@
 import { BUILT_IN } from '../../base/pure/built-in.ts';
 import { foldName } from '../../base/pure/text.ts';
 import type { Value } from '../../base/pure/value.ts';
-import { quoted, tokensIn } from '../text/names.ts';
+import { tokensIn } from '../text/names.ts';
+import { quoted } from '../text/quote.ts';
 import type { Caller } from '../wasm/caller.ts';
 import type { TableFunction } from '../wasm/table-functions.ts';
 import { readVector, writeVector } from './format.ts';
-import { checkShape, type IndexDefinition, parseIndex } from './index-definition.ts';
-import { refused, shapeOf } from './index-definition.ts';
+import {
+  checkShape,
+  type IndexDefinition,
+  parseIndex,
+  refused,
+  shapeOf,
+} from './index-definition.ts';
 
 /** The result is held in memory. */
 const K_MAX = 100_000;

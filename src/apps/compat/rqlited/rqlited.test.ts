@@ -144,6 +144,6 @@ test('configure() enables foreign keys first, and retries after a failure', asyn
     databases: { configure: step('intervals') },
   } as unknown as AssembledNode;
   const flags = databaseFlagsOf(parseArguments(['-fk', '-auto-vacuum-int=1h'], isSwitch).flags);
-  await configure(node, flags, { logger: silentLogger, pause: () => Promise.resolve() });
+  await configure(node, flags, { logger: silentLogger, pauseMs: 0 });
   assert.deepEqual(steps, ['wait', 'wait', 'foreign keys', 'intervals']);
 });

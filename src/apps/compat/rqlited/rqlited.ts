@@ -1,11 +1,12 @@
 import path from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 
 import { isLoopback } from '../../../base/pure/address.ts';
 import { ignoreNotInChain } from '../../../base/pure/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { VERSION } from '../../../base/pure/version.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { retry } from '../../../base/system/waiting.ts';
 import { storeForeignKeys } from '../../../cluster/catalog/ask.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
 import { checkSettings, type OptionNames, authenticatesPeers } from '../../../node/check.ts';
@@ -78,8 +79,10 @@ export async function rqlited(given: readonly string[]): Promise<number> {
   const settings = settingsFrom(flags, { ...options, join }, logger);
   for (const line of exposuresOf(settings)) console.error(line);
   // The timer is unreferenced so that retries do not keep the process alive after the node stops.
-  const pause = (): Promise<void> => setTimeout(RETRY_MS, undefined, { ref: false });
-  return await runNode(settings, (node) => void configure(node, databaseFlags, { logger, pause }));
+  return await runNode(
+    settings,
+    (node) => void configure(node, databaseFlags, { logger, pauseMs: RETRY_MS }),
+  );
 }
 
 /**
@@ -182,30 +185,30 @@ export function databaseFlagsOf(flags: Flags): DatabaseFlags {
 }
 
 /**
- * Applies flags such as `-fk` to the main database. After a failure, it waits for `pause` and tries
+ * Applies flags such as `-fk` to the main database. After a failure, it waits `pauseMs` and tries
  * again, because the cluster may have no leader for a long time. Never rejects.
  */
 export async function configure(
   { databases, database, entered }: AssembledNode,
   { foreignKeys, intervalsMs }: DatabaseFlags,
-  { logger, pause }: { readonly logger: Logger; readonly pause: () => Promise<void> },
+  { logger, pauseMs }: { readonly logger: Logger; readonly pauseMs: number },
 ): Promise<void> {
   const hasIntervals = Object.keys(intervalsMs).length > 0;
   if (!hasIntervals && !foreignKeys) return;
   await entered;
-  for (;;) {
-    try {
-      await database.caughtUp(SETTING_MS).catch(ignoreNotInChain);
-      if (foreignKeys) await storeForeignKeys(database, true, SETTING_MS);
-      if (hasIntervals) await databases.configure('main', intervalsMs, SETTING_MS);
-      return;
-    } catch (error) {
-      if (error instanceof QuorliteError && error.code === 'stopping') return;
-      const reason = messageOf(error);
-      logger.warn?.('Cannot change the settings of the database. Trying again', { reason });
-    }
-    await pause();
-  }
+  const when = (error: unknown): boolean => {
+    if (error instanceof QuorliteError && error.code === 'stopping') return false;
+    const reason = messageOf(error);
+    logger.warn?.('Cannot change the settings of the database. Trying again', { reason });
+    return true;
+  };
+  const pauses = { pauseMs, pauseMsMax: pauseMs };
+  // Only the end of the node makes a failure final.
+  await retry({ ...pauses, clock: SYSTEM_CLOCK, deadline: Infinity, when }, async () => {
+    await database.caughtUp(SETTING_MS).catch(ignoreNotInChain);
+    if (foreignKeys) await storeForeignKeys(database, true, SETTING_MS);
+    if (hasIntervals) await databases.configure('main', intervalsMs, SETTING_MS);
+  }).catch(() => {});
 }
 
 /** Returns a warning for each address that allows unauthenticated access. */

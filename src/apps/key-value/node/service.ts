@@ -75,13 +75,10 @@ export class Service {
     }
     return answerOf((answer) => {
       proposer.propose({ key: id, command }, ATTEMPT_MS, (error, body) => {
+        const head = 'the first node of the replication chain, which accepts all writes,';
         if (error?.startsWith('no-leader:') !== true) answer(error, body);
         else
-          answer(
-            'unavailable: Cannot write: the first node of the replication chain, which accepts ' +
-              `all writes, is not available. ${this.#members()}`,
-            body,
-          );
+          answer(`unavailable: Cannot write: ${head} is not available. ${this.#members()}`, body);
       });
     });
   }

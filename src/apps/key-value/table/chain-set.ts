@@ -6,11 +6,11 @@
 // new chain are copied to it. Third, the new chain starts to accept requests. It is safe to repeat
 // these steps, even from several clients at once.
 
-import { setTimeout } from 'node:timers/promises';
-
 import type { ChainPolicy } from '../../../base/pure/chain-policy.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { rank } from '../../../base/pure/rendezvous.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { retry } from '../../../base/system/waiting.ts';
 import { partsOf, type Quorlite } from '../../../sdk/api/quorlite.ts';
 import { type Consistency, KeyValue, type Objects, pagesOf } from '../key-value.ts';
 import { type Committed, type Failure, type Item, keysOf, type Sets } from '../operations.ts';
@@ -179,18 +179,15 @@ class ChainSet implements Objects {
   }
 
   async #route<T>(attempt: (count: number) => Promise<T>): Promise<T> {
-    const deadline = performance.now() + partsOf(this.#db).defaults.timeoutMs;
-    for (;;) {
-      const count = this.#count;
-      try {
-        return await attempt(count);
-      } catch (error) {
-        const isMoved = error instanceof QuorliteError && error.code === 'moved';
-        if (!isMoved || performance.now() >= deadline) throw error;
-      }
-      await this.refresh();
-      if (this.#count === count) await setTimeout(RETRY_MS);
-    }
+    const deadline = SYSTEM_CLOCK.now() + partsOf(this.#db).defaults.timeoutMs;
+    const when = (error: unknown): boolean =>
+      error instanceof QuorliteError && error.code === 'moved';
+    const retrying = { clock: SYSTEM_CLOCK, pauseMs: 1, pauseMsMax: RETRY_MS, deadline, when };
+    let attempts = 0;
+    return await retry(retrying, async () => {
+      if (attempts++ > 0) await this.refresh();
+      return await attempt(this.#count);
+    });
   }
 
   #table(chain: number): ChainTable {

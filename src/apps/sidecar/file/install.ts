@@ -4,6 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { DirectoryLock } from '../../../base/disk/lock.ts';
 import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import { AppFile } from './app-file.ts';
 import {
   CONFLICTS,
@@ -16,7 +17,6 @@ import {
   UPGRADE_TABLES,
   WAITING,
 } from './layout.ts';
-import { quoted } from './sql-text.ts';
 
 /** The oldest Node.js version whose node:sqlite has all the options we use, such as `defensive`. */
 const NODE_MIN = '24.12';

@@ -4,11 +4,6 @@
 import { foldName } from '../../../base/pure/text.ts';
 import { type Token, tokensIn } from '../../../sqlite/text/names.ts';
 
-/** Quotes an identifier for use in SQL. */
-export function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
-}
-
 /** A name or keyword as SQLite compares it: without quotes, in lower case. */
 export function wordOf(token: Token | undefined): string {
   const text = token?.text ?? '';

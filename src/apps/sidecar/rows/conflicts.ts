@@ -1,9 +1,9 @@
 // Saves rows and values that would otherwise be discarded, for the operator to review.
 
 import { valueJson } from '../../../database/changes/json.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { CONFLICTS, PREFIX } from '../file/layout.ts';
-import { quoted } from '../file/sql-text.ts';
 import { type Cell, valueOf } from './cell.ts';
 import { hashOf } from './version.ts';
 

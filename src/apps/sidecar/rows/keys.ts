@@ -10,8 +10,8 @@
 // every table, belong to no node.
 
 import { tokensIn } from '../../../sqlite/text/names.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
-import { quoted } from '../file/sql-text.ts';
 import { keyColumns } from '../schema/columns.ts';
 import type { Tracked } from '../schema/tracked.ts';
 

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../base/pure/errors.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { LOG, VERSIONS } from '../file/layout.ts';
-import { quoted } from '../file/sql-text.ts';
 import { hasPrimaryKey, hasRowidKey, keyColumns } from '../schema/columns.ts';
 import type { Revision } from '../schema/revision.ts';
 import type { Tracked } from '../schema/tracked.ts';

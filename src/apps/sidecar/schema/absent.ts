@@ -1,9 +1,9 @@
 // Finds the value that a new column has in rows which were written before it existed.
 
 import { BUILT_IN } from '../../../base/pure/built-in.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { VERSIONS } from '../file/layout.ts';
-import { quoted } from '../file/sql-text.ts';
 import { type Cell, cellColumn, cellToHex } from '../rows/cell.ts';
 import { RowCodec } from '../rows/codec.ts';
 import { isSameCell } from '../rows/join.ts';

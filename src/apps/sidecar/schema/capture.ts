@@ -2,9 +2,9 @@ import { hash } from 'node:crypto';
 
 import { BUILT_IN } from '../../../base/pure/built-in.ts';
 import { foldName } from '../../../base/pure/text.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { FILE_VERSION, LOG, PREFIX } from '../file/layout.ts';
-import { quoted } from '../file/sql-text.ts';
 import { keyColumns, readColumns } from './columns.ts';
 import { idOf, isIncluded, readObjects, type SchemaObject, type TablePatterns } from './objects.ts';
 import { forget, loadTracked, saveTracked, track, type Tracked } from './tracked.ts';

@@ -2,9 +2,10 @@
 
 import { BUILT_IN } from '../../../base/pure/built-in.ts';
 import { foldName } from '../../../base/pure/text.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { PREFIX } from '../file/layout.ts';
-import { isSameSql, listIn, quoted, textBetween, wordOf } from '../file/sql-text.ts';
+import { isSameSql, listIn, textBetween, wordOf } from '../file/sql-text.ts';
 import { type Cell, cellColumn, cellFromHex, cellParameter } from '../rows/cell.ts';
 import { hasRowidKey, keyColumns, readColumns } from './columns.ts';
 import { dropSql, type SchemaObject } from './objects.ts';

@@ -1,8 +1,8 @@
 import { BUILT_IN } from '../../../base/pure/built-in.ts';
 import { foldName } from '../../../base/pure/text.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { PREFIX } from '../file/layout.ts';
-import { quoted } from '../file/sql-text.ts';
 
 /** The kinds of schema objects, in creation order. `pragma` stands for PRAGMA user_version. */
 export const KINDS = ['table', 'virtual', 'view', 'index', 'trigger', 'pragma'] as const;

@@ -4,9 +4,10 @@
 import { BUILT_IN } from '../../../base/pure/built-in.ts';
 import { foldName } from '../../../base/pure/text.ts';
 import { type Token, tokensIn } from '../../../sqlite/text/names.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { LOG, logNameOf } from '../file/layout.ts';
-import { listIn, quoted, textBetween, wordOf } from '../file/sql-text.ts';
+import { listIn, textBetween, wordOf } from '../file/sql-text.ts';
 import { type Column, hasPrimaryKey, keyColumns } from './columns.ts';
 
 /** A SQL expression for the time of a change log entry, in milliseconds since 1970. */

@@ -137,11 +137,10 @@ function onSettle(body: Uint8Array, { settle }: SleepHandlers, answer: Answer): 
   }
   settle(asked.group, (at) => {
     const isEqual = at?.index === asked.at.index && at.term === asked.at.term;
+    const reason =
+      "it is still in use on this node, or this node's log differs from the leader's log";
     answer(
-      isEqual
-        ? null
-        : 'not-ready: Cannot unload the database from memory: it is still in use on this ' +
-            "node, or this node's log differs from the leader's log",
+      isEqual ? null : `not-ready: Cannot unload the database from memory: ${reason}`,
       NO_BYTES,
     );
   });

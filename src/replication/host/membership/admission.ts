@@ -1,3 +1,4 @@
+import type { ErrorText } from '../../../base/pure/error-table.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { ClusterId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Hello } from '../../peer/transport.ts';
@@ -42,27 +43,27 @@ function removedText(id: NodeId): string {
  * its votes and log entries, so admitting it could lose acknowledged writes (etcd #16220 and
  * others).
  */
-export function admit(view: AdmissionView, peer: Hello): string | null {
+export function admit(view: AdmissionView, peer: Hello): ErrorText | null {
   if (peer.cluster !== null && view.cluster !== null && peer.cluster !== view.cluster) {
-    return (
-      `wrong-cluster: Cannot join: node ${peer.id} belongs to cluster ${peer.cluster}, ` +
+    const text =
+      `Cannot join: node ${peer.id} belongs to cluster ${peer.cluster}, ` +
       `but node ${view.id} belongs to cluster ${view.cluster}. Check the join addresses of ` +
       `${peer.id}. If the old cluster of ${peer.id} no longer exists and you want to move the ` +
-      'node, start it with an empty data directory'
-    );
+      'node, start it with an empty data directory';
+    return `wrong-cluster: ${text}`;
   }
   if (peer.entryFormat < (view.leastFormat ?? 0)) {
-    return (
-      `wrong-version: Cannot join: node ${peer.id} runs an older quorlite than this cluster has ` +
-      'been upgraded to. Update the node'
-    );
+    const text =
+      `Cannot join: node ${peer.id} runs an older quorlite than this cluster has ` +
+      'been upgraded to. Update the node';
+    return `wrong-version: ${text}`;
   }
   // This is no `wrong-version`, which would stop the peer: it may belong to a working majority.
   if (UNSUPPORTED.test(peer.version)) {
-    return (
-      `unavailable: Node ${peer.id} runs quorlite ${peer.version}, which cannot work with the ` +
-      `newer release of node ${view.id}. Stop all nodes, and start them all with the newer release`
-    );
+    const text =
+      `Node ${peer.id} runs quorlite ${peer.version}, which cannot work with the ` +
+      `newer release of node ${view.id}. Stop all nodes, and start them all with the newer release`;
+    return `unavailable: ${text}`;
   }
   const member = view.config?.members.find(({ id }) => id === peer.id);
   if (member?.incarnation === peer.incarnation) return null;
@@ -70,12 +71,12 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
     return `not-member: ${removedText(peer.id)}`;
   }
   if (member !== undefined) {
-    return (
-      `wrong-incarnation: Cannot join as ${peer.id}: a member with this id already joined with ` +
+    const text =
+      `Cannot join as ${peer.id}: a member with this id already joined with ` +
       `another data directory. The new directory lacks that member's votes and log entries. ` +
       `Remove the member from the cluster (DELETE /remove with {"id":"${peer.id}"}) and start ` +
-      `this node again, or restore the old data directory`
-    );
+      `this node again, or restore the old data directory`;
+    return `wrong-incarnation: ${text}`;
   }
   return null;
 }
@@ -85,13 +86,13 @@ export function admit(view: AdmissionView, peer: Hello): string | null {
  * member is not replaced, because it may only be restarting with another address. If it is dead, it
  * would count toward the majority forever.
  */
-export function addressConflict({ members }: Config, joining: Member): string | null {
+export function addressConflict({ members }: Config, joining: Member): ErrorText | null {
   const { id, peerAddress } = joining;
   const holder = members.find((one) => one.peerAddress === peerAddress && one.id !== id);
   if (holder === undefined) return null;
-  return (
-    `membership: Cannot join as ${id}: the peer address ${peerAddress} belongs to the member ` +
+  const text =
+    `Cannot join as ${id}: the peer address ${peerAddress} belongs to the member ` +
     `${holder.id}. If that node is gone, remove it (DELETE /remove with {"id":"${holder.id}"}). ` +
-    `This node joins once ${holder.id} is removed or runs at another address`
-  );
+    `This node joins once ${holder.id} is removed or runs at another address`;
+  return `membership: ${text}`;
 }

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { ErrorText } from '../../../base/pure/error-table.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import type { Config, ConfigChange, ConfigStep, Member } from '../../raft/config.ts';
@@ -29,7 +30,7 @@ const CHANGE_MS = 5000;
 const ROUNDS_MAX = 10;
 
 /** The result of a membership change: null on success, otherwise `code: message`. */
-export type MembershipOutcome = string | null;
+export type MembershipOutcome = ErrorText | null;
 
 /** One catch-up round of a learner, which ends when the learner reaches index `goal`. */
 interface Round {

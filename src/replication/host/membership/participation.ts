@@ -1,3 +1,4 @@
+import type { ErrorText } from '../../../base/pure/error-table.ts';
 import type { Role } from '../../../base/pure/role.ts';
 import type { Joining } from './join.ts';
 import type { ReapLimits } from './reaper.ts';
@@ -6,7 +7,7 @@ import type { ReapLimits } from './reaper.ts';
  * Decides whether a new node may join. Calls `done` with null to allow it, or with an error text of
  * the form `code: message` to refuse it.
  */
-export type JoinGuard = (joining: Joining, done: (refusal: string | null) => void) => void;
+export type JoinGuard = (joining: Joining, done: (refusal: ErrorText | null) => void) => void;
 
 /** A node's role, and its settings for joining, admitting and removing members. */
 export interface Participation {

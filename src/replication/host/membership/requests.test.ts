@@ -29,7 +29,7 @@ function pair(leaderOfB: NodeId) {
       },
     };
     const membership = {
-      config: EMPTY_CONFIG,
+      config: { ...EMPTY_CONFIG, departed: [{ id: 'c' }] },
       remove: (_id: NodeId, deadline: number, done: (outcome: MembershipOutcome) => void) => {
         seen.deadlines.push(deadline);
         done(null);

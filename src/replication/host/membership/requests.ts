@@ -1,5 +1,6 @@
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import type { Clock } from '../../../base/pure/clock.ts';
+import type { ErrorText } from '../../../base/pure/error-table.ts';
 import type { ClusterId, GroupId, NodeId } from '../../../base/pure/ids.ts';
 import type { Answer, Calls } from '../../peer/calls.ts';
 import type { Member } from '../../raft/config.ts';
@@ -25,7 +26,7 @@ export interface RequestsPort {
   /** Returns the cluster state, or null if this node is not a member yet. */
   inside(): MemberContext | null;
   /** Returns the reason to reject a joining node, or null to accept it. */
-  refusal(member: Member): string | null;
+  refusal(member: Member): ErrorText | null;
   /** Checks the credentials of a join request. */
   readonly mayJoin: JoinGuard;
   schedule(): void;
@@ -62,7 +63,7 @@ export class ClusterRequests {
    * Calls `done` with null on success, also if the node has already left. Otherwise `done` gets an
    * error of the form `code: message`.
    */
-  remove(id: NodeId, timeoutMs: number, done: (error: string | null) => void): void {
+  remove(id: NodeId, timeoutMs: number, done: (error: ErrorText | null) => void): void {
     this.#take(TOPIC.remove, { id, timeoutMs }, done);
   }
 
@@ -92,7 +93,7 @@ export class ClusterRequests {
       return;
     }
     const { cluster, replica, membership } = inside;
-    const done = (error: string | null): void => {
+    const done = (error: ErrorText | null): void => {
       const { members } = membership.config;
       answer(error, error === null ? encodeJoinAnswer({ cluster, members }) : NO_BYTES);
     };
