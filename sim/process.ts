@@ -1,18 +1,21 @@
+/** A simulated process: the production assembly on a simulated disk, clock and network. */
+
 import type { Disk } from '../src/base/disk/disk.ts';
-/** A simulated process: the production components on a simulated disk, clock and network. */
 import { must } from '../src/base/pure/assert.ts';
 import { QuorliteError } from '../src/base/pure/errors.ts';
 import type { GroupId } from '../src/base/pure/ids.ts';
 import { type Logger, type LogLine, silentLogger } from '../src/base/pure/logger.ts';
+import { Undo } from '../src/base/pure/undo.ts';
 import { ENTRY_FORMAT } from '../src/database/state/entry.ts';
-import { planJoin } from '../src/replication/host/membership/founding.ts';
 import { PLAIN_PARTICIPATION } from '../src/replication/host/membership/participation.ts';
-import { NodeHost } from '../src/replication/host/node-host.ts';
-import { CLUSTER_GROUP, type NodePorts } from '../src/replication/host/node-ports.ts';
-import { type NodeStorage, openStorage } from '../src/replication/host/open-storage.ts';
-import { SnapshotStore } from '../src/replication/journal/snapshots.ts';
-import { Calls } from '../src/replication/peer/calls.ts';
-import type { Hello } from '../src/replication/peer/transport.ts';
+import {
+  CLUSTER_GROUP,
+  type NodePorts,
+  type RestoredGroup,
+} from '../src/replication/host/node-ports.ts';
+import { assembleHost, type OpenedNode } from '../src/replication/host/open-node.ts';
+import type { DataDirectory } from '../src/replication/journal/directory.ts';
+import type { Calls } from '../src/replication/peer/calls.ts';
 import type { Replica } from '../src/replication/replica/replica.ts';
 import { type ClientPort, makeClientPort } from './client-port.ts';
 import { SimulatedClock } from './clock.ts';
@@ -21,7 +24,7 @@ import { chainStateOf, stateOf } from './internals.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { SimulatedNode, Environment } from './node.ts';
 import type { Participant } from './participant.ts';
-import { type Draw, STREAM } from './random.ts';
+import { STREAM } from './random.ts';
 import { watchJournal, watchMachine } from './watched-ports.ts';
 
 const DATA = '/data';
@@ -40,20 +43,18 @@ export interface ProcessEvents {
 export class NodeProcess {
   readonly lifetime: Lifetime;
   readonly clock: SimulatedClock;
-  readonly calls: Calls;
   readonly #node: SimulatedNode;
   readonly #environment: Environment;
   readonly #events: ProcessEvents;
-  readonly #random: Draw;
   readonly #disk: Disk;
-  readonly #storage: NodeStorage;
+  /** Null while the data directory is being opened. */
+  readonly #opened: OpenedNode | null = null;
   /** For each replication group, a record of which operations produced each log entry. */
   readonly #executions = new Map<GroupId, Executions>();
   /** The client interface of each group that is currently loaded. */
   readonly #awake = new Map<GroupId, ClientPort>();
   /** Callbacks that wait for a group to be loaded. */
   readonly #waiting: (() => void)[] = [];
-  readonly #host: NodeHost | null = null;
 
   /**
    * Opens the data directory. The rest of the startup is asynchronous.
@@ -65,61 +66,72 @@ export class NodeProcess {
     lifetime: Lifetime,
     { environment, events }: { readonly environment: Environment; readonly events: ProcessEvents },
   ) {
-    const { randomness, network, mutation } = environment;
+    const { randomness, network, mutation, setup, count } = environment;
     this.lifetime = lifetime;
     this.#node = node;
     this.#environment = environment;
     this.#events = events;
     this.clock = new SimulatedClock({ events: environment.events, lifetime, machine: node.clock });
-    this.#random = randomness.stream(STREAM.node, lifetime.serial + 16);
     mutation?.machineDisk?.(node.disk, node);
     const mounted = node.disk.mount(lifetime);
     this.#disk = mutation?.disk?.(mounted, node) ?? mounted;
-    this.#storage = this.#openStorage();
-    for (const participant of node.participants) this.#checkRecovered(participant);
-    const transport = network.attach(lifetime, this.#hello());
-    this.calls = new Calls({ transport, clock: this.clock, random: this.#random });
-    const snapshots = SnapshotStore.open({
-      disk: this.#disk,
+    const opened = assembleHost(this.#options(), {
       clock: this.clock,
-      directory: this.#storage.directory.snapshotsPath,
+      random: randomness.stream(STREAM.node, lifetime.serial + 16),
+      disk: this.#disk,
+      transport: ({ hello }) => network.attach(lifetime, hello),
+      undo: new Undo(),
+      choices: setup,
+      machinesOf: (directory) => ({
+        openMachine: (group, done) => this.#openMachine(directory, group, done),
+        closeMachine: (_machine, done) => void this.clock.after(0, done),
+      }),
+      intercept: (ports) => this.#intercept(ports),
     });
-    const host = this.#makeHost(transport, snapshots);
-    this.#host = host;
+    this.#opened = opened;
+    const { host } = opened;
+    const refuseWrites = host.refuseWrites.bind(host);
+    host.refuseWrites = (refuse) => {
+      if (refuse) count('diskFullRefusals');
+      refuseWrites(refuse);
+    };
     mutation?.host?.(host, node);
-    void transport.start(host);
+    void opened.transport.start(host);
     events.onUp();
-    host.start(node.address);
+    opened.start();
   }
 
-  #openStorage(): NodeStorage {
-    const { setup, count } = this.#environment;
-    const { id } = this.#node;
-    return openStorage({
-      disk: this.#disk,
-      path: DATA,
-      id,
-      defaultId: id,
-      version: 'sim',
-      clock: this.clock,
-      random: this.#random,
-      logger: this.#recoveryLogger(),
-      journal: { segmentBytes: setup.segmentBytes, sync: setup.sync },
-      onFatal: (error) => {
-        this.#events.onExit(error);
-      },
-      onSpace: (low) => {
-        if (low) count('diskFullRefusals');
-        this.#host?.refuseWrites(low);
-      },
-    });
+  get calls(): Calls {
+    return this.#running.calls;
+  }
+
+  get #running(): OpenedNode {
+    return must(this.#opened, () => 'The node has not started');
+  }
+
+  /** Lets the checks see the journal, and a deliberate bug change it. */
+  #intercept(ports: NodePorts): NodePorts {
+    const { mutation } = this.#environment;
+    const node = this.#node;
+    for (const participant of node.participants)
+      this.#checkRecovered(participant, ports.restored(participant.group.id));
+    const watched = watchJournal(node.participants, ports.journal);
+    const found = ports.restored(CLUSTER_GROUP);
+    const mutated = mutation?.restored === undefined ? found : mutation.restored(found, node);
+    return {
+      ...ports,
+      logger: must(node.participants[0], () => 'The node has no group').group.watch.logger(
+        node.number,
+      ),
+      journal: mutation?.journal?.(watched, node) ?? watched,
+      restored: (group) => (group === CLUSTER_GROUP ? mutated : ports.restored(group)),
+    };
   }
 
   /** Checks a group's recovered state against the writes that were reported as durable. */
-  #checkRecovered(participant: Participant): void {
+  #checkRecovered(participant: Participant, found: RestoredGroup | null): void {
     const { count, trace } = this.#environment;
     const { group, watched } = participant;
-    const found = this.#storage.restored(group.id);
     if (found !== null && found.recovering !== null) {
       count('recoveringStarts');
       trace(participant.number, 're', found.recovering);
@@ -134,7 +146,11 @@ export class NodeProcess {
     });
   }
 
-  #openMachine(group: GroupId, done: Parameters<NodePorts['openMachine']>[1]): void {
+  #openMachine(
+    data: DataDirectory,
+    group: GroupId,
+    done: Parameters<NodePorts['openMachine']>[1],
+  ): void {
     const { setup, randomness, kind, events, mutation } = this.#environment;
     const { lifetime, clock } = this;
     const node = this.#node;
@@ -142,7 +158,7 @@ export class NodeProcess {
     if (participant === undefined) return;
     let directory: string;
     try {
-      directory = this.#storage.directory.databasePath(group);
+      directory = data.claimDatabase(group);
     } catch (error) {
       done(QuorliteError.from(error, 'disk'), null);
       return;
@@ -172,51 +188,33 @@ export class NodeProcess {
     });
   }
 
-  #makeHost(
-    transport: ReturnType<Environment['network']['attach']>,
-    snapshots: SnapshotStore,
-  ): NodeHost {
+  #options(): Parameters<typeof assembleHost>[0] {
     const { setup, mutation } = this.#environment;
     const node = this.#node;
-    const { join, expect, address } = node;
-    const { directory, journal } = this.#storage;
+    const { id, role, join, expect, address } = node;
     const [main] = node.participants;
-    const watched = watchJournal(node.participants, journal);
-    const found = this.#storage.restored(CLUSTER_GROUP);
-    const mutated = mutation?.restored === undefined ? found : mutation.restored(found, node);
-    return new NodeHost(
-      {
-        ...setup,
-        ...this.#hello(),
-        ...PLAIN_PARTICIPATION,
-        role: node.role,
-        persist: null,
-        sleepAfterMs: setup.sleepAfterMs ?? NEVER_MS,
-        plan: planJoin({ self: address, join, expect }),
-        initialData: null,
-      },
-      {
-        transport,
-        snapshots,
-        clock: this.clock,
-        random: this.#random,
-        logger: must(main, () => 'The node has no main group').group.watch.logger(node.number),
-        calls: this.calls,
-        journal: mutation?.journal?.(watched, node) ?? watched,
-        restored: (group) => (group === CLUSTER_GROUP ? mutated : this.#storage.restored(group)),
-        openMachine: (group, done) => {
-          this.#openMachine(group, done);
-        },
-        closeMachine: (_machine, done) => {
-          this.clock.after(0, done);
-        },
-        removeGroup: () => {},
-        rememberCluster: (id) => {
-          directory.setCluster(id);
-          journal.setCluster(id);
-        },
-      },
-      {
+    return {
+      ...setup,
+      ...PLAIN_PARTICIPATION,
+      id,
+      role,
+      join,
+      directory: DATA,
+      peerAddress: address,
+      peerAdvertise: address,
+      clientAddress: `${id}:4001`,
+      bootstrapExpect: expect,
+      usesDiscovery: false,
+      clusterSecret: null,
+      peerTls: null,
+      version: 'sim',
+      entryFormat: ENTRY_FORMAT,
+      persist: null,
+      sleepAfterMs: setup.sleepAfterMs ?? NEVER_MS,
+      initialData: null,
+      logger: this.#recoveryLogger(),
+      journal: { segmentBytes: setup.segmentBytes, sync: setup.sync },
+      events: {
         onStopped: (error) => {
           this.#events.onExit(error);
         },
@@ -224,7 +222,7 @@ export class NodeProcess {
           this.#attachReplica(id, replica);
           mutation?.core?.(replica.raft, node);
           mutation?.replica?.(replica, node);
-          must(this.#host, () => 'The node has not started').whenConfigured(() => {
+          this.#running.host.whenConfigured(() => {
             for (const participant of node.participants)
               if (participant !== main) this.#enter(participant, replica);
           });
@@ -239,7 +237,7 @@ export class NodeProcess {
           this.#awake.delete(group);
         },
       },
-    );
+    };
   }
 
   /**
@@ -247,7 +245,7 @@ export class NodeProcess {
    * of a different group: the one that records which nodes belong to the cluster.
    */
   #enter(participant: Participant, cluster: Replica): void {
-    const { groups, chains, founders } = must(this.#host, () => 'The node has not started');
+    const { groups, chains, founders } = this.#running.host;
     const group = participant.group.id;
     const { chain } = participant.group;
     chain?.attach(chains, cluster, this.clock);
@@ -335,29 +333,12 @@ export class NodeProcess {
    * corrupted. Such a node has lost durable entries, so it is exempted from the durability checks.
    */
   #detectDiscardedLog({ watched, group }: Participant, { core }: Replica): void {
-    const mark = this.#storage.restored(group.id)?.mark?.index ?? 0;
+    const mark = this.#running.storage.restored(group.id)?.mark?.index ?? 0;
     if (!watched.hasCorruptPage || mark === 0 || core.first > 1) return;
     watched.tainted = true;
     group.watch.when(this.lifetime, () => {
       watched.submitted.clear();
     });
-  }
-
-  #hello(): Hello {
-    const { node, incarnation, cluster } = this.#storage.directory;
-    return {
-      id: node,
-      incarnation,
-      cluster,
-      peerAddress: this.#node.address,
-      clientAddress: `${node}:4001`,
-      role: this.#node.role,
-      zone: '',
-      version: 'sim',
-      entryFormat: ENTRY_FORMAT,
-      founders: '',
-      recovering: [],
-    };
   }
 
   /** Returns a logger that counts the problems reported by journal recovery. */

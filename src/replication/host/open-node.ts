@@ -27,7 +27,7 @@ import { leaveCluster } from './membership/leaving.ts';
 import type { Participation } from './membership/participation.ts';
 import type { NodeHostEvents } from './node-events.ts';
 import { NodeHost } from './node-host.ts';
-import { CLUSTER_GROUP } from './node-ports.ts';
+import { CLUSTER_GROUP, type NodeHostOptions, type NodePorts } from './node-ports.ts';
 import { type NodeStorage, openStorage, type StorageOptions } from './open-storage.ts';
 import { SpaceWatch } from './space-watch.ts';
 import type { SystemPorts } from './system-ports.ts';
@@ -86,6 +86,20 @@ export interface OpenNodeOptions extends Participation {
   readonly ports?: Partial<SystemPorts>;
 }
 
+type HostOptions = Omit<OpenNodeOptions, 'openMachine' | 'syncDelayMs' | 'transport' | 'ports'>;
+
+type MachinePorts = Pick<NodePorts, 'openMachine' | 'closeMachine'>;
+
+/** What `assembleHost` builds on. */
+export interface HostParts extends SystemPorts {
+  /** Gets the steps that close what has been opened. */
+  readonly undo: Undo;
+  readonly machinesOf: (directory: DataDirectory) => MachinePorts;
+  readonly choices: Pick<NodeHostOptions, 'leases' | 'snapshotPieceBytes'>;
+  /** Lets the simulator watch and break the ports. */
+  readonly intercept?: (ports: NodePorts) => NodePorts;
+}
+
 /** What is needed to open a database: its directory, the file system and a clock. */
 export interface MachinePlace {
   readonly directory: string;
@@ -135,55 +149,78 @@ export function openNode(options: OpenNodeOptions): Promise<OpenedNode> {
 
 async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
   const { clock = new SystemClock(), random = new SystemRandom() } = options.ports ?? {};
-  const time = { clock, random };
   const disk = options.ports?.disk ?? openDisk(options.syncDelayMs);
+  const wanted = options.ports?.transport ?? options.transport ?? 'tcp';
+  const transport = typeof wanted === 'function' ? wanted : await loadTransport(wanted);
+  disk.makeDirectory(options.directory, 'private');
+  if (options.ports?.disk === undefined) {
+    const lock = DirectoryLock.acquire(`${options.directory}/lock`);
+    undo.defer(() => lock.close());
+  }
+  const machinesOf = (directory: DataDirectory): MachinePorts => {
+    const machines = new Machines(async (group, isSettled) => {
+      const place = { disk, clock, isSettled, directory: directory.claimDatabase(group) };
+      return options.openMachine(group, place);
+    });
+    undo.defer(() => machines.closeAll());
+    return {
+      openMachine: (group, done) => machines.open(group, done),
+      closeMachine: (machine, done) => void machines.close(machine).then(done),
+    };
+  };
+  const parts = { clock, random, disk, transport, undo, machinesOf, choices: CHOICES };
+  const node = assembleHost(options, parts);
+  await node.transport.start(node.host);
+  return node;
+}
+
+/** The synchronous part of `openNode`, which the simulator calls too. Start the transport next. */
+export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode {
+  const { clock, random, disk, undo, intercept = (same): NodePorts => same } = parts;
+  const time = { clock, random };
   const late: Late = { host: null, failure: null };
   const space = watchSpace(options, { ...time, disk, late, undo });
-  const storage = openLockedStorage(options, {
+  const storage = openStorage({
     ...time,
     disk,
-    undo,
+    logger: options.logger,
+    journal: options.journal ?? {},
+    path: options.directory,
+    id: options.id,
+    defaultId: ownAddress(options) || LONELY_ID,
+    version: options.version,
     onFatal: (error) => failLate(late, error),
     onSpace: (low) => space.onJournal(low),
   });
+  undo.defer(() => storage.journal.close());
   space.start();
   const { directory, journal } = storage;
   const plan = joinPlanOf(options, storage);
   const snapshots = SnapshotStore.open({ disk, clock, directory: directory.snapshotsPath });
   undo.defer(() => snapshots.close());
-  const machines = makeMachines(options, { directory, disk, clock });
-  undo.defer(() => machines.closeAll());
-  const transport = await makeTransport(options, storage, { ...time, founders: plan.founders });
+  const machines = parts.machinesOf(directory);
+  const transport = parts.transport({ ...time, ...transportOptions(options, storage, plan) });
   undo.defer(() => transport.close());
   const calls = new Calls({ transport, ...time });
   undo.defer(() => calls.close());
-  const host = new NodeHost(
-    {
-      ...options,
-      ...identityOf(storage),
-      ...CHOICES,
-      plan,
-    },
-    {
-      ...time,
-      logger: options.logger,
-      transport,
-      calls,
-      journal,
-      restored: (group) => storage.restored(group),
-      openMachine: (group, done) => machines.open(group, done),
-      closeMachine: (machine, done) => void machines.close(machine).then(done),
-      removeGroup: (group) => removeGroup(storage, snapshots, group, options),
-      snapshots,
-      rememberCluster: (joined) => rememberCluster(storage, joined),
-    },
-    options.events,
-  );
+  const ports: NodePorts = {
+    ...time,
+    ...machines,
+    logger: options.logger,
+    transport,
+    calls,
+    journal,
+    restored: (group) => storage.restored(group),
+    removeGroup: (group) => removeGroup(storage, snapshots, group, options),
+    snapshots,
+    rememberCluster: (joined) => rememberCluster(storage, joined),
+  };
+  const settings = { ...options, ...identityOf(storage), ...parts.choices, plan };
+  const host = new NodeHost(settings, intercept(ports), options.events);
   // Disk space may have run low before `host` existed. If so, make `host` refuse writes now.
   host.refuseWrites(space.low);
   late.host = host;
   undo.defer(() => host.close());
-  await transport.start(host);
   if (late.failure !== null) throw late.failure;
   return {
     host,
@@ -204,19 +241,6 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
   };
 }
 
-function makeMachines(
-  { openMachine }: OpenNodeOptions,
-  parts: { readonly directory: DataDirectory; readonly disk: Disk; readonly clock: Clock },
-): Machines {
-  return new Machines(async (group, isSettled) => {
-    return openMachine(group, {
-      ...parts,
-      directory: parts.directory.claimDatabase(group),
-      isSettled,
-    });
-  });
-}
-
 /**
  * Lets a disk error be reported while the node is still being opened. Until the `NodeHost` is
  * created, `host` is null and the first error is saved in `failure`.
@@ -233,7 +257,7 @@ function failLate(late: Late, error: Error): void {
 }
 
 function watchSpace(
-  { logger, directory: path }: OpenNodeOptions,
+  { logger, directory: path }: HostOptions,
   parts: {
     readonly disk: Disk;
     readonly clock: Clock;
@@ -276,7 +300,7 @@ function identityOf({ directory }: NodeStorage): Pick<Hello, 'id' | 'incarnation
 }
 
 /** Returns the join settings. An existing member ignores its bootstrap options. */
-function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
+function joinPlanOf(options: HostOptions, storage: NodeStorage): JoinPlan {
   keepRole(options, storage);
   const { join, bootstrapExpect: expect, usesDiscovery } = options;
   const isMember = storage.directory.cluster !== null || storage.restored(CLUSTER_GROUP) !== null;
@@ -299,7 +323,7 @@ function joinPlanOf(options: OpenNodeOptions, storage: NodeStorage): JoinPlan {
  *
  * @throws {QuorliteError} `configuration` if the node would become a witness, or cease to be one
  */
-function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
+function keepRole({ role }: HostOptions, storage: NodeStorage): void {
   const { incarnation } = storage.directory;
   const members = membersIn(storage.restored(CLUSTER_GROUP));
   const before = members.find((member) => member.incarnation === incarnation)?.role ?? role;
@@ -312,7 +336,7 @@ function keepRole({ role }: OpenNodeOptions, storage: NodeStorage): void {
 }
 
 /** Returns the configured address at which other nodes reach this node, or '' if there is none. */
-function ownAddress({ peerAdvertise, peerAddress }: OpenNodeOptions): Address {
+function ownAddress({ peerAdvertise, peerAddress }: HostOptions): Address {
   return peerAdvertise ?? peerAddress ?? '';
 }
 
@@ -329,7 +353,7 @@ function removeGroup(
   { directory, journal }: NodeStorage,
   store: SnapshotStore,
   group: GroupId,
-  { beforeRemoval }: OpenNodeOptions,
+  { beforeRemoval }: HostOptions,
 ) {
   journal.forget(group, () => {
     store.forget(group);
@@ -344,54 +368,13 @@ function openDisk(syncDelayMs: number): Disk {
   return syncDelayMs > 0 ? new DelayedDisk(disk, syncDelayMs) : disk;
 }
 
-/** Locks the data directory and recovers it. */
-function openLockedStorage(
-  options: OpenNodeOptions,
-  parts: {
-    readonly clock: Clock;
-    readonly random: Random;
-    readonly disk: Disk;
-    readonly undo: Undo;
-    readonly onFatal: (error: Error) => void;
-    readonly onSpace: (low: boolean) => void;
-  },
-): NodeStorage {
-  const { clock, random, disk, undo } = parts;
-  const { logger } = options;
-  disk.makeDirectory(options.directory, 'private');
-  if (options.ports?.disk === undefined) {
-    const lock = DirectoryLock.acquire(`${options.directory}/lock`);
-    undo.defer(() => lock.close());
-  }
-  const storage = openStorage({
-    disk,
-    clock,
-    random,
-    logger,
-    journal: options.journal ?? {},
-    path: options.directory,
-    id: options.id,
-    defaultId: ownAddress(options) || LONELY_ID,
-    version: options.version,
-    onFatal: parts.onFatal,
-    onSpace: parts.onSpace,
-  });
-  undo.defer(() => {
-    storage.journal.close();
-  });
-  return storage;
-}
-
-async function makeTransport(
-  options: OpenNodeOptions,
+function transportOptions(
+  options: HostOptions,
   storage: NodeStorage,
-  parts: { readonly clock: Clock; readonly random: Random; readonly founders: string },
-): Promise<ReturnType<TransportFactory>> {
+  { founders }: JoinPlan,
+): Omit<Parameters<TransportFactory>[0], 'clock' | 'random'> {
   const { clientAddress, version, entryFormat, role, zone } = options;
-  const wanted = options.ports?.transport ?? options.transport ?? 'tcp';
-  const make = typeof wanted === 'function' ? wanted : await loadTransport(wanted);
-  return make({
-    ...parts,
+  return {
     listen: options.peerAddress,
     secret: options.clusterSecret,
     tls: options.peerTls,
@@ -406,9 +389,9 @@ async function makeTransport(
       abilities: options.abilities ?? [],
       // The handshake tells each peer the cluster's initial members. `host.start()` also sets them,
       // but that is too late for a peer that has already connected.
-      founders: parts.founders,
+      founders,
       recovering: [],
       peerAddress: ownAddress(options),
     },
-  });
+  };
 }
