@@ -15,7 +15,7 @@ import { openStorage } from '../../src/replication/host/open-storage.ts';
 import { examineGroup, makeClusterAlone } from '../../src/replication/host/recover.ts';
 import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
 import { MainFile } from '../../src/sqlite/pages/main-file.ts';
-import { SimulatedClock } from '../clock.ts';
+import { SimulatedClock } from '../common/clock.ts';
 import type { Audit } from './audit.ts';
 import type { Cluster } from './cluster.ts';
 import { DATA, Machine, type Running } from './machine.ts';

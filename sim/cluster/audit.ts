@@ -14,7 +14,7 @@ import {
 } from '../../src/cluster/archive/restore.ts';
 import { LATEST, type Moment, momentText } from '../../src/database/history/moment.ts';
 import { PageFile } from '../../src/database/history/page-file.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import { momentsOf, type States, sumOf } from './states.ts';
 import type { Workload } from './workload.ts';

@@ -5,8 +5,8 @@ import type { Reader } from '../../src/cluster/archive/reader.ts';
 import { openArchive } from '../../src/cluster/archive/restore.ts';
 import { ArchiveService, type ArchiveSettings } from '../../src/cluster/archive/service.ts';
 import type { Store } from '../../src/cluster/archive/store.ts';
-import type { Lifetime } from '../lifetime.ts';
-import type { Draw } from '../random.ts';
+import type { Lifetime } from '../common/lifetime.ts';
+import type { Draw } from '../common/random.ts';
 import type { World } from './world.ts';
 
 const DEPOSED_MS = 7000;

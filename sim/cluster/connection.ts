@@ -5,7 +5,7 @@ import { NO_BOUNDS } from '../../src/database/requests/request.ts';
 import type { SessionTransaction } from '../../src/database/session/session.ts';
 import { Stream, type StreamOptions } from '../../src/server/hrana/stream.ts';
 import { LIBSQL_SESSION } from '../../src/sqlite/request/session-state.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import { SHARED } from './sessions.ts';
 import type { Workload } from './workload.ts';

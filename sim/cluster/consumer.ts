@@ -1,5 +1,5 @@
 import type { TransactionChanges } from '../../src/sdk/api/changes.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
 import { type Row, rowsOf } from './rows.ts';

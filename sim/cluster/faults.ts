@@ -1,5 +1,5 @@
 import type { Role } from '../../src/base/pure/role.ts';
-import type { Damage } from '../disk.ts';
+import type { Damage } from '../common/disk.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Fault } from './plan.ts';

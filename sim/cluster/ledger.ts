@@ -1,5 +1,5 @@
 import type { Transaction } from '../../src/sdk/api/transaction.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import { TO_WORKER } from './rows.ts';

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { temporaryDirectory } from '../common/temporary-directory.ts';
 import type { Cluster } from './cluster.ts';
 import { TO_WORKER } from './rows.ts';
 import type { Workload } from './workload.ts';

@@ -2,7 +2,7 @@
 
 import type { Databases } from '../../src/sdk/api/databases.ts';
 import { DEFAULTS } from '../../src/sdk/api/options.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Answer, Cluster } from './cluster.ts';
 import { Consumer } from './consumer.ts';
 import type { Machine, Running } from './machine.ts';

@@ -3,7 +3,7 @@
 import { lineagesOf } from '../../src/cluster/history/lineage.ts';
 import { holdersIn } from '../../src/cluster/history/local-history.ts';
 import type { Databases } from '../../src/sdk/api/databases.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Answer, Cluster } from './cluster.ts';
 import { mayHaveLost } from './histories.ts';
 import type { Machine, Running } from './machine.ts';

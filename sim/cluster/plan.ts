@@ -2,7 +2,7 @@
 
 import type { Role } from '../../src/base/pure/role.ts';
 import type { SyncMode } from '../../src/replication/journal/sync-policy.ts';
-import { type Draw, Randomness, STREAM } from '../random.ts';
+import { type Draw, Randomness, STREAM } from '../common/random.ts';
 
 /** The kinds of fault. `faults.ts` says what each does. */
 export const FAULT_KINDS = [

@@ -4,12 +4,12 @@ import type { Message } from '../../src/cluster/sinks/envelopes.ts';
 import type { Target } from '../../src/cluster/sinks/target.ts';
 import type { SqlPort } from '../../src/database/open.ts';
 import type { NodePorts } from '../../src/node/assemble.ts';
-import { type MachineClock, SimulatedClock } from '../clock.ts';
-import type { MachineDisk } from '../disk.ts';
-import type { Lifetime } from '../lifetime.ts';
-import { STREAM } from '../random.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
-import { simulatedThread, type ThreadParts } from '../workers.ts';
+import { type MachineClock, SimulatedClock } from '../common/clock.ts';
+import type { MachineDisk } from '../common/disk.ts';
+import type { Lifetime } from '../common/lifetime.ts';
+import { STREAM } from '../common/random.ts';
+import { temporaryDirectory } from '../common/temporary-directory.ts';
+import { simulatedThread, type ThreadParts } from '../common/workers.ts';
 import type { Bucket } from './bucket.ts';
 import type { World } from './world.ts';
 

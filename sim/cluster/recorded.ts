@@ -1,6 +1,6 @@
 import type { TransactionChanges } from '../../src/sdk/api/changes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import { Consumer } from './consumer.ts';
 import { append, appendInVain, idsIn, rowsOf } from './rows.ts';

@@ -6,7 +6,7 @@ import { parseRevision } from '../../src/database/replicas/revision.ts';
 import { LibsqlSync, type SyncLimits } from '../../src/server/replicas/libsql-sync.ts';
 import type { Position } from '../../src/server/replicas/positions.ts';
 import { PAGE_BYTES } from '../../src/sqlite/pages/base-file.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Answer, Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { States } from './states.ts';

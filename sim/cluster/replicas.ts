@@ -1,5 +1,5 @@
 import { POSITIONS } from '../../src/server/replicas/positions.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Plan } from './plan.ts';

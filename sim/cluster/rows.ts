@@ -13,7 +13,7 @@ import { backupOf } from '../../src/sdk/api/backup.ts';
 import type { TransactionChanges } from '../../src/sdk/api/changes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { StatementError } from '../../src/sdk/api/statement-error.ts';
-import { temporaryDirectory } from '../temporary-directory.ts';
+import { temporaryDirectory } from '../common/temporary-directory.ts';
 import { COPIED_SCRIPT_BYTES } from './ports.ts';
 
 const CREATE = 'CREATE TABLE IF NOT EXISTS row (id, previous)';

@@ -1,7 +1,7 @@
 /** Runs one plan: whole nodes under faults, driven through the SDK. */
 
-import { shortenBudgets } from '../budgets.ts';
-import { banNondeterminism } from '../globals.ts';
+import { shortenBudgets } from '../common/budgets.ts';
+import { banNondeterminism } from '../common/globals.ts';
 import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';

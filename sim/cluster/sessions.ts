@@ -2,7 +2,7 @@ import { portOf } from '../../src/node/node-port.ts';
 import { DEFAULTS, sqlRequestOf } from '../../src/sdk/api/options.ts';
 import type { Outcome } from '../../src/sdk/api/port.ts';
 import { LIBSQL_SESSION, type SessionState } from '../../src/sqlite/request/session-state.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import type { Workload } from './workload.ts';
 

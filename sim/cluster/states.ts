@@ -11,7 +11,7 @@ import { type BaseFile, DamagedPage, PAGE_BYTES } from '../../src/sqlite/pages/b
 import { toPlain } from '../../src/sqlite/pages/first-page.ts';
 import { PinnedPages } from '../../src/sqlite/pages/versioned-pages.ts';
 import { PageVersions } from '../../src/sqlite/pages/versions.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import type { Running } from './machine.ts';
 import type { World } from './world.ts';
 

@@ -3,12 +3,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { sleep } from '../../src/base/system/waiting.ts';
-import { MachineClock, SimulatedClock } from '../clock.ts';
-import { Events } from '../events.ts';
-import { Lifetime } from '../lifetime.ts';
-import { NetworkConditions } from '../network-conditions.ts';
-import { Network } from '../network.ts';
-import { type Draw, fold, hashText, Randomness, STREAM } from '../random.ts';
+import { MachineClock, SimulatedClock } from '../common/clock.ts';
+import { Events } from '../common/events.ts';
+import { Lifetime } from '../common/lifetime.ts';
+import { NetworkConditions } from '../common/network-conditions.ts';
+import { Network } from '../common/network.ts';
+import { type Draw, fold, hashText, Randomness, STREAM } from '../common/random.ts';
 import type { Plan } from './plan.ts';
 
 /** The promises that a run checks. docs/TESTING.md describes them. */

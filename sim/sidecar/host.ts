@@ -9,7 +9,7 @@ import { scan, SCAN_START } from '../../src/apps/sidecar/rows/scan.ts';
 import { QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Machine, Running } from '../cluster/machine.ts';
 import type { World } from '../cluster/world.ts';
-import type { Draw } from '../random.ts';
+import type { Draw } from '../common/random.ts';
 import { Site, type Step } from './site.ts';
 
 /** What a host needs. */

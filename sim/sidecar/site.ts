@@ -7,7 +7,7 @@ import { type SidecarStatus, statusOf } from '../../src/apps/sidecar/status.ts';
 import type { Clock } from '../../src/base/pure/clock.ts';
 import { type Random, Sfc32 } from '../../src/base/pure/prng.ts';
 import { rowsOf } from '../../test/sidecar/content.ts';
-import { hashText } from '../random.ts';
+import { hashText } from '../common/random.ts';
 
 /** The `Replicator` methods that a sidecar calls in each round, in the order used in production. */
 export const STEPS = [

@@ -12,7 +12,7 @@ import { inspect } from 'node:util';
 
 import fc from 'fast-check';
 
-import { type GiveUp, shortenBudgets } from '../../sim/budgets.ts';
+import { type GiveUp, shortenBudgets } from '../../sim/common/budgets.ts';
 import { below, type Random, Sfc32 } from '../../src/base/pure/prng.ts';
 import { TransactionReader } from '../../src/database/changes/transactions.ts';
 import type { Database } from '../../src/database/requests/database.ts';

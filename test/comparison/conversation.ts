@@ -1,4 +1,4 @@
-import { Randomness, type Draw, STREAM } from '../../sim/random.ts';
+import { Randomness, type Draw, STREAM } from '../../sim/common/random.ts';
 import { type ApiRequest, dataRequest, type Statement } from './request.ts';
 import { oddReadOf, oddWriteOf, type Place, readOf, writeOf } from './sql.ts';
 import { type Schema, schemaOf } from './tables.ts';

@@ -1,4 +1,4 @@
-import type { Draw } from '../../sim/random.ts';
+import type { Draw } from '../../sim/common/random.ts';
 import { literalOf } from './values.ts';
 
 /** A randomly generated table. */

@@ -1,4 +1,4 @@
-import type { Draw } from '../../sim/random.ts';
+import type { Draw } from '../../sim/common/random.ts';
 
 /** Edge cases: the int64 limits, an integer that a double cannot hold, and Unix timestamps. */
 const INTEGERS = [

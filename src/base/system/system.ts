@@ -3,7 +3,7 @@ import { randomFillSync } from 'node:crypto';
 import type { Clock, Timer } from '../pure/clock.ts';
 import type { Random } from '../pure/prng.ts';
 
-/** The system's clocks and timers. `sim/clock.ts` is the simulated equivalent. */
+/** The system's clocks and timers. `sim/common/clock.ts` is the simulated equivalent. */
 export class SystemClock implements Clock {
   now(): number {
     return performance.now();

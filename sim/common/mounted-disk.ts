@@ -1,0 +1,172 @@
+import type { Disk, DiskFile, SyncDone } from '../../src/base/disk/disk.ts';
+import { QuorliteError } from '../../src/base/pure/errors.ts';
+import type { MachineDisk } from './disk.ts';
+import { Inode, SECTOR_BYTES } from './inode.ts';
+import type { Lifetime } from './lifetime.ts';
+
+/** One process's view of a machine's disk. Synchronous calls block that process. */
+export class MountedDisk implements Disk {
+  readonly #machine: MachineDisk;
+  readonly #lifetime: Lifetime;
+
+  constructor(machine: MachineDisk, lifetime: Lifetime) {
+    this.#machine = machine;
+    this.#lifetime = lifetime;
+  }
+
+  open(path: string, mode: 'create' | 'existing'): DiskFile {
+    const machine = this.#machine;
+    if (mode === 'existing') return new MountedFile(machine, this.#lifetime, this.#inode(path));
+    if (machine.find(path) !== undefined) throw broken(`open ${path}: it exists`);
+    if (!machine.hasDirectory(directoryOf(path))) throw broken(`open ${path}: no such directory`);
+    if (machine.condition.full) throw noSpace(`open ${path}`);
+    const inode = new Inode();
+    machine.link(path, inode, this.#lifetime.time);
+    return new MountedFile(machine, this.#lifetime, inode);
+  }
+
+  exists(path: string): boolean {
+    return this.#machine.find(path) !== undefined || this.#machine.hasDirectory(path);
+  }
+
+  list(directory: string): string[] {
+    const prefix = directory.endsWith('/') ? directory : `${directory}/`;
+    if (!this.#machine.hasDirectory(directory)) throw broken(`list ${directory}: not found`);
+    return [...this.#machine.files(), ...this.#machine.directories()]
+      .sort()
+      .filter((path) => path.startsWith(prefix) && !path.slice(prefix.length).includes('/'))
+      .map((path) => path.slice(prefix.length));
+  }
+
+  makeDirectory(path: string): void {
+    this.#machine.addDirectory(path, this.#lifetime.time);
+  }
+
+  readAll(path: string): Uint8Array {
+    if (this.#machine.fails('read')) throw broken(`read ${path}`);
+    return this.#inode(path).contents();
+  }
+
+  rename(from: string, to: string): void {
+    this.#inode(from);
+    if (this.#machine.fails('directory')) throw broken(`rename ${from}`);
+    this.#machine.rename(from, to, this.#lifetime.time);
+  }
+
+  remove(path: string): void {
+    if (this.#machine.hasDirectory(path)) {
+      if (this.list(path).length > 0) throw broken(`remove ${path}: it is not empty`);
+      this.#machine.removeDirectory(path);
+      return;
+    }
+    this.#inode(path);
+    this.#machine.unlink(path, this.#lifetime.time);
+  }
+
+  syncDirectory(directory: string): void {
+    this.#lifetime.block(this.#machine.syncTakes(this.#lifetime.time));
+    if (this.#machine.fails('directory')) throw broken(`sync directory ${directory}`);
+    this.#machine.keepNames(directory, this.#lifetime.time);
+  }
+
+  syncDirectorySoon(directory: string, done: SyncDone): void {
+    const at = this.#lifetime.time + this.#machine.syncTakes(this.#lifetime.time);
+    const fails = this.#machine.fails('directory');
+    if (!fails) this.#machine.keepNames(directory, at);
+    this.#machine.events.at(at, this.#lifetime, () => {
+      done(fails ? broken(`sync directory ${directory}`) : null);
+    });
+  }
+
+  freeBytes(): number {
+    return this.#machine.condition.full ? 0 : 1024 ** 4;
+  }
+
+  #inode(path: string): Inode {
+    const inode = this.#machine.find(path);
+    if (inode === undefined) throw broken(`open ${path}: not found`);
+    return inode;
+  }
+}
+
+class MountedFile implements DiskFile {
+  readonly #machine: MachineDisk;
+  readonly #lifetime: Lifetime;
+  readonly #inode: Inode;
+
+  constructor(machine: MachineDisk, lifetime: Lifetime, inode: Inode) {
+    this.#machine = machine;
+    this.#lifetime = lifetime;
+    this.#inode = inode;
+  }
+
+  size(): number {
+    return this.#inode.size;
+  }
+
+  read(into: Uint8Array, position: number): number {
+    if (this.#machine.fails('read')) throw broken('read');
+    return this.#inode.read(into, position);
+  }
+
+  write(bytes: Uint8Array, position: number): void {
+    if (this.#machine.fails('write')) {
+      // Write part of the data before failing, which is the hardest case to recover from.
+      const whole = Math.floor(bytes.length / SECTOR_BYTES / 2) * SECTOR_BYTES;
+      this.#inode.write(bytes.subarray(0, whole), position, this.#when());
+      throw broken('write');
+    }
+    const grows = position + bytes.length > this.#inode.size;
+    if (grows && this.#machine.condition.full) throw noSpace('write');
+    this.#inode.write(bytes, position, this.#when());
+  }
+
+  sync(): void {
+    const takes = this.#machine.syncTakes(this.#lifetime.time);
+    if (this.#machine.fails('sync')) {
+      this.#lifetime.block(takes);
+      this.#inode.failSync();
+      throw broken('sync');
+    }
+    const { time } = this.#lifetime;
+    this.#machine.beginSync(this.#inode, time, time + takes);
+    this.#lifetime.block(takes);
+  }
+
+  syncSoon(done: SyncDone): void {
+    const machine = this.#machine;
+    const at = this.#lifetime.time + machine.syncTakes(this.#lifetime.time);
+    if (machine.fails('sync')) {
+      this.#inode.failSync();
+      machine.events.at(at, this.#lifetime, () => {
+        done(broken('sync'));
+      });
+      return;
+    }
+    machine.beginSync(this.#inode, this.#lifetime.time, at);
+    machine.events.at(at, this.#lifetime, () => {
+      machine.settle(at);
+      done(null);
+    });
+  }
+
+  close(): void {}
+
+  #when(): { readonly at: number; readonly now: number } {
+    return { at: this.#lifetime.time, now: this.#machine.events.now };
+  }
+}
+
+function broken(attempted: string): QuorliteError {
+  return new QuorliteError('disk', `Cannot ${attempted}: EIO (simulated)`);
+}
+
+function noSpace(attempted: string): QuorliteError {
+  return new QuorliteError('disk-full', `Cannot ${attempted}: no space is left (simulated)`);
+}
+
+/** The directory of a path. */
+export function directoryOf(path: string): string {
+  const at = path.lastIndexOf('/');
+  return at <= 0 ? '/' : path.slice(0, at);
+}
