@@ -12,8 +12,9 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
+import { chooseByName } from '../src/cluster/archive/choose.ts';
 import { openStore } from '../src/cluster/archive/open-store.ts';
-import { chooseByName, openArchive } from '../src/cluster/archive/restore.ts';
+import { openArchive } from '../src/cluster/archive/restore.ts';
 import { LATEST } from '../src/database/history/moment.ts';
 import { open, type Quorlite } from '../src/index.ts';
 import { CREDENTIALS, Seaweed } from '../test/services/seaweed.ts';

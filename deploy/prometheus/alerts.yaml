@@ -104,6 +104,13 @@ groups:
         annotations:
           summary: 'The replication chain of database {{ $labels.database }} is missing {{ $value }} of its members'
           runbook: docs/runbook/QuorliteChainMemberMissing.md
+      - alert: QuorliteClockWrong
+        expr: abs(quorlite_clock_offset_seconds) > 2 or increase(quorlite_clock_steps_back_total[1h]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} disagrees with the others, or has jumped back'
+          runbook: docs/runbook/QuorliteClockWrong.md
       - alert: QuorliteCopyMissing
         expr: quorlite_database_copy_missing > 0
         for: 5m

@@ -3,22 +3,17 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { messageOf } from '../../src/base/pure/errors.ts';
-import { silentLogger } from '../../src/base/pure/logger.ts';
-import { VERSION } from '../../src/base/pure/version.ts';
-import { chooseByName, groupsIn } from '../../src/cluster/archive/restore.ts';
+import { chooseByName } from '../../src/cluster/archive/choose.ts';
+import { groupsIn } from '../../src/cluster/archive/holders.ts';
 import { numberOf } from '../../src/cluster/archive/sealed-store.ts';
 import type { DatabaseRecord } from '../../src/cluster/catalog/records.ts';
 import type { DatabaseInfo } from '../../src/cluster/catalog/registry.ts';
 import { settingsAnew } from '../../src/cluster/history/publish.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
-import { openStorage } from '../../src/replication/host/open-storage.ts';
-import { examineGroup, makeClusterAlone } from '../../src/replication/host/recover.ts';
-import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
-import { MainFile } from '../../src/sqlite/pages/main-file.ts';
-import { SimulatedClock } from '../common/clock.ts';
 import type { Audit } from './audit.ts';
 import type { Cluster } from './cluster.ts';
-import { DATA, Machine, type Running } from './machine.ts';
+import { Machine, type Running } from './machine.ts';
+import { recover } from './recover.ts';
 import { append } from './rows.ts';
 import type { States } from './states.ts';
 
@@ -93,9 +88,7 @@ async function lackOf(cluster: Cluster, machine: Machine, states: States): Promi
 }
 
 /** Returns something that an idle archive must delete when its retention has passed, or null. */
-async function leftOver({ bucket, world }: Cluster): Promise<string | null> {
-  // A clock that was ahead delays the deletion.
-  if (world.counts['fault clock'] !== undefined) return null;
+async function leftOver({ bucket }: Cluster): Promise<string | null> {
   const { manifest, summarized } = await bucket.read();
   const groups = groupsIn(manifest);
   const old = groups.find(({ endedMs, spans }) => endedMs !== null || spans.some(({ log }) => log));
@@ -120,34 +113,6 @@ function contentOf(machine: Machine, states: States, at: 0 | -1): string {
   return [...users, ...databases].join();
 }
 
-/** Loses all other machines, and does with `machine` what `quorlite recover` does. */
-async function recover({ world, machines }: Cluster, machine: Machine): Promise<void> {
-  for (const one of machines) if (one !== machine) one.retire();
-  machine.crash('power');
-  const lifetime = world.newLifetime(machine.number);
-  const clock = new SimulatedClock({ events: world.events, lifetime, machine: machine.clock });
-  const [disk, random] = [machine.disk.mount(lifetime), world.drawFor('recover')];
-  const ignored = { onFatal: () => {}, onSpace: () => {}, logger: silentLogger, defaultId: '' };
-  const place = { disk, clock, random, path: DATA, id: null, version: VERSION };
-  const storage = openStorage({ ...place, ...ignored, journal: { segmentBytes: 65_536 } });
-  const snapshots = SnapshotStore.open({ disk, clock, directory: storage.directory.snapshotsPath });
-  const kept = [];
-  for (const group of storage.directory.groups) {
-    const main = await new Promise<MainFile | null>((resolve) => {
-      const path = storage.directory.databasePath(group);
-      MainFile.open({ disk, clock, path }, ({ result }) => resolve(result));
-    });
-    kept.push(examineGroup(group, main?.mark?.index ?? 0, { storage, snapshots }));
-  }
-  await makeClusterAlone(storage, kept, random);
-  storage.journal.close();
-  await world.sleep(1000);
-  lifetime.end();
-  machine.disk.onProcessEnd(world.now);
-  world.count('recoveries');
-  machine.start();
-}
-
 /** Loses all machines. A new one restores the cluster, and loses power while it does. */
 async function restoreAll(cluster: Cluster, states: States): Promise<Machine> {
   const { world, machines, bucket } = cluster;
@@ -159,7 +124,7 @@ async function restoreAll(cluster: Cluster, states: States): Promise<Machine> {
     bootstrapExpect: 0,
     receiver: () => {},
   } as const;
-  const machine = new Machine(world, { ...alone, bucket, restores: true });
+  const machine = new Machine(world, { ...alone, bucket, restores: { at: null } });
   machine.start();
   const [group, deadline] = [world.drawFor('restore').between(2, 12), world.now + CATCH_UP_MS];
   do await world.sleep(5);

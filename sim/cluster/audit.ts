@@ -1,18 +1,13 @@
 /** Reads the archive again and again while faults last, as if all disks had just been lost. */
 
 import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
-import { messageOf } from '../../src/base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
+import { chooseAll, momentIn, spanAt } from '../../src/cluster/archive/choose.ts';
+import { groupsIn, type Keyed } from '../../src/cluster/archive/holders.ts';
 import { clusterOf, groupOf } from '../../src/cluster/archive/manifest.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
-import { chooseAll } from '../../src/cluster/archive/restore-cluster.ts';
-import {
-  type Choice,
-  choose,
-  groupsIn,
-  type Keyed,
-  rebuildFrom,
-} from '../../src/cluster/archive/restore.ts';
-import { LATEST, type Moment, momentText } from '../../src/database/history/moment.ts';
+import { rebuildFrom } from '../../src/cluster/archive/restore.ts';
+import { LATEST, momentText } from '../../src/database/history/moment.ts';
 import { PageFile } from '../../src/database/history/page-file.ts';
 import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
@@ -92,13 +87,17 @@ export class Audit implements Workload {
   #checkKept({ key, spans, endedMs }: Keyed, groups: readonly Keyed[]): void {
     const { world, bucket } = this.#cluster;
     const { archiveRetentionMs: retentionMs = Infinity } = bucket.settings;
-    if (retentionMs < Infinity && this.#hasSkew) return;
     const oldestMs = world.clock.calendar() - retentionMs;
     const kept = groups.find((one) => one.key === key);
     for (const [at, { id, end }] of spans.entries()) {
       const next = spans[at + 1] ?? kept?.spans[0];
       // A base can be added after its group has ended.
-      const untilMs = Math.min(next?.addedMs ?? endedMs ?? 0, endedMs ?? Infinity);
+      const untilMs = Math.min(
+        ...[next?.addedMs ?? endedMs ?? 0, endedMs ?? []]
+          .flat()
+          .map((ms) => world.clocks.earliestOf(ms)),
+      );
+      world.count('archived spans judged for their retention');
       const now = kept?.spans.find((one) => one.id === id);
       if (now === undefined ? untilMs > oldestMs + 1000 : now.end.index < end.index)
         world.violate('archive', `${key} has lost the span ${id} up to ${end.index}`);
@@ -109,17 +108,16 @@ export class Audit implements Workload {
   async #compare(reader: Reader, group: Keyed): Promise<void> {
     const { world } = this.#cluster;
     const { key, spans } = group;
-    const alone = [[{ ...group, endedMs: null }]];
     for (const moment of momentsOf(this.#statesOf(key), this.#draw)) {
-      let choice: Choice;
-      try {
-        choice = choose(alone, moment);
-      } catch (error) {
+      const span = spanAt(group, moment);
+      if (span === null) {
         const { index } = moment;
-        if (spans.some(({ point, end }) => point.index <= index && index <= end.index)) throw error;
+        if (spans.some(({ point, end }) => point.index <= index && index <= end.index))
+          world.violate('archive', `it refuses ${key} at index ${index}`);
         world.count('archived states lacking');
         continue;
       }
+      const choice = { archived: group, span, moment };
       using pages = new PageFile(new MemoryDisk(), '/pages');
       const found = { ...(await rebuildFrom(reader, choice, pages)), sum: sumOf(pages) };
       // The newest entries may not be uploaded yet, and a gap may begin within a millisecond.
@@ -133,23 +131,33 @@ export class Audit implements Workload {
     }
   }
 
-  /** A cluster that is restored to a time gets each database that had a commit by then, once. */
+  /** A cluster that is restored to the time at which a group got its name has that group. */
   #checkAll(reader: Reader, groups: readonly Keyed[]): void {
-    const { world } = this.#cluster;
-    if (this.#hasSkew) return;
-    const firsts = groups.filter(({ key, lineage }) => key === lineage);
-    for (const first of firsts) {
-      // A copy has the time of its source, and its first entry that of its creation.
-      const created = this.#statesOf(first.key).find(({ index }) => index > first.begins);
-      if (created === undefined || first.spans[0]?.point.index !== first.begins) continue;
-      const moment: Moment = { ...LATEST, clockMs: created.clockMs };
-      const chosen = attempt(() => [...chooseAll(reader, moment).databases.values()]);
-      if (chosen === null || this.#states.isInherited(first.key)) continue;
-      world.count('archived clusters compared');
-      if (!chosen.some(({ archived }) => archived.lineage === first.lineage))
-        world.violate('archive', `a restore to ${momentText(moment)} leaves out ${first.key}`);
-      if (new Set(chosen.map(({ archived }) => clusterOf(archived.key))).size > 1)
-        world.violate('archive', `a restore to ${momentText(moment)} mixes two clusters`);
+    const { world, bucket } = this.#cluster;
+    const isWhole = ({ spans, begins, ending }: Keyed): boolean =>
+      spans[0]?.point.index === begins && ending !== 'lost';
+    const mayRefuse = bucket.gaps > 0 || !groups.every(isWhole) || world.clocks.mayBeWrong(0);
+    for (const group of this.#draw.shuffle(groups.filter(isWhole)).slice(0, 8)) {
+      const { key, namedMs, renames, endedMs } = group;
+      const { name, untilMs = endedMs } = renames[0] ?? { name: group.name };
+      // The clocks of two leaders are not exactly equal, if one has its time from the others.
+      const marginMs = world.clocks.anyIsWrong(0) ? 1000 : 0;
+      if (namedMs === null || world.clocks.earliestOf(namedMs) !== namedMs) continue;
+      const clockMs = namedMs + marginMs;
+      if (clockMs + marginMs >= world.clocks.earliestOf(untilMs ?? world.clock.calendar()))
+        continue;
+      const moment = momentIn(reader, { ...LATEST, clockMs }, world.clock.calendar());
+      const chosen = attempt(() => chooseAll(reader, moment).databases);
+      const what = `a restore of the cluster to ${momentText(moment)}`;
+      world.count(`archived clusters ${typeof chosen === 'string' ? 'refused' : 'compared'}`);
+      if (typeof chosen === 'string')
+        world.violate('archive', mayRefuse ? null : `${what}: ${chosen}`);
+      else if (chosen.get(name)?.archived.key !== key)
+        world.violate('archive', `${what} does not have ${key} as ${name}`);
+      else if (
+        new Set([...chosen.values()].map(({ archived }) => clusterOf(archived.key))).size > 1
+      )
+        world.violate('archive', `${what} mixes two clusters`);
     }
   }
 
@@ -163,7 +171,7 @@ export class Audit implements Workload {
     });
     const [writer] = lags;
     // A new writer needs a moment to find out, so only the second look counts.
-    const isCalm = writer?.lagMs === 0 && lags.length === 1 && !this.#hasSkew;
+    const isCalm = writer?.lagMs === 0 && lags.length === 1;
     this.#calmLooks = isCalm ? this.#calmLooks + 1 : 0;
     if (this.#calmLooks < 2) return;
     for (const { key, spans, ending } of groups) {
@@ -177,18 +185,14 @@ export class Audit implements Workload {
   #statesOf(key: string): ReturnType<States['of']> {
     return this.#states.ofCluster(key).of(groupOf(key));
   }
-
-  get #hasSkew(): boolean {
-    return this.#cluster.world.counts['fault clock'] !== undefined;
-  }
 }
 
-/** A restore may be refused, because another database has a gap or has expired. */
-function attempt<T>(run: () => T): T | null {
+/** Returns the message of a refusal in place of a result. */
+function attempt<T>(run: () => T): T | string {
   try {
     return run();
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'not-kept') return null;
+    if (error instanceof QuorliteError) return error.message;
     throw error;
   }
 }

@@ -1,5 +1,6 @@
 /** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
 
+import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 
 /** A replacement of text that occurs once in a file under `src`. */
@@ -33,6 +34,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ],
   ],
   ...HISTORY_BUGS,
+  ...ERA_BUGS,
   'reconciler: every node judges the maker': [
     [
       RECONCILER,

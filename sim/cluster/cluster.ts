@@ -4,7 +4,7 @@ import type { Role } from '../../src/base/pure/role.ts';
 import type { Message } from '../../src/cluster/sinks/envelopes.ts';
 import type { Draw } from '../common/random.ts';
 import { Bucket } from './bucket.ts';
-import { addressOf, Machine, type Running } from './machine.ts';
+import { addressOf, Machine, type Restoring, type Running } from './machine.ts';
 import type { World } from './world.ts';
 
 /** No request may take longer, even under faults. The longest timeout is 90 s. */
@@ -31,10 +31,15 @@ export class Cluster {
   /** All messages that sinks have delivered, by URL. */
   readonly received: Map<string, Message[]> = new Map();
 
-  constructor(world: World) {
+  /** How many machines the earlier clusters had. */
+  #lostCount = 0;
+  /** The machines through which others join. */
+  #seeds: readonly number[] = [];
+
+  constructor(world: World, restores?: Restoring) {
     this.world = world;
     this.bucket = new Bucket(world);
-    for (const role of world.plan.roles) this.add(role);
+    this.found(restores);
   }
 
   /** The machines that nobody has asked to leave. */
@@ -42,15 +47,36 @@ export class Cluster {
     return this.machines.filter(({ isDismissed }) => !isDismissed);
   }
 
-  /** Starts a new machine. The first voters create the cluster, and all others join it. */
-  add(role: Role): Machine {
-    const founders = this.world.plan.roles.filter((one) => one === 'voter').length;
-    const number = this.machines.length + 1;
+  /** Starts the machines of a new cluster. Its voters create it, and the others join it. */
+  found(restores?: Restoring): void {
+    const { roles } = this.world.plan;
+    const voters = roles.filter((one) => one === 'voter');
+    this.#seeds = voters.map((_, at) => this.#lostCount + at + 1);
+    for (const role of roles) this.add(role, restores);
+  }
+
+  /** Switches all machines off for good, except a survivor, which only loses power. */
+  lose(survivor: Machine | null): void {
+    for (const machine of this.machines.splice(0)) {
+      if (machine === survivor) continue;
+      machine.retire();
+      this.#lostCount++;
+    }
+    if (survivor === null) return;
+    survivor.crash('power');
+    this.machines.push(survivor);
+    this.#seeds = [survivor.number];
+  }
+
+  /** Starts a new machine. */
+  add(role: Role, restores?: Restoring): Machine {
+    const number = this.#lostCount + this.machines.length + 1;
     const machine = new Machine(this.world, {
       number,
       role,
-      join: Array.from({ length: founders }, (_, at) => addressOf(at + 1)),
-      bootstrapExpect: number <= founders ? founders : 0,
+      restores,
+      join: this.#seeds.map(addressOf),
+      bootstrapExpect: this.#seeds.includes(number) ? this.#seeds.length : 0,
       bucket: this.bucket,
       receiver: (url, messages) => {
         this.received.set(url, [...(this.received.get(url) ?? []), ...messages]);

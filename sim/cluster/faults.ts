@@ -10,6 +10,10 @@ const AIMED_MAX = 2;
 const DAMAGES: readonly Damage[] = ['bit-flip', 'lost', 'misdirected'];
 const ADDED_ROLES: readonly Role[] = ['voter', 'voter', 'replica', 'standby'];
 
+const HOUR_MS = 3_600_000;
+/** By how many hours a clock jumps. */
+const JUMPS = [2, 8 * 24, 400 * 24, -2, -8 * 24, 0.5];
+
 /** Ends a fault. */
 type Repair = () => void;
 
@@ -19,6 +23,7 @@ export class Faults {
   readonly #repairs = new Set<Repair>();
   /** What the operator is still doing. */
   readonly #tasks: Promise<unknown>[] = [];
+  #isOver = false;
 
   /** Schedules the faults, counting from now. */
   constructor(cluster: Cluster) {
@@ -44,6 +49,7 @@ export class Faults {
 
   /** Ends all faults. Resolves when the operator has finished, and all machines were started. */
   async repairAll(): Promise<void> {
+    this.#isOver = true;
     for (const repair of this.#repairs) repair();
     await Promise.all(this.#tasks);
     for (const machine of this.#cluster.machines) machine.start();
@@ -52,15 +58,19 @@ export class Faults {
   #schedule(fault: Fault): void {
     const { world } = this.#cluster;
     world.clock.after(fault.atMs, () => {
-      if (!world.isWorking) return;
+      if (!world.isWorking || this.#isOver) return;
       const { members } = this.#cluster;
       const machine = members[fault.node % members.length] as Machine;
       world.note('fault', `${fault.kind} ${machine.id} for ${fault.forMs} ms`);
       world.count(`fault ${fault.kind}`);
       const end = this.#begin(fault, machine);
       const repair = (): void => {
-        if (this.#repairs.delete(repair)) end();
+        if (!this.#repairs.delete(repair)) return;
+        end();
+        world.faults.count--;
+        world.faults.endedMs = world.now;
       };
+      world.faults.count++;
       this.#repairs.add(repair);
       world.clock.after(fault.forMs, repair);
     });
@@ -114,9 +124,12 @@ export class Faults {
       case 'bad-page':
         this.#corrupt(fault);
         return nothing;
-      case 'clock':
-        machine.clock.calendarAheadMs = (fault.other - 30) * 60_000;
-        return nothing;
+      case 'clock': {
+        const voters = members.filter(({ role }) => role === 'voter' || role === 'witness');
+        return world.clocks.shift([machine], jumpOf(fault), voters.length >= 3);
+      }
+      case 'all-clocks':
+        return world.clocks.shift(members, jumpOf(fault), false);
       case 'slow-sql':
         return set(world, { sqlMs: 8000 }, { sqlMs: 1 });
       case 'deaf-catalog':
@@ -212,6 +225,10 @@ export class Faults {
       this.#cluster.ask(machine, { client: 'operator', what, run: ({ db }) => run(db.cluster) }),
     );
   }
+}
+
+function jumpOf({ other }: Fault): number {
+  return (JUMPS[other % JUMPS.length] as number) * HOUR_MS;
 }
 
 /** Sets fields of `target`. The repair sets them to `normal`, or to 0. */

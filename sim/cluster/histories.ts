@@ -2,7 +2,8 @@
 
 import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
 import type { DatabaseRecord } from '../../src/cluster/catalog/records.ts';
-import { holdersIn, withSource } from '../../src/cluster/history/local-history.ts';
+import { holdersIn } from '../../src/cluster/history/holders.ts';
+import { withSource } from '../../src/cluster/history/local-history.ts';
 import { LATEST, type Moment, momentText } from '../../src/database/history/moment.ts';
 import { PageFile } from '../../src/database/history/page-file.ts';
 import { rebuild } from '../../src/database/history/past.ts';
@@ -13,10 +14,15 @@ import { momentsOf, type States, sumOf } from './states.ts';
 /** How many groups a run checks of the client that goes back in time, and of all others. */
 const GROUPS = 7;
 
-/** Whether a fault or a limit may have taken some history from all nodes. */
-export function mayHaveLost({ world, machines }: Cluster): boolean {
+/** Whether a fault or a limit may have taken some history of these groups from all nodes. */
+export function mayHaveLost(cluster: Cluster, states: States, groups: readonly number[]): boolean {
+  const { world, machines } = cluster;
   const isHit = (one: Machine): boolean => one.hadDiskFault || one.isCorrupt || one.isDismissed;
-  return world.plan.hasLittleHistory || machines.some(isHit);
+  const spared = machines.flatMap((one) => (isHit(one) ? [] : (one.running ?? [])));
+  const isKept = (group: number): boolean => spared.some((one) => states.hasApplied(one, group));
+  const mayBeLost = world.plan.hasLittleHistory || (machines.some(isHit) && !groups.every(isKept));
+  world.count(`histories ${mayBeLost ? 'that may be lost' : 'demanded'}`);
+  return mayBeLost;
 }
 
 /** No node may rebuild a wrong state, or find damage without a cause. One must have each state. */
@@ -34,7 +40,7 @@ export async function checkHistories(cluster: Cluster, states: States): Promise<
       const refusals: (string | null)[] = [];
       for (const machine of members.filter(({ role }) => role !== 'witness'))
         refusals.push(await rebuildOn(cluster, states, { machine, record, moment, what }));
-      if (!refusals.includes(null) && !mayHaveLost(cluster))
+      if (!mayHaveLost(cluster, states, [record.id]) && !refusals.includes(null))
         world.violate('past', `no node has ${what}: ${refusals.join('; ')}`);
     }
   }

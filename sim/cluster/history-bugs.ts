@@ -27,7 +27,7 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [PAST, 'blocks.toReversed()) {\n    // A crash', 'blocks) {\n    // A crash'],
   ],
   'history: an index before a load means the load': [
-    ['cluster/history/lineage.ts', 'begins <= index) ?? newest[0]', 'true) ?? newest[0]'],
+    ['cluster/history/timeline.ts', 'begins <= moment.index) ?? lineage[0]', 'true) ?? lineage[0]'],
   ],
   'history: a node lists only its own commits': [
     ['cluster/history/time-travel.ts', 'return isAll;', 'return true;'],
@@ -41,12 +41,14 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'archive: a writer ignores that another was first': [
     [LOG, '!(await store.create(name, object))', '(await store.create(name, object)) === null'],
   ],
-  'archive: misses a rename': [[CHANGES, '...before, name, lineage', 'name, ...before, lineage']],
+  'archive: misses a rename': [
+    [CHANGES, '...before, ...names, name, lineage', 'name, ...before, ...names, lineage'],
+  ],
   'archive: misses the last entries before a load': [
     [
       CHANGES,
-      'lineage, begins, endedMs, renames',
-      "...(endedMs && { ending: 'whole' }), lineage, begins, endedMs, renames",
+      'lineage, begins, endedMs, settings',
+      "...(endedMs && { ending: 'whole' }), lineage, begins, endedMs, settings",
     ],
   ],
   'archive: a new base skips the entries of its upload': [
@@ -55,7 +57,7 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'archive: deletes entries that it needs': [[LOG, 'log?.first ?? least', 'log?.last ?? least']],
   'archive: deletes the base of an idle database': [[LOG, ' || bases.has(id)', '']],
   'archive: a span expires too early': [
-    ['cluster/archive/manifest.ts', 'addedMs <= oldestMs', 'addedMs > 0'],
+    ['cluster/archive/manifest.ts', 'isOld(addedMs)', 'addedMs > 0'],
   ],
   'archive: deletes no log objects': [[LOG, ", await numbers('log')]", ']']],
   'archive: a new key loses the earlier data keys': [
@@ -74,9 +76,13 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'archive: overlooks a change of settings': [[CHANGES, ' && a.stored === b.stored', '']],
   'archive: a restore leaves out the users': [[RESTORE, '...added, ', '']],
   'archive: an interrupted restore counts as done': [
-    [RESTORE, "restore: 'begun'", "restore: 'done'"],
+    [RESTORE, "'planned', NULL)\n   FROM", "'done', NULL)\n   FROM"],
   ],
   'archive: a restore to a time misses a new fork': [
-    [RESTORE, 'Math.min(sinceMs, firstMs)', 'sinceMs'],
+    [
+      'cluster/archive/holders.ts',
+      'archived.namedMs ?? previousMs ??',
+      'previousMs ?? archived.sinceMs ??',
+    ],
   ],
 };

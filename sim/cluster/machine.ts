@@ -6,7 +6,7 @@ import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
 import { BROKEN_WRITER } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
-import { type AssembledNode, assembleNode } from '../../src/node/assemble.ts';
+import { type AssembledNode, assembleNode, type NodePorts } from '../../src/node/assemble.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
 import { portOf } from '../../src/node/node-port.ts';
 import type { NodeSettings } from '../../src/node/node-settings.ts';
@@ -50,8 +50,13 @@ export interface MachineOptions {
   readonly bootstrapExpect: number;
   readonly receiver: Receiver;
   readonly bucket: Bucket;
-  /** Whether the node fills its new cluster from the archive. */
-  readonly restores?: true;
+  /** Given if the node fills a new cluster from the archive. */
+  readonly restores?: Restoring | undefined;
+}
+
+/** The time to which a cluster is restored, or null for the last state. */
+export interface Restoring {
+  readonly at: string | null;
 }
 
 /** Returns the peer address of the machine with this number. */
@@ -72,6 +77,8 @@ export class Machine {
   hadDiskFault = false;
   /** Whether a file was damaged. */
   isCorrupt = false;
+  /** Whether its next process gets `--restore-from`. */
+  restores: Restoring | undefined;
   running: Running | null = null;
   lifetime: Lifetime | null = null;
   readonly #world: World;
@@ -85,6 +92,7 @@ export class Machine {
     const { number, role } = options;
     [this.#world, this.#options] = [world, options];
     [this.id, this.number, this.role] = [`n${number}`, number, role];
+    this.restores = options.restores;
     this.clock = new MachineClock(1000 * number);
     const timing = randomness.stream(STREAM.diskTime, number);
     const faultRandom = randomness.stream(STREAM.diskCrash, number);
@@ -98,12 +106,8 @@ export class Machine {
     const lifetime = world.newLifetime(this.number);
     this.lifetime = lifetime;
     world.note(this.id, 'starts');
-    const ports = portsOf(world, {
-      ...this.#options,
-      lifetime,
-      disk: this.disk,
-      clock: this.clock,
-    });
+    world.clocks.onStart(this);
+    const ports = this.portsFor(lifetime);
     const onExit = (error: unknown): void => {
       if (lifetime.alive) world.events.at(lifetime.time, lifetime, () => this.#onExit(error));
     };
@@ -113,6 +117,12 @@ export class Machine {
         return node.stopped.then((error) => error !== null && onExit(error));
       }, onExit)
       .catch(onExit);
+  }
+
+  /** Returns what a process on this machine uses to reach the world. */
+  portsFor(lifetime: Lifetime): NodePorts {
+    const { disk, clock } = this;
+    return portsOf(this.#world, { ...this.#options, lifetime, disk, clock });
   }
 
   /** Ends the process at once. With `power`, the machine also loses what was not synced. */
@@ -197,13 +207,14 @@ export class Machine {
   }
 
   #settings(): NodeSettings {
-    const { role, join, bootstrapExpect, bucket, restores } = this.#options;
+    const { role, join, bootstrapExpect, bucket } = this.#options;
     const { sync, sleepAfterMs } = this.#world.plan;
     return {
       ...NODE_DEFAULTS,
       ...bucket.settings,
       ...(this.#world.plan.hasLittleHistory ? { historyBytesMax: LITTLE_HISTORY_BYTES } : {}),
-      restoreFrom: restores === true ? 'sim:' : null,
+      restoreFrom: this.restores === undefined ? null : 'sim:',
+      restoreAt: this.restores?.at ?? null,
       directory: DATA,
       id: this.id,
       peerAddress: addressOf(this.number),

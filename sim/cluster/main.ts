@@ -12,6 +12,7 @@ import { mayShow } from './triggers.ts';
 const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
   --seeds N       run this many seeds instead
+  --eras          run only the seeds in which one cluster follows another
   --until-failure stop at the first seed that fails
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -29,6 +30,7 @@ const { values, positionals } = parseArgs({
     from: { type: 'string', default: String(Math.floor(Date.now() / 1000) * 1000) },
     seeds: { type: 'string' },
     'until-failure': { type: 'boolean', default: false },
+    eras: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -85,6 +87,7 @@ async function soak(): Promise<void> {
   for (let next = from; !isOver(); next++) {
     const plan = drawPlan(next);
     if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
+    if (values.eras && plan.disasters.length === 0) continue;
     seeds++;
     const report = await run(plan);
     show(plan, report);

@@ -85,8 +85,11 @@ export class Names implements Workload {
         await this.#read('check', machine, name, 'read');
       }
     const verdict = checkNames(this.#calls);
-    if (verdict === 'undecided') world.count('histories too long to check');
-    else world.violate('names', verdict);
+    world.count('histories of names judged');
+    world.violate(
+      'names',
+      verdict === 'undecided' ? 'the search for an order takes too long' : verdict,
+    );
   }
 
   async #repeat(
@@ -127,11 +130,21 @@ export class Names implements Workload {
     const { world, members } = this.#cluster;
     const voters = members.filter(({ role }) => role === 'voter');
     const machine = draw.pick(world.plan.isCalm || draw.percent(70) ? voters : members);
-    const drawn = draw.pick(this.#isInPlace ? IN_PLACE : OPERATIONS);
+    // Most operations suit the names that the machine knows, and the others test the refusals.
+    const known = new Set(machine.running?.node.databases.known().map(({ name }) => name));
+    const names = draw.shuffle(this.#names);
+    const all = this.#isInPlace ? IN_PLACE : OPERATIONS;
+    const suiting = all.filter((one) => namesFor(one, names, known) !== null);
+    const isSuited = draw.percent(85);
+    const drawn = draw.pick(isSuited ? suiting : all);
     // Only a database that exists and has the other protocol is converted, which is rare.
     const isAimed = world.plan.aim?.startsWith('convert') === true && draw.percent(40);
     const kind = isAimed ? 'convert' : drawn;
-    const [step, run] = this.#operationOf(kind, draw);
+    const [step, run] = this.#operationOf(
+      kind,
+      (isSuited && namesFor(kind, names, known)) || names,
+      draw,
+    );
     world.onOperation();
     const beganMs = world.now;
     const answer = await this.#send(client, machine, step, ({ db }) => run(db.databases));
@@ -149,9 +162,9 @@ export class Names implements Workload {
 
   #operationOf(
     kind: (typeof OPERATIONS)[number],
+    [name = '', to = '']: readonly string[],
     draw: Draw,
   ): [Step, (databases: Databases) => Promise<void>] {
-    const [name = '', to = ''] = draw.shuffle(this.#names);
     const protocol = this.#cluster.world.plan.hasChains && draw.percent(50) ? 'chain' : 'raft';
     const changes = !this.#hasScripts;
     const file = (draw.percent(30) ? this.#backup : null) ?? fileWith(-1 - draw.below(8));
@@ -217,4 +230,17 @@ export class Names implements Workload {
     else if (answer.code === 'name-taken')
       add({ kind: 'present', name: 'to' in step ? step.to : step.name });
   }
+}
+
+/** Returns the names with which an operation can succeed, or null if there are none. */
+function namesFor(
+  kind: (typeof OPERATIONS)[number],
+  names: readonly string[],
+  known: ReadonlySet<string>,
+): readonly string[] | null {
+  const taken = names.find((name) => known.has(name));
+  const free = names.find((name) => !known.has(name));
+  const needed = { create: [free], load: [names[0]], drop: [taken], convert: [taken] };
+  const chosen = kind === 'fork' || kind === 'rename' ? [taken, free] : needed[kind];
+  return chosen.every((name) => name !== undefined) ? chosen : null;
 }

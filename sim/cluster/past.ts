@@ -1,7 +1,6 @@
 /** A client that goes back in time, and the check that any recorded state can be forked. */
 
-import { lineagesOf } from '../../src/cluster/history/lineage.ts';
-import { holdersIn } from '../../src/cluster/history/local-history.ts';
+import { holdersIn } from '../../src/cluster/history/holders.ts';
 import type { Databases } from '../../src/sdk/api/databases.ts';
 import type { Draw } from '../common/random.ts';
 import type { Answer, Cluster } from './cluster.ts';
@@ -60,28 +59,34 @@ export class Past implements Workload {
     const { running } = this.#cluster.members[0] as Machine;
     if (running === null) return;
     const { agent } = this.#states.partsOf(running);
-    const lineages = [...agent.named.keys()].flatMap((name) =>
-      lineagesOf(holdersIn(agent.catalog), name).slice(0, 1),
-    );
+    const all = Map.groupBy(holdersIn(agent.catalog), ({ lineage }) => lineage);
+    const lineages = [...all.values()].filter((groups) => groups.at(-1)?.endedMs === null);
     const longest = this.#draw.shuffle(lineages).sort((a, b) => b.length - a.length);
     for (const lineage of [...longest.slice(0, 2), this.#draw.pick(lineages)]) {
       const name = lineage.at(-1)?.name ?? '';
       const states = lineage.map(({ id }) => this.#states.of(id));
-      await this.#checkList(name, states);
+      const mayLack = mayHaveLost(
+        this.#cluster,
+        this.#states,
+        lineage.map(({ id }) => id),
+      );
+      await this.#checkList(name, states, mayLack);
       if (states.flat().length === 0) continue;
       const [{ index: at, sum }, to] = [this.#draw.pick(states.flat()), `past${++this.#newestId}`];
       const what = `fork ${name} at ${at}`;
-      const made = await this.#demand(what, ({ node }) => node.databases.fork(name, to, `${at}`));
+      const made = await this.#demand(what, mayLack, ({ node }) =>
+        node.databases.fork(name, to, `${at}`),
+      );
       if (made !== null && this.#states.of(made.id)[0]?.sum !== sum)
         this.#cluster.world.violate('past', `the ${what} has other pages`);
     }
   }
 
-  async #checkList(name: string, groups: readonly Seen[][]): Promise<void> {
-    const commits = await this.#demand(`list ${name}`, ({ db }) =>
+  async #checkList(name: string, groups: readonly Seen[][], mayLack: boolean): Promise<void> {
+    const commits = await this.#demand(`list ${name}`, mayLack, ({ db }) =>
       db.databases.history(name, { limit: 10_000 }),
     );
-    if (commits === null || mayHaveLost(this.#cluster)) return;
+    if (commits === null || mayLack) return;
     const listed = new Set(commits.map(({ index }) => index));
     const changes = groups.flatMap((all) =>
       all.filter(({ sum }, at) => at > 0 && sum !== all[at - 1]?.sum),
@@ -92,7 +97,11 @@ export class Past implements Workload {
   }
 
   /** Sends a request that may only fail if the nodes have lost history. */
-  async #demand<T>(what: string, run: (running: Running) => Promise<T>): Promise<T | null> {
+  async #demand<T>(
+    what: string,
+    mayLack: boolean,
+    run: (running: Running) => Promise<T>,
+  ): Promise<T | null> {
     const { world, members } = this.#cluster;
     // The newest member is the likeliest to lack history.
     const answer = await this.#cluster.ask(members.at(-1) as Machine, {
@@ -102,8 +111,7 @@ export class Past implements Workload {
     });
     world.count(`past ${what.slice(0, 4)} ${answer.kind}`);
     if (answer.kind === 'done') return answer.value;
-    if (!mayHaveLost(this.#cluster))
-      world.violate('past', `cannot ${what}: ${JSON.stringify(answer)}`);
+    if (!mayLack) world.violate('past', `cannot ${what}: ${JSON.stringify(answer)}`);
     return null;
   }
 
@@ -155,12 +163,11 @@ export class Past implements Workload {
     return answer;
   }
 
-  /** Drops the database and brings it back, with new log indexes. */
+  /** Drops the database and brings it back. */
   async drop(): Promise<Answer<unknown>> {
     const [name, before] = [this.#name, await this.#read()];
     const dropped = await this.#ask('drop', (all) => all.drop(name));
     if (dropped.kind === 'refused') return dropped;
-    this.#known.clear();
     const back =
       dropped.kind === 'done' ? await this.#ask('undrop', (all) => all.restore(name)) : dropped;
     this.#cluster.world.count(`undrop ${back.kind}`);

@@ -28,8 +28,11 @@ export const FAULT_KINDS = [
   'remove',
 ] as const;
 
-/** One of `FAULT_KINDS`, or a cut link of a node that does not vote. */
-export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica';
+/** One of `FAULT_KINDS`, a cut link of a node that does not vote, or a jump of all clocks. */
+export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica' | 'all-clocks';
+
+/** How a cluster ends, and where the next one comes from. */
+export type Disaster = 'recover' | 'restore' | 'restore-at';
 
 /** Every phase in which a crash can meet an operation. `fenced`: all headers are written. */
 export const PHASES: readonly string[] = [
@@ -76,6 +79,8 @@ export interface Plan {
   readonly ambushes: readonly Fault[];
   /** One of `PHASES`, in which nodes crash, or null. */
   readonly aim: string | null;
+  /** With any, the run tells the story of `eras/`, in which one cluster follows another. */
+  readonly disasters: readonly Disaster[];
 }
 
 const CLUSTERS: readonly (readonly Role[])[] = [
@@ -93,6 +98,7 @@ const CLUSTERS: readonly (readonly Role[])[] = [
  */
 export function drawPlan(seed: number): Plan {
   const draw = new Randomness(seed).stream(STREAM.plan, 0);
+  if (seed % 5 === 0) return drawEras(seed, draw);
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
@@ -115,12 +121,57 @@ export function drawPlan(seed: number): Plan {
     faults: faultsUntil(draw.between(1, 10), workMs).sort((a, b) => a.atMs - b.atMs),
     ambushes: faultsUntil(draw.below(8), draw.pick([1, 5, 50, 500])),
     aim: draw.percent(60) ? draw.pick(PHASES) : null,
+    disasters: [],
   };
   const isConverting = plan.aim?.startsWith('convert') === true && !roles.includes('witness');
   if (!isCalm) return { ...plan, hasChains: plan.hasChains || isConverting };
   const lasting = { atMs: 0, forMs: workMs, node: draw.below(3), other: 0 };
   const faults = (['cut-replica', 'slow-sql'] as const).map((kind) => ({ ...lasting, kind }));
   return { ...plan, faults, ambushes: [], aim: null };
+}
+
+/** The faults of eras. None of them takes history from a disk. */
+const ERA_FAULTS: readonly FaultKind[] = [
+  'kill',
+  'power',
+  'blackout',
+  'restart',
+  'pause',
+  'cut',
+  'isolate',
+  'loss',
+  'deaf-catalog',
+  'slow-catalog',
+  'transfer',
+];
+
+function drawEras(seed: number, draw: Draw): Plan {
+  const roles = draw.pick(CLUSTERS.slice(0, 4));
+  const hasArchive = draw.percent(70);
+  const workMs = draw.pick([20_000, 30_000]);
+  const kinds = draw.shuffle(ERA_FAULTS).slice(0, 3);
+  const faults = Array.from({ length: draw.below(4) }, () => drawFault(draw, kinds, workMs));
+  const jumps = Array.from({ length: draw.pick([0, 1, 1, 2]) }, () =>
+    drawFault(draw, ['clock', 'all-clocks'], workMs / 2),
+  );
+  const ends: Disaster[] = hasArchive ? ['recover', 'restore', 'restore-at'] : ['recover'];
+  return {
+    seed,
+    roles,
+    sync: draw.pick(['adaptive', 'inline', 'background'] as const),
+    sleepAfterMs: draw.pick([2000, 10_000]),
+    workMs,
+    thinkMs: 200,
+    hasChains: false,
+    hasArchive,
+    hasLittleHistory: false,
+    giveUpPercent: draw.pick([0, 20]),
+    isCalm: false,
+    faults: [...faults, ...jumps].sort((a, b) => a.atMs - b.atMs),
+    ambushes: [],
+    aim: draw.percent(30) ? draw.pick(PHASES) : null,
+    disasters: Array.from({ length: draw.between(1, 2) }, () => draw.pick(ends)),
+  };
 }
 
 function drawFault(draw: Draw, kinds: readonly FaultKind[], untilMs: number): Fault {

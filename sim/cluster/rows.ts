@@ -7,12 +7,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
 import { QuorliteError } from '../../src/base/pure/errors.ts';
+import { workOf } from '../../src/cluster/catalog/ask.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
 import { portOf } from '../../src/node/node-port.ts';
 import { backupOf } from '../../src/sdk/api/backup.ts';
 import type { TransactionChanges } from '../../src/sdk/api/changes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { StatementError } from '../../src/sdk/api/statement-error.ts';
+import { requestKey } from '../../src/server/idempotency.ts';
 import { temporaryDirectory } from '../common/temporary-directory.ts';
 import { COPIED_SCRIPT_BYTES } from './ports.ts';
 
@@ -53,6 +55,17 @@ export async function appendAndRead(
 ): Promise<{ index: number; ids: number[] }> {
   const [, , all] = await db.batch([CREATE, [INSERT, [id]], SELECT]);
   return { index: all?.index ?? 0, ids: all?.rows.map((row) => Number(row['id'])) ?? [] };
+}
+
+/** Appends a row with a key as it comes in `Idempotency-Key`. Returns the reply's log index. */
+export async function appendWithKey(
+  { databases }: AssembledNode,
+  name: string,
+  { id, key }: { readonly id: number; readonly key: string },
+): Promise<number> {
+  const work = workOf([[CREATE], [INSERT, BigInt(id)]], true);
+  const request = { work, key: requestKey(key, work), timeoutMs: 10_000, forward: true };
+  return (await (await databases.find(name)).execute(request)).index;
 }
 
 /** Appends a row as `/db/load` does. A large script may run on a copy of the database. */
@@ -103,19 +116,21 @@ export interface RowsFile {
 export async function backUp(node: AssembledNode, name: string): Promise<RowsFile> {
   const { pieces } = await portOf(node, true).database(name).backup(backupOf({}, 30_000));
   const bytes = Buffer.concat(await all<Uint8Array>(pieces));
-  const path = `${temporaryDirectory()}/backup.db`;
+  return { bytes, ids: idsOfFile(bytes) };
+}
+
+/** Returns the ids of the rows in a SQLite file. @throws if it is not an intact database */
+export function idsOfFile(bytes: Uint8Array): number[] {
+  const path = `${temporaryDirectory()}/copy.db`;
   writeFileSync(path, bytes);
   using file = new DatabaseSync(path);
   const verdict = file.prepare('PRAGMA integrity_check').get()?.['integrity_check'];
-  if (verdict !== 'ok') throw new Error(`The backup of ${name} is damaged: ${String(verdict)}`);
+  if (verdict !== 'ok') throw new Error(`A copy of a database is damaged: ${String(verdict)}`);
   file.exec(`PRAGMA synchronous = OFF; ${CREATE}`);
-  return {
-    bytes,
-    ids: file
-      .prepare(SELECT)
-      .all()
-      .map(({ id }) => Number(id)),
-  };
+  return file
+    .prepare(SELECT)
+    .all()
+    .map(({ id }) => Number(id));
 }
 
 const files = new Map<number, Uint8Array>();

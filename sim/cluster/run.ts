@@ -7,6 +7,7 @@ import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';
 import { Cluster } from './cluster.ts';
 import { Connection, PAIR_TABLE } from './connection.ts';
+import { tellEras } from './eras/story.ts';
 import { Faults } from './faults.ts';
 import { checkHistories } from './histories.ts';
 import { Ledger, LEDGER_TABLE } from './ledger.ts';
@@ -50,7 +51,8 @@ export async function run(
     world.violate('running', `unhandled: ${error instanceof Error ? error.stack : String(error)}`);
   process.on('unhandledRejection', onRejection);
   const ban = banNondeterminism();
-  const cluster = new Cluster(world);
+  const hasEras = plan.disasters.length > 0;
+  const cluster = new Cluster(world, hasEras && plan.hasArchive ? { at: null } : undefined);
   const states = new States();
   const patches = [
     watchPhases(world),
@@ -59,7 +61,7 @@ export async function run(
     giveUpAtRandom(world),
   ];
   try {
-    await world.run(story(cluster, states));
+    await world.run(hasEras ? tellEras(cluster, states) : story(cluster, states));
   } catch (error) {
     onRejection(error);
   } finally {

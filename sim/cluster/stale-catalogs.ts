@@ -20,7 +20,8 @@ export function delayCatalogs({ world, machines }: Cluster): () => void {
   };
   NodeHost.prototype.onPacket = function (this: NodeHost, from, packet): void {
     const isCatalog = packet.kind === 'raft' && packet.group === CLUSTER_GROUP;
-    if (!isCatalog || !world.deaf.has(this.self.id)) onPacket.call(this, from, packet);
+    const missing = isCatalog ? world.deaf : world.starved;
+    if (packet.kind !== 'raft' || !missing.has(this.self.id)) onPacket.call(this, from, packet);
   };
   ReplicatedDatabase.prototype.query = async function (this: ReplicatedDatabase, ...asked) {
     const { group, nodeId } = this.status();

@@ -23,6 +23,8 @@ export interface Seen {
   readonly isSealed: boolean;
   /** The `survival` of each process that reached it. */
   readonly reached: (() => boolean)[];
+  /** The clock of each process that has applied its entry, or has started the group from it. */
+  readonly reachedBy: Set<object>;
   /** When a node first had it, in the time of the run. */
   readonly seenMs: number;
   readonly sum: number;
@@ -36,7 +38,9 @@ export function momentsOf(states: readonly Seen[], draw: Draw): Moment[] {
   if (later.length === 0) return states.map(({ index }) => ({ ...LATEST, index }));
   const times = [0, 1].map((less) => draw.pick(later).clockMs - less);
   // The state with which a group begins has no exact time.
-  const known = times.filter((clockMs) => clockMs >= (later[0] as Seen).clockMs);
+  // Where the clock has jumped, only the model of `eras/` knows what a time means.
+  const isInOrder = later.every(({ clockMs }, at) => clockMs >= (states[at] as Seen).clockMs);
+  const known = times.filter((clockMs) => isInOrder && clockMs >= (later[0] as Seen).clockMs);
   // The entry before such a state may be a part of its transaction.
   const distant = later.filter(({ index }, at) => index > (states[at] as Seen).index + 1);
   return [
@@ -113,9 +117,10 @@ export class States {
     return this.ofCluster(key) !== this;
   }
 
-  /** Whether it belongs to a cluster that took over from another. */
-  isInherited(key: string): boolean {
-    return this.#past.size > 0 && !key.startsWith([...this.#past.keys()][0] as string);
+  /** Whether a process has applied every entry of a group, and so has all its history. */
+  hasApplied(running: Running, group: number): boolean {
+    const { clock } = this.partsOf(running);
+    return this.of(group).every(({ reachedBy }) => reachedBy.has(clock));
   }
 
   /** Returns the inner parts of a node that has entered its cluster. */
@@ -137,10 +142,11 @@ export class States {
     const [take, begin] = [Reflect.get(recorder, 'take'), Reflect.get(recorder, 'begin')];
     const commit = Reflect.get(versions, 'commit');
     const committed: PageVersions[] = [];
-    const note = (group: number, state: State, pages: BaseFile): void => {
+    const note = ({ group, main }: Recorder, state: State, pages: BaseFile): void => {
+      const reachedBy = new Set([main.place.clock]);
       const reached = [world.events.survival()];
       const isSealed = state.header?.isSealed === true;
-      this.#note(group, { ...state, seenMs: world.now, isSealed, reached }, pages);
+      this.#note(group, { ...state, seenMs: world.now, isSealed, reached, reachedBy }, pages);
     };
     const [databases, parts] = [NodeDatabases.prototype, this.#parts];
     const enter = Reflect.get(databases, 'enter');
@@ -156,12 +162,12 @@ export class States {
       take.call(this, entry, state);
       if (!state.ends) return;
       const pages = new PinnedPages(committed[0] as PageVersions, { cancelled: false });
-      note(this.group, state, pages);
+      note(this, state, pages);
       pages.release();
     };
     recorder.begin = function (this: Recorder, state): void {
       begin.call(this, state);
-      note(this.group, state, this.main);
+      note(this, state, this.main);
     };
     return () => {
       Object.assign(recorder, { take, begin });
@@ -171,14 +177,24 @@ export class States {
   }
 
   #note(group: number, state: Omit<Seen, 'sum' | 'plainSum'>, pages: BaseFile): void {
-    const { index, digest, clockMs, seenMs, isSealed, reached } = state;
+    const { index, digest, clockMs, seenMs, isSealed, reached, reachedBy } = state;
     const states = this.#groups.get(group) ?? new Map<number, Seen>();
     this.#groups.set(group, states);
     try {
       const known = states.get(index);
       if (known !== undefined && hasHappened(known)) known.reached.push(...reached);
       else
-        states.set(index, { index, digest, clockMs, seenMs, isSealed, reached, ...sumsOf(pages) });
+        states.set(index, {
+          index,
+          digest,
+          clockMs,
+          seenMs,
+          isSealed,
+          reached,
+          reachedBy,
+          ...sumsOf(pages),
+        });
+      for (const clock of reachedBy) states.get(index)?.reachedBy.add(clock);
     } catch (error) {
       // Another node records the state.
       if (!(error instanceof DamagedPage)) throw error;

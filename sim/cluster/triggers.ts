@@ -10,7 +10,28 @@ const hasStaleCatalogs: Trigger = (plan) =>
   isBusy(plan) && plan.roles.length > 1 && lasting(plan, ['slow-catalog', 'deaf-catalog']) >= 3;
 const hasConversions: Trigger = (plan) => isBusy(plan) && plan.hasChains && plan.roles.length > 1;
 
+const hasRestore: Trigger = ({ disasters, roles }) =>
+  roles.length > 1 && disasters.some((one) => one !== 'recover');
+const hasRecovery: Trigger = ({ disasters, roles }) =>
+  roles.length > 1 && disasters.includes('recover');
+const hasJump: Trigger = ({ faults }) => faults.some(({ kind }) => kind === 'all-clocks');
+
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
+  'eras: a node trusts its own clock': (plan) =>
+    plan.roles.length > 1 && lasting(plan, ['clock']) > 0,
+  'eras: the time never steps back': hasJump,
+  'eras: a stamp is taken at its word': hasJump,
+  'eras: a jump of the clock expires history': hasJump,
+  'eras: the archive knows no jumps': (plan) => hasJump(plan) && plan.hasArchive,
+  'eras: clients may use a cluster before its plan': hasRestore,
+  'eras: a planned name is free': hasRestore,
+  'eras: a restored log begins at 1': hasRestore,
+  'eras: a base has no replies': hasRestore,
+  'eras: a takeover ends the earlier cluster late': ({ hasArchive }) => hasArchive,
+  'eras: an abandoned operation throws': hasRecovery,
+  'eras: a recovered log reuses its indexes': hasRecovery,
+  'eras: a lost position is accepted': hasRecovery,
+  'eras: history never expires': ({ hasArchive }) => !hasArchive,
   'history: a node lists only its own commits': (plan) => hasOnly(plan, 'add'),
   'history: the last entries before a drop are not synced': (plan) => hasOnly(plan, 'blackout'),
   'reconciler: every node judges the maker': ({ isCalm }) => isCalm,
@@ -44,6 +65,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
 export function mayShow(bug: string, plan: Plan): boolean {
+  if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   if (bug.startsWith('archive:') && !plan.hasArchive) return false;
   return TRIGGERS[bug]?.(plan) ?? true;

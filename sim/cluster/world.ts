@@ -9,6 +9,7 @@ import { Lifetime } from '../common/lifetime.ts';
 import { NetworkConditions } from '../common/network-conditions.ts';
 import { Network } from '../common/network.ts';
 import { type Draw, fold, hashText, Randomness, STREAM } from '../common/random.ts';
+import { Clocks } from './clocks.ts';
 import type { Plan } from './plan.ts';
 
 /** The promises that a run checks. docs/TESTING.md describes them. */
@@ -17,23 +18,29 @@ export type Invariant =
   | 'archive'
   | 'available'
   | 'calm'
+  | 'clock'
   | 'connection'
   | 'copies'
   | 'equal'
+  | 'expiry'
   | 'files'
   | 'header'
+  | 'keys'
   | 'limits'
   | 'ledger'
   | 'migrations'
+  | 'moments'
   | 'names'
   | 'past'
   | 'recorded'
   | 'replica'
+  | 'restored'
   | 'running'
   | 'sessions'
   | 'sink'
   | 'sleep'
   | 'stream'
+  | 'undo'
   | 'users';
 
 /** A broken promise. */
@@ -53,6 +60,7 @@ export class World {
   readonly network: Network;
   /** The clock of the clients, which no fault touches. */
   readonly clock: SimulatedClock;
+  readonly clocks: Clocks = new Clocks(this);
   readonly violations: Violation[] = [];
   readonly counts: Record<string, number> = {};
   /** A hash of all notes. Two runs of one plan must end with the same. */
@@ -63,6 +71,10 @@ export class World {
   sqlMs = 1;
   /** The nodes that receive no entries of the catalog. */
   readonly deaf: Set<string> = new Set();
+  /** The nodes that receive no entries of any other database. */
+  readonly starved: Set<string> = new Set();
+  /** How many faults are in force, and when the last one ended. */
+  readonly faults: { count: number; endedMs: number } = { count: 0, endedMs: 0 };
   /** The nodes that are slow to read the catalog. */
   readonly slow: Set<string> = new Set();
   /** The kind and phase of each operation on a database that is under way. */

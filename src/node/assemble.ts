@@ -7,6 +7,7 @@ import { checkPackageFiles } from '../base/system/package-files.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
+import type { ClusterParts } from '../cluster/catalog/cluster-parts.ts';
 import type { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { AssemblyPorts, NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import { readCdcConfig } from '../cluster/sinks/cdc-config.ts';
@@ -73,7 +74,7 @@ export async function assembleNode(
   const databases = makeDatabases({ logger, users, ports });
   const discovery = settings.discovery && (await import('./discovery.ts')).discoveryOf(settings);
   const archive = await archiveOf(settings, ports);
-  if (archive?.isRestoring === true) databases.holdUntil(() => !archive.isRestoring);
+  const release = archive?.mayRestore ? databases.hold('the cluster is being restored') : null;
   const parts = { databases, users, backups, archive, sinks, discovery };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;
@@ -97,7 +98,10 @@ export async function assembleNode(
       mayJoin,
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,
-      onEntered: archive?.start.bind(archive),
+      onEntered: async (entered: ClusterParts): Promise<void> => {
+        await archive?.start(entered);
+        release?.();
+      },
       keepsChanges: own !== null || sidecar !== undefined,
       placesLeaders: sidecar !== undefined,
       showChanges: sidecar?.showChanges.bind(sidecar),

@@ -11,6 +11,7 @@ import type { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { Discovery } from '../cluster/discovery/discovery.ts';
 import type { Sinks } from '../cluster/sinks/sinks.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
+import { writeClockMetrics } from '../server/metrics/clock-metrics.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
@@ -116,6 +117,7 @@ function reportsOf(
     writeMetrics: (out: Exposition): void => {
       writeSinks(out, sinks.reports);
       writeHistoryMetrics(out, databases.history, archive?.status ?? null);
+      writeClockMetrics(out, databases.clock);
       sidecar?.writeMetrics(out);
     },
   };

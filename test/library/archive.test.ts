@@ -7,8 +7,9 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 
 import { list, restore, verify } from '../../src/apps/cli/archive/archive.ts';
+import { chooseByName } from '../../src/cluster/archive/choose.ts';
 import { openStore } from '../../src/cluster/archive/open-store.ts';
-import { chooseByName, openArchive } from '../../src/cluster/archive/restore.ts';
+import { openArchive } from '../../src/cluster/archive/restore.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';

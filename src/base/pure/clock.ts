@@ -18,3 +18,18 @@ export interface Clock {
   /** Calls `run` right after the current event. Unlike `defer`, does not wait for other events. */
   soon(run: () => void): void;
 }
+
+/** What a clock can do that knows the past of a cluster's time. */
+export interface Dating {
+  /** The cluster's time minus this machine's. */
+  readonly correctionMs: number;
+  /** Whether what has this stamp is certainly older than `ageMs`, and so may be deleted. */
+  isExpired(stampMs: number, ageMs: number): boolean;
+  /** Reports a stored stamp that is in the future. */
+  noteAhead(stampMs: number): void;
+}
+
+/** Asks `Dating.isExpired`. A clock that lacks it is taken at its word. */
+export function isExpired(clock: Clock & Partial<Dating>, stampMs: number, ageMs: number): boolean {
+  return clock.isExpired?.(stampMs, ageMs) ?? stampMs < clock.calendar() - ageMs;
+}

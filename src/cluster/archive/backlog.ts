@@ -99,12 +99,17 @@ export function nextWork({ entries, base }: Backlog, situation: Situation): Work
   return renews ? [{ kind: 'copy', at: span.end }, ...work] : work;
 }
 
+/** A base is renewed a day after its first entries, or after half of a shorter retention. */
+export const WORN_MS_MAX = 86_400_000;
+
 /** Whether a group that still gets entries should have a new base. */
 export function isWorn({ spans, endedMs }: Archived, wornMs: number): boolean {
   const span = spans.at(-1);
   if (span === undefined || span.log === null || endedMs !== null) return false;
   const bytesMax = Math.max(SPAN_BYTES, span.pageCount * PAGE_BYTES);
-  return span.log.sinceMs < wornMs || span.bytes > bytesMax;
+  // A time from a clock that was ahead must not put the renewal off.
+  const isAhead = span.log.sinceMs > wornMs + 2 * WORN_MS_MAX;
+  return span.log.sinceMs < wornMs || isAhead || span.bytes > bytesMax;
 }
 
 /** Returns the span of a new base. It takes over the entries that arrived during its upload. */

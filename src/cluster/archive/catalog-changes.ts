@@ -4,16 +4,18 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { NameRow } from '../catalog/name-rows.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+import { namesIn } from '../history/holders.ts';
 import { settingsAnew } from '../history/publish.ts';
 import { type Archived, groupOf, keyOf, type Manifest, type Step } from './manifest.ts';
 import { copied } from './sources.ts';
 
 /** How many earlier names of a database are kept. */
-const RENAMES_MAX = 32;
+const RENAMES_MAX = 1000;
 
 /** What a log object says about the catalog. */
-export type CatalogChange = Pick<Step, 'users' | 'follows'> & {
+export type CatalogChange = Pick<Step, 'users' | 'clocks' | 'follows'> & {
   readonly databases: Readonly<Record<string, Archived>>;
 };
 
@@ -23,9 +25,14 @@ export interface Goal {
   readonly catalog: Catalog;
   /** An earlier catalog that the manifest matches. With null, every database is compared. */
   readonly matched: Catalog | null;
-  /** The time of the next log object, and the start of the retention. */
+  /** The rows in the catalog's `names` of `groupsToCompare`, by group. */
+  readonly names: ReadonlyMap<GroupId, readonly NameRow[]>;
+  /** When this cluster took the place of an earlier one, or null. */
+  readonly sinceMs: number | null;
+  /** The time of the next log object. */
   readonly timeMs: number;
-  readonly oldestMs: number;
+  /** Whether a stamp is before the retention. */
+  readonly isOld: (stampMs: number) => boolean;
 }
 
 /**
@@ -40,39 +47,60 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
   const isOwn = manifest.cluster === cluster;
   const follows = isOwn ? null : manifest.cluster;
   // What ended before a takeover is in the archive under the earlier cluster.
-  const oldestMs = Math.max(goal.oldestMs, follows === null ? manifest.takenMs : timeMs);
+  const startMs =
+    follows !== null || manifest.takenMs > 0
+      ? (goal.sinceMs ?? (follows === null ? manifest.takenMs : timeMs))
+      : null;
   for (const key of keysToCompare(manifest, goal)) {
     const known = manifest.databases[key];
     const group = groupOf(key);
     const record = key === keyOf(cluster, group) ? holderIn(catalog, group) : null;
     if (record !== null) {
-      if (known === undefined && (record.endedMs ?? Infinity) < oldestMs) continue;
-      const archived = describe(record, known, goal);
+      const { endedMs } = record;
+      if (
+        known === undefined &&
+        endedMs !== null &&
+        (endedMs < (startMs ?? 0) || goal.isOld(endedMs))
+      )
+        continue;
+      const archived = describe(record, known, { ...goal, sinceMs: startMs });
       if (!isDeepStrictEqual(archived, known)) databases[key] = archived;
     } else if (known?.ending === null) {
       if (isOwn && group > catalog.newestId) throw copied();
-      const endedMs = known.endedMs ?? timeMs;
+      const endedMs = known.endedMs ?? (isOwn ? null : startMs) ?? timeMs;
       databases[key] = { ...known, endedMs, ending: isOwn ? 'lost' : 'whole' };
     }
   }
   const users = [...catalog.users];
+  const clocks = Object.entries(catalog.clocks).filter(
+    ([node, readings]) => !isDeepStrictEqual(readings, manifest.clocks?.[node]),
+  );
   return {
     databases,
+    ...(clocks.length === 0 ? {} : { clocks: Object.fromEntries(clocks) }),
     ...(isDeepStrictEqual(users, manifest.users) ? {} : { users }),
     ...(follows === null ? {} : { follows }),
   };
 }
 
-/** Returns the keys of the groups that may differ. New ones are in the order of their creation. */
-function keysToCompare(manifest: Manifest, { cluster, catalog, matched }: Goal): Set<string> {
+/** Returns the groups that may differ from the manifest, in the order of their creation. */
+export function groupsToCompare({
+  catalog,
+  matched,
+}: Pick<Goal, 'catalog' | 'matched'>): GroupId[] {
   const groups = new Set<GroupId>();
+  if (catalog === matched) return [];
   for (const { databases, retired } of matched === null ? [catalog] : [matched, catalog])
     for (const records of [databases, retired])
       for (const group of records.keys())
         if (matched === null || !isSame(holderIn(matched, group), holderIn(catalog, group)))
           groups.add(group);
-  const keys = [...groups].sort((a, b) => a - b).map((group) => keyOf(cluster, group));
-  return new Set(matched === null ? [...Object.keys(manifest.databases), ...keys] : keys);
+  return [...groups].sort((a, b) => a - b);
+}
+
+function keysToCompare(manifest: Manifest, goal: Goal): Set<string> {
+  const keys = [...goal.names.keys()].map((group) => keyOf(goal.cluster, group));
+  return new Set(goal.matched === null ? [...Object.keys(manifest.databases), ...keys] : keys);
 }
 
 /** Returns the record of a group that is or was a database. */
@@ -83,7 +111,9 @@ function holderIn({ databases, retired }: Catalog, group: GroupId): DatabaseReco
 
 function isSame(a: DatabaseRecord | null, b: DatabaseRecord | null): boolean {
   if (a === null || b === null) return a === b;
-  return a.name === b.name && a.endedMs === b.endedMs && a.stored === b.stored;
+  return (
+    a.name === b.name && a.named === b.named && a.endedMs === b.endedMs && a.stored === b.stored
+  );
 }
 
 function describe(record: DatabaseRecord, known: Archived | undefined, goal: Goal): Archived {
@@ -92,7 +122,30 @@ function describe(record: DatabaseRecord, known: Archived | undefined, goal: Goa
   const name = must(record.name, () => `Group ${record.id} has no name`);
   const lineage = keyOf(cluster, record.lineage);
   const before = known ?? { name, sinceMs: timeMs, renames: [], spans: [], ending: null };
-  const renamed = before.name === name ? [] : [{ name: before.name, untilMs: timeMs }];
-  const renames = [...before.renames, ...renamed].slice(-RENAMES_MAX);
-  return { ...before, name, lineage, begins, endedMs, renames, settings: settingsAnew(record) };
+  const names = namesOf(before, { name, rows: goal.names.get(record.id) ?? [] }, goal);
+  return { ...before, ...names, name, lineage, begins, endedMs, settings: settingsAnew(record) };
+}
+
+/** Adds what the catalog's rows say about the names of a group to what the archive knows. */
+function namesOf(
+  known: Pick<Archived, 'renames' | 'namedMs' | 'order'>,
+  { name, rows }: { readonly name: string; readonly rows: readonly NameRow[] },
+  { sinceMs }: Goal,
+): Pick<Archived, 'renames' | 'namedMs' | 'order'> {
+  const added = namesIn(
+    rows.filter(({ id }) => id >= (known.order ?? 0)),
+    name,
+  );
+  const isOwn = ({ untilMs }: { untilMs: number }): boolean => untilMs > (sinceMs ?? -Infinity);
+  const isFirst = known.order === undefined;
+  const renames = [...known.renames, ...added.renames.filter((one) => !isFirst || isOwn(one))];
+  // A recovered cluster has the rows of the earlier one, whose names the archive has already.
+  const times =
+    isFirst && known.renames.length === 0 ? [added.namedMs ?? [], sinceMs ?? []].flat() : [];
+  const namedMs = known.namedMs ?? (times.length === 0 ? undefined : Math.max(...times));
+  return {
+    renames: renames.slice(-RENAMES_MAX),
+    ...(namedMs === undefined ? {} : { namedMs }),
+    order: Math.max(added.order, known.order ?? 0),
+  };
 }

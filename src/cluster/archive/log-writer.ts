@@ -127,9 +127,9 @@ export class LogWriter {
 
   /**
    * Deletes the objects that the manifest does not need, and returns whether that were all. A base
-   * that was begun after `beforeMs` stays, because it may be added later.
+   * stays unless `isOld` holds for its beginning, because it may be added later.
    */
-  async clean(beforeMs: number): Promise<boolean> {
+  async clean(isOld: (begunMs: number) => boolean): Promise<boolean> {
     const { store } = this.output;
     const spans = Object.values(this.manifest.databases).flatMap((one) => one.spans);
     const needed = spans.reduce(
@@ -139,7 +139,7 @@ export class LogWriter {
     const bases = new Set(spans.map(({ id }) => id));
     const unused = (await store.list('base')).flatMap((name) => {
       const [, id, ms] = /^base\/((\d+)-\w+)-\d+$/.exec(name) ?? [];
-      return id === undefined || bases.has(id) ? [] : { name, isOld: Number(ms) < beforeMs };
+      return id === undefined || bases.has(id) ? [] : { name, isOld: isOld(Number(ms)) };
     });
     const names = unused.filter(({ isOld }) => isOld).map(({ name }) => name);
     const numbers = async (folder: string): Promise<string[]> =>

@@ -6,9 +6,10 @@
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { Readings } from '../../base/pure/readings.ts';
 import type { Point } from '../../database/history/block.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import type { Holder } from '../history/lineage.ts';
+import type { Holder } from '../history/timeline.ts';
 
 /** The last entry of a run of entries. */
 export type End = Omit<Point, 'settings'>;
@@ -18,6 +19,8 @@ export interface Base {
   readonly id: string;
   readonly point: Point;
   readonly pageCount: number;
+  /** Whether one more object follows the pages, with the replies to requests with a key. */
+  readonly hasReplies?: true;
 }
 
 /** A base, and the entries that follow it without a gap. */
@@ -32,13 +35,13 @@ export interface Span extends Base {
 }
 
 /** A group that is or was a database. */
-export interface Archived extends Holder {
-  readonly name: string;
+export interface Archived extends Omit<Holder, 'namedMs' | 'order'> {
   readonly lineage: string;
   /** When the archive learnt of the group. */
   readonly sinceMs: number;
-  /** Its earlier names, oldest first. */
-  readonly renames: readonly { readonly name: string; readonly untilMs: number }[];
+  /** As in `Holder`, within its cluster. Release 0.3 wrote neither; see `holders.ts`. */
+  readonly namedMs?: number;
+  readonly order?: number;
   readonly settings: Partial<DatabaseSettings>;
   readonly spans: readonly Span[];
   /** Null while entries may follow. `lost` if the last entries of an ended group were not found. */
@@ -55,6 +58,8 @@ export interface Manifest {
   takenMs: number;
   /** The JSON document of each user. */
   users: readonly (readonly [name: string, document: string])[];
+  /** The readings of the nodes whose time has jumped, by incarnation, in any of the clusters. */
+  clocks?: Readonly<Record<string, Readings>>;
   /** By cluster and group. */
   readonly databases: Record<string, Archived>;
 }
@@ -78,6 +83,8 @@ export interface Step {
   /** The cluster from which this object takes the archive over. */
   readonly follows?: ClusterId;
   readonly users?: Manifest['users'];
+  /** The readings that have changed. */
+  readonly clocks?: NonNullable<Manifest['clocks']>;
   /** Null removes a database. */
   readonly databases: Readonly<Record<string, Archived | null>>;
   readonly parts: readonly Part[];
@@ -141,6 +148,7 @@ export function advance(manifest: Manifest, step: Step): void {
   if (!isOwn || parts.some(({ key, after }) => spansOf(key).at(-1)?.end.index !== after))
     throw new QuorliteError('corrupt', `two writers have written log object ${number}`);
   Object.assign(manifest, { number, timeMs, cluster, users: users ?? manifest.users });
+  if (step.clocks !== undefined) manifest.clocks = { ...manifest.clocks, ...step.clocks };
   if (follows !== undefined) manifest.takenMs = timeMs;
   for (const [key, archived] of Object.entries(step.databases))
     if (archived === null) Reflect.deleteProperty(databases, key);
@@ -157,15 +165,16 @@ export function advance(manifest: Manifest, step: Step): void {
   }
 }
 
-/** Returns the changes that remove what no moment after `oldestMs` needs. */
+/** Returns the changes that remove what only moments need for which `isOld` holds. */
 export function expired(
   { databases }: Manifest,
-  oldestMs: number,
+  isOld: (stampMs: number) => boolean,
 ): Record<string, Archived | null> {
   const changes: Record<string, Archived | null> = {};
   for (const [key, archived] of Object.entries(databases)) {
-    const first = archived.spans.findLastIndex(({ addedMs }) => addedMs <= oldestMs);
-    if ((archived.endedMs ?? Infinity) <= oldestMs && archived.ending !== null) changes[key] = null;
+    const first = archived.spans.findLastIndex(({ addedMs }) => isOld(addedMs));
+    if (archived.endedMs !== null && archived.ending !== null && isOld(archived.endedMs))
+      changes[key] = null;
     else if (first > 0) changes[key] = { ...archived, spans: archived.spans.slice(first) };
   }
   return changes;

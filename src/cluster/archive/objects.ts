@@ -6,6 +6,7 @@ import zlib from 'node:zlib';
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
+import { KeptReplies } from '../../database/state/kept-replies.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Base } from './manifest.ts';
 import type { SealedStore } from './sealed-store.ts';
@@ -74,6 +75,24 @@ export async function writeBase(output: Output, id: string, pages: BaseFile): Pr
   for await (const _ of uploads);
 }
 
+/** Uploads the replies of a base. */
+export async function writeReplies(
+  { store, random, compress: pack }: Output,
+  base: Base,
+  replies: KeptReplies,
+): Promise<void> {
+  const name = repliesNameOf(base);
+  await store.create(name, Buffer.concat(store.seal([await pack(replies.encode())], name, random)));
+}
+
+/** Downloads the replies of a base. Without them, no earlier client counts as known. */
+export async function readReplies(store: SealedStore, base: Base): Promise<KeptReplies> {
+  if (base.hasReplies !== true) return new KeptReplies(base.point.index);
+  const name = repliesNameOf(base);
+  const bytes = zlib.zstdDecompressSync(store.unseal(await store.get(name), name, name));
+  return KeptReplies.decode(new ByteReader(bytes));
+}
+
 /** Downloads a base, and passes each piece to `fill` with the number of its first page. */
 export async function readBase(
   store: SealedStore,
@@ -119,6 +138,10 @@ export async function* ahead<T, R>(
   } finally {
     await Promise.allSettled(running);
   }
+}
+
+function repliesNameOf({ id, pageCount }: Base): string {
+  return `base/${id}-${Math.ceil(pageCount / CHUNK_PAGES)}`;
 }
 
 function* chunksOf({ id, pageCount }: Pick<Base, 'id' | 'pageCount'>) {

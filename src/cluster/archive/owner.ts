@@ -12,9 +12,10 @@ const TABLE =
 /**
  * `cluster` is the cluster whose archive this one may continue: itself, the one that it was before
  * `quorlite recover`, or the one from which it was restored. In the last case, `number` is the
- * newest log object at that time. `restore` is `begun` or `done`.
+ * newest log object at that time, `at` the time to which it was restored, and `restore` is
+ * `planned` or `done`, or `begun` by release 0.3. `since` is when this cluster took its place.
  */
-export type Notes = Partial<Record<'cluster' | 'number' | 'restore', string>>;
+export type Notes = Partial<Record<'cluster' | 'number' | 'at' | 'restore' | 'since', string>>;
 
 /** Reads this node's copy of the table. */
 export async function readNotes(table: CatalogTable): Promise<Notes> {
@@ -39,7 +40,7 @@ export function checkOwner({ manifest, damage }: Reader, own: ClusterId, notes: 
     const text = `the cluster ${cluster}, from which this one was restored, still writes to it`;
     throw new QuorliteError('wrong-cluster', `${text}. ${remedy}`);
   }
-  if (notes.restore === 'begun') {
+  if ((notes.restore ?? 'done') !== 'done') {
     const text = 'this cluster has only a part of it. Finish the restore with --restore-from';
     throw new QuorliteError('wrong-cluster', text);
   }

@@ -1,194 +1,283 @@
 /**
- * Fills a new cluster from an archive. The leader of the catalog does it, and a later leader goes
- * on where an earlier one has stopped. The users come first, so no database is ever open to
- * everyone.
+ * Fills a new cluster from an archive. One transaction of the catalog adds the users, and reserves
+ * the name of every database with a row of an operation. The reconciler fills these names, so a
+ * later leader goes on where an earlier one has stopped, and no client can take one meanwhile.
  */
 
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { sleep } from '../../base/system/waiting.ts';
-import { type Moment, momentText, timeText } from '../../database/history/moment.ts';
+import { LATEST, type Moment, momentText } from '../../database/history/moment.ts';
+import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { moved } from '../../database/state/moved.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import type { Change } from '../catalog/ask.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import { readTyped } from '../../sqlite/result/typed-reader.ts';
+import { type Change, workOf } from '../catalog/ask.ts';
+import { checkMinimum, checkNames } from '../catalog/chains.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
+import { MAIN } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
-import type { DatabaseRecord } from '../catalog/records.ts';
+import { plan } from '../catalog/transitions.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
 import { USERS_TABLE } from '../users/catalog-users.ts';
-import { clusterOf } from './manifest.ts';
-import { ahead } from './objects.ts';
-import { noted, readNotes } from './owner.ts';
+import { chooseAll, type ClusterChoice, momentIn } from './choose.ts';
+import { noted, type Notes, readNotes } from './owner.ts';
 import type { Reader } from './reader.ts';
-import {
-  checkEnd,
-  type Choice,
-  choose,
-  explained,
-  groupsIn,
-  type Keyed,
-  openArchive,
-  periodsText,
-  rebuildFrom,
-} from './restore.ts';
-import type { Access } from './sealed-store.ts';
+import { explained, openArchive, rebuildFrom } from './restore.ts';
+import { type Access, NoArchive } from './sealed-store.ts';
 
 const LOOK_MS = 50;
 
-/** The databases that a cluster had at one moment, by name. */
-export interface ClusterChoice {
-  readonly databases: ReadonlyMap<string, Choice>;
-  readonly warnings: readonly string[];
+/** A node says why it waits after this long. */
+const PATIENCE_MS = 10_000;
+
+/** Where a cluster is restored from. */
+export interface RestoreSource {
+  readonly access: Access;
+  readonly moment: Moment;
+  /** Whether an empty archive means that the cluster starts empty, and is no error. */
+  readonly mayBeEmpty: boolean;
 }
 
-/**
- * Resolves when the cluster is restored, or was not new.
- *
- * @throws {QuorliteError} if it cannot be
- */
-export async function restoreCluster(
-  parts: ClusterParts,
-  access: Access,
-  moment: Moment,
-): Promise<void> {
-  const { agent, node, clock, table, catalog, logger } = parts;
-  for (; !agent.isStopped; await sleep(clock, LOOK_MS)) {
-    try {
-      if (!agent.knowsUsers) continue;
-      const isEmpty = isNew(parts);
-      const { restore } = await readNotes(table);
-      if (restore === 'done' || (restore === undefined && !isEmpty)) return;
-      if (node.isLeader && node.isWitness) await catalog.transferLeadership(null, STEP_MS);
-      else if (node.isLeader) await fill(parts, access, moment);
-    } catch (error) {
-      const isLate = error instanceof QuorliteError && error.code === 'timeout';
-      if (!isLate && !isOutcomeUnknown(error) && !isWorthRetry(error, 'soon', 'elsewhere'))
+/** What the archive has for the cluster. `reader` is null if it has never been written. */
+interface Found extends ClusterChoice {
+  readonly reader: Reader | null;
+}
+
+/** The part of one node in the restore of its cluster. */
+export class ClusterRestore {
+  readonly #parts: ClusterParts;
+  readonly #source: RestoreSource;
+  #found: Promise<Found> | null = null;
+  /** The error that ends the restore, and stops the node. */
+  #failure: QuorliteError | null = null;
+
+  constructor(parts: ClusterParts, source: RestoreSource) {
+    this.#parts = parts;
+    this.#source = source;
+    parts.reconciler.restore = (name) =>
+      this.#fill(name).catch((error: unknown) => {
+        if (!isPassing(error)) this.#failure ??= QuorliteError.from(error, 'disk');
         throw error;
-      logger.info?.('The restore has to wait', { reason: messageOf(error) });
-      await sleep(clock, 20 * LOOK_MS);
+      });
+  }
+
+  /** Resolves when the cluster is restored, or was not new. @throws {QuorliteError} */
+  async run(): Promise<void> {
+    const { agent, clock, logger } = this.#parts;
+    let tellAt = clock.now() + PATIENCE_MS;
+    for (; !agent.isStopped; await sleep(clock, LOOK_MS)) {
+      if (this.#failure !== null) {
+        logger.warn?.(
+          'The cluster lacks databases until a start with --restore-from has succeeded',
+        );
+        throw this.#failure;
+      }
+      try {
+        if (agent.knowsUsers && (await this.#advance())) return;
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+        logger.info?.('The restore has to wait', { reason: messageOf(error) });
+        await sleep(clock, 4 * LOOK_MS);
+      }
+      if (clock.now() < tellAt) continue;
+      tellAt = clock.now() + 6 * PATIENCE_MS;
+      const text = 'Waiting for the leader to restore the cluster. It needs --restore-from too';
+      if (!this.#parts.node.isLeader)
+        logger.info?.(text, { databases: agent.catalog.planned.size });
     }
   }
-}
 
-/** Finds the state of every database at a time, or the newest. @throws {QuorliteError} */
-export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment): ClusterChoice {
-  const [groups, warnings] = [groupsIn(manifest), [] as string[]];
-  const { clockMs } = moment;
-  const chosen: { readonly names: readonly string[]; readonly choice: Choice }[] = [];
-  for (const lineage of Map.groupBy(groups, (one) => one.lineage).values()) {
-    const holder = lineage.find(({ endedMs }) => endedMs === null || clockMs < endedMs);
-    const { key, sinceMs, spans, begins } = lineage[0] as Keyed;
-    const { index = -1, clockMs: firstMs = Infinity } = spans[0]?.point ?? {};
-    // At a takeover, the groups of one cluster end, and those of the next begin.
-    const isInherited =
-      sinceMs === manifest.takenMs ||
-      groups.some((one) => one.endedMs === sinceMs && clusterOf(one.key) !== clusterOf(key));
-    if (holder === undefined || (isInherited && clockMs < sinceMs)) continue;
-    const names = [...holder.renames.filter(({ untilMs }) => clockMs < untilMs), holder].map(
-      (one) => one.name,
-    );
-    const [name] = names;
-    if (lineage.every((one) => one.spans.length === 0) && !isInherited) {
-      warnings.push(`The database ${name} is left out: no copy of it has reached the archive`);
-      continue;
+  /** Takes the next step if this node leads. Returns whether nothing is left to wait for. */
+  async #advance(): Promise<boolean> {
+    const { agent, node, table, catalog } = this.#parts;
+    const notes = await readNotes(table);
+    if (notes.restore === 'done') return true;
+    if (notes.restore === undefined && !(await this.#isNew())) {
+      // The plan makes the cluster look used, and may have come after the notes were read.
+      return (await readNotes(table)).restore === undefined;
     }
-    if (clockMs < Math.min(sinceMs, firstMs)) {
-      // Otherwise, the first state proves that the database is younger.
-      if (index !== begins || begins > 1)
-        warnings.push(`The database ${name} is left out: the archive has ${periodsText(lineage)}`);
-      continue;
-    }
+    if (!node.isLeader) return false;
+    if (node.isWitness) await catalog.transferLeadership(null, STEP_MS);
+    else if (notes.restore !== 'planned') await this.#plan(notes);
+    else if (agent.catalog.planned.size === 0) await this.#end();
+    return false;
+  }
+
+  /** Whether nobody has stored anything in the cluster. */
+  async #isNew(): Promise<boolean> {
+    const { agent, node } = this.#parts;
+    const { newestId, users } = agent.catalog;
+    const isUpgrade = node.opened.storage.directory.createdBy.startsWith('0.1.');
+    if (newestId > FIRST_GROUP || users.size > 0 || isUpgrade) return false;
+    return !((node.machines.get(FIRST_GROUP)?.bytes ?? 0) > 0) && (await this.#isMainEmpty());
+  }
+
+  /** Asks the leader of `main`, because this node may have no copy of it. */
+  async #isMainEmpty(): Promise<boolean> {
+    const main = this.#parts.agent.named.get(MAIN);
+    if (main?.held.isReady !== true)
+      throw new QuorliteError('not-ready', `${MAIN} is not open yet`);
+    const work = workOf([['PRAGMA page_count']], false);
+    const request = {
+      ...NO_BOUNDS,
+      work,
+      level: 'linearizable',
+      timeoutMs: STEP_MS,
+      forward: true,
+    } as const;
+    const { body } = await main.held.use((database) => database.query(request, main.epoch));
+    const [result] = readTyped(body, false);
+    return result?.kind === 'done' && Number(result.values[0]) === 0;
+  }
+
+  async #plan(notes: Notes): Promise<void> {
+    const { agent, table, operations, logger } = this.#parts;
+    await operations.upgrade();
+    const { reader, databases, warnings } = await this.#find(notes);
+    // Release 0.3 kept no plan, so a name that exists may have been restored or taken by a client.
+    const isBegun = notes.restore === 'begun';
+    const hasMain =
+      isBegun && !(agent.catalog.databases.has(FIRST_GROUP) && (await this.#isMainEmpty()));
+    const isTaken = (name: string): boolean => (name === MAIN ? hasMain : agent.named.has(name));
+    const names = [...databases.keys()];
+    const { cluster = null, number = 0, users = [] } = reader?.manifest ?? {};
+    const added = users.map((user): Change => ['REPLACE INTO users VALUES (?, ?)', ...user]);
+    const origin = { cluster: cluster ?? '', number: String(number) };
+    const at = String(this.#source.moment.clockMs);
+    const changes = [
+      ...noted({}),
+      USERS_TABLE,
+      isBegun ? CONTINUE : BEGIN,
+      ...(isBegun ? noted({ at }) : [...added, ...noted({ ...origin, at })]),
+      ...plan(names.filter((name) => !isTaken(name))),
+    ];
+    await table.change(changes, STEP_MS).catch((error: unknown) => {
+      // Another leader or a client was first.
+      throw error instanceof QuorliteError && error.code === 'sql' ? moved() : error;
+    });
+    for (const warning of warnings) logger.warn?.(warning);
+    for (const name of names.filter(
+      (one) => isTaken(one) && agent.named.get(one)?.record.begins === 0,
+    ))
+      logger.warn?.(`The database ${name} is left out: a client has taken its name`);
+    if (names.length === 0) logger.warn?.('The archive is empty, so the cluster starts empty');
+    if (this.#source.moment.clockMs < Infinity)
+      logger.warn?.(
+        'The data is of the given time, but the users and settings are the newest ones',
+      );
+    await agent.catchUp(STEP_MS);
+  }
+
+  async #end(): Promise<void> {
+    const { agent, table, clock } = this.#parts;
+    await agent.catchUp(STEP_MS);
+    if (agent.catalog.planned.size > 0) return;
+    await table.change(noted({ restore: 'done', since: String(clock.calendar()) }), STEP_MS);
+    await agent.catchUp(STEP_MS);
+  }
+
+  /** Reads the archive once. A restore that has begun keeps its time. */
+  #find({ at }: Notes): Promise<Found> {
+    const moment = at === undefined ? this.#source.moment : { ...LATEST, clockMs: Number(at) };
+    return (this.#found ??= this.#read(moment));
+  }
+
+  async #read(moment: Moment): Promise<Found> {
+    const { access, mayBeEmpty } = this.#source;
+    const nothing = { databases: new Map(), warnings: [] };
+    const reader = await openArchive(access).catch((error: unknown) => {
+      if (mayBeEmpty && error instanceof Error && error.cause instanceof NoArchive) return null;
+      throw error;
+    });
+    if (reader === null) return { ...nothing, reader };
+    return explained(`Cannot restore the cluster from ${access.store.place}`, () => {
+      const placed = momentIn(reader, moment, this.#parts.clock.calendar());
+      // The first cluster may have ended before its first copy was uploaded.
+      const isEmpty = Object.values(reader.manifest.databases).every(
+        ({ spans }) => spans.length === 0,
+      );
+      return { ...(mayBeEmpty && isEmpty ? nothing : chooseAll(reader, placed)), reader };
+    });
+  }
+
+  async #fill(name: string): Promise<void> {
+    const parts = this.#parts;
+    const { agent, node, table, logger } = parts;
+    if (node.isWitness) throw moved();
+    const { reader, databases } = await this.#find(await readNotes(table));
+    await explained(`Cannot restore ${name} from ${this.#source.access.store.place}`, async () => {
+      const choice = databases.get(name);
+      if (choice === undefined || reader === null)
+        throw refusalOf(name, 'the archive no longer has it');
+      using pages = makePages(parts, 2 * choice.span.pageCount * PAGE_BYTES);
+      const point = await rebuildFrom(reader, choice, pages);
+      const check = (): void => {
+        if (!agent.catalog.planned.has(name)) throw moved();
+      };
+      const operation = {
+        kind: 'restore',
+        ...(name === MAIN && { confirm: () => this.#confirmUnused() }),
+      } as const;
+      const settings = this.#settingsOf(name, choice.archived.settings);
+      await publish(parts, {
+        name,
+        pages,
+        point,
+        settings,
+        check,
+        lastIndex: choice.span.end.index,
+        operation,
+      });
+      logger.info?.('Restored a database', { database: name, state: momentText(point) });
+    });
+  }
+
+  /** A node without the option may have accepted a write before it heard of the plan. */
+  async #confirmUnused(): Promise<void> {
+    const main = this.#parts.node.held.get(FIRST_GROUP);
+    if (main === undefined) throw moved();
+    await main.use((database) => database.caughtUp(STEP_MS));
+    if (main.status().databaseBytes > 0) throw refusalOf(MAIN, 'a client has written to it');
+  }
+
+  /** The new cluster may lack the nodes that a chain asks for. */
+  #settingsOf(name: string, settings: Partial<DatabaseSettings>): Partial<DatabaseSettings> {
+    const { node, logger } = this.#parts;
+    const { protocol, chain = {}, ...others } = settings;
+    if (protocol !== 'chain') return others;
     try {
-      chosen.push({ names, choice: choose([lineage], moment) });
-    } catch (cause) {
-      const before = isInherited ? `. Its earlier cluster ended at ${timeText(sinceMs)}` : '';
-      throw new QuorliteError('not-kept', `for ${name}, ${messageOf(cause)}${before}`, { cause });
+      checkNames(chain, node.members, null);
+      checkMinimum(chain, node.members);
+      node.checkMayFound(true);
+      return settings;
+    } catch (error) {
+      const fields = { database: name, reason: messageOf(error) };
+      logger.warn?.('A restored database uses Raft instead of a chain', fields);
+      return others;
     }
   }
-  const databases = new Map<string, Choice>();
-  // The archive learns of a rename late, so another database may seem to have the same name.
-  for (const { names, choice } of chosen.sort((a, b) => a.names.length - b.names.length)) {
-    const name = names.find((one) => !databases.has(one)) ?? `${names[0]}-${choice.archived.key}`;
-    if (name !== names[0]) warnings.push(`A second database ${names[0]} is restored as ${name}`);
-    if (choice.warning !== null) warnings.push(choice.warning);
-    databases.set(name, choice);
-  }
-  if (databases.size > 0) return { databases, warnings };
-  const firstMs = groups.find(({ spans }) => spans.length > 0)?.sinceMs;
-  const begin = firstMs === undefined ? '' : `. It begins at ${timeText(firstMs)}`;
-  throw new QuorliteError('not-kept', `the archive has no database at that time${begin}`);
 }
 
-/** Whether nobody has stored anything in the cluster, as far as this node knows. */
-function isNew({ agent, node }: ClusterParts): boolean {
-  const { databases, users, newestId } = agent.catalog;
-  const isUpgrade = node.opened.storage.directory.createdBy.startsWith('0.1.');
-  const hasData = (node.machines.get(FIRST_GROUP)?.bytes ?? 0) > 0;
-  return (
-    databases.size === 1 && newestId === FIRST_GROUP && users.size === 0 && !hasData && !isUpgrade
-  );
+/** These fail, and with them the plan, unless the cluster is still new, or still as 0.3 left it. */
+const BEGIN: Change = [
+  `INSERT INTO archive SELECT 'restore',
+   iif(seq = ${FIRST_GROUP} AND NOT EXISTS (SELECT 1 FROM users), 'planned', NULL)
+   FROM sqlite_sequence WHERE name = 'databases'`,
+];
+const CONTINUE: Change = [
+  "UPDATE archive SET value = iif(value = 'begun', 'planned', NULL) WHERE key = 'restore'",
+];
+
+function refusalOf(name: string, reason: string): QuorliteError {
+  const remedy = 'To go on without it, start without --restore-from, and run';
+  return new QuorliteError('not-kept', `${reason}. ${remedy}: quorlite database drop ${name}`);
 }
 
-async function fill(parts: ClusterParts, access: Access, moment: Moment): Promise<void> {
-  const { agent, node, table, clock, logger } = parts;
-  await agent.catchUp(STEP_MS);
-  const { restore } = await readNotes(table);
-  if (restore === undefined)
-    await node.held.get(FIRST_GROUP)?.use((main) => main.caughtUp(STEP_MS));
-  if (restore === 'done' || (restore === undefined && !isNew(parts))) return;
-  const reader = await openArchive(access);
-  const attempt = `Cannot restore the cluster from ${access.store.place}`;
-  const { databases, warnings } = await explained(attempt, () => {
-    checkEnd(reader, moment, clock.calendar());
-    return chooseAll(reader, moment);
-  });
-  const { cluster, number, users } = reader.manifest;
-  const added = users.map((user): Change => ['REPLACE INTO users VALUES (?, ?)', ...user]);
-  const notes = noted({ restore: 'begun', cluster: cluster ?? '', number: String(number) });
-  if (restore === undefined) await table.change([USERS_TABLE, ...added, ...notes], STEP_MS);
-  const one = ([name, choice]: [string, Choice]): Promise<void> =>
-    explained(`Cannot restore ${name} from ${access.store.place}`, () =>
-      add(parts, reader, name, choice),
-    );
-  try {
-    for await (const _ of ahead(databases, one));
-  } catch (error) {
-    logger.warn?.('The cluster lacks databases until a start with --restore-from has succeeded');
-    throw error;
-  }
-  for (const warning of warnings) logger.warn?.(warning);
-  if (moment.clockMs < Infinity)
-    logger.warn?.('The data is of the given time, but the users and settings are the newest ones');
-  await table.change(noted({ restore: 'done' }), STEP_MS);
-  await agent.catchUp(STEP_MS);
-}
-
-async function add(
-  parts: ClusterParts,
-  reader: Reader,
-  name: string,
-  choice: Choice,
-): Promise<void> {
-  const { agent, operations, databases, logger } = parts;
-  const { protocol, chain = {}, ...settings } = choice.archived.settings;
-  const isOpen = (record?: DatabaseRecord | null): boolean =>
-    (record?.id ?? FIRST_GROUP) === FIRST_GROUP;
-  await operations.settle([name], STEP_MS);
-  if (isOpen(agent.named.get(name)?.record)) {
-    using pages = makePages(parts, 2 * choice.span.pageCount * PAGE_BYTES);
-    const point = await rebuildFrom(reader, choice, pages);
-    const check = (old: DatabaseRecord | null): void => {
-      if (!isOpen(old)) throw moved();
-    };
-    await publish(parts, { name, pages, point, settings, check });
-    logger.info?.('Restored a database', { database: name, state: momentText(point) });
-  }
-  if (protocol !== 'chain') return;
-  // The new cluster may lack the nodes that the chain asks for.
-  await databases.configure(name, { protocol, chain }, STEP_MS).catch((error: unknown) => {
-    const fields = { database: name, reason: messageOf(error) };
-    logger.warn?.('A restored database uses Raft instead of a chain', fields);
-  });
+function isPassing(error: unknown): boolean {
+  const isLate = error instanceof QuorliteError && error.code === 'timeout';
+  return isLate || isOutcomeUnknown(error) || isWorthRetry(error, 'soon', 'elsewhere');
 }

@@ -34,6 +34,9 @@ export interface Access {
   readonly keys: readonly string[];
 }
 
+/** The store answers, but has no archive. */
+export class NoArchive extends QuorliteError {}
+
 /** Splits the text of `--archive-key`. @throws {QuorliteError} `configuration` */
 export function parseKeys(text: string | null): string[] {
   const keys = text?.split(',').map((key) => key.trim()) ?? [];
@@ -86,7 +89,7 @@ export class SealedStore {
       const hasLog = found === null && (await plain.numbers('log')).length > 0;
       if (hasLog && (await plain.numbers('keys')).length > 0) continue;
       if (hasLog) throw new QuorliteError('corrupt', 'its folder keys/ is missing, or empty');
-      if (random === null) throw new QuorliteError('configuration', 'there is no archive');
+      if (random === null) throw new NoArchive('configuration', 'there is no archive');
       const id = found?.id ?? hexadecimal(random, 32);
       const all = Buffer.concat([...dataKeys, Buffer.from(hexadecimal(random, 64), 'hex')]);
       const sealed =

@@ -6,7 +6,7 @@ import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { Archiver, type ArchiveStatus } from './archiver.ts';
 import { type Compress, compress } from './objects.ts';
 import { openStore } from './open-store.ts';
-import { restoreCluster } from './restore-cluster.ts';
+import { ClusterRestore } from './restore-cluster.ts';
 import { parseKeys } from './sealed-store.ts';
 import type { OpenStore } from './store.ts';
 
@@ -39,8 +39,8 @@ export interface ArchivePorts {
 
 /** Restores a new cluster, and then keeps its archive. */
 export class ArchiveService {
-  /** Whether the databases must not be used yet. */
-  isRestoring: boolean;
+  /** Whether the databases must not be used until `start` has resolved. */
+  readonly mayRestore: boolean;
   readonly #archiver: Archiver | null;
   readonly #restore: (parts: ClusterParts) => Promise<void>;
   readonly #stopping = new AbortController();
@@ -64,9 +64,16 @@ export class ArchiveService {
     const source = restoreFrom === null ? null : ports.openStore(restoreFrom, signal);
     const store = archive === null ? null : ports.openStore(archive, signal);
     this.#archiver = store && new Archiver({ store, keys, retentionMs, compress: ports.compress });
-    this.isRestoring = source !== null;
+    this.mayRestore = source !== null;
+    // The first cluster with such a command line finds no archive.
+    const mayBeEmpty = source?.place === store?.place && restoreAt === null;
     this.#restore = async (parts) => {
-      if (source !== null) await restoreCluster(parts, { store: source, keys }, moment);
+      if (source === null) return;
+      await new ClusterRestore(parts, {
+        access: { store: source, keys },
+        moment,
+        mayBeEmpty,
+      }).run();
     };
   }
 
@@ -81,7 +88,6 @@ export class ArchiveService {
       if (!this.#stopping.signal.aborted) throw error;
     });
     if (this.#stopping.signal.aborted) return;
-    this.isRestoring = false;
     const ended = this.#archiver?.run(parts, parts.catalog, this.#stopping.signal);
     if (ended !== undefined) this.#running = { parts, ended };
   }

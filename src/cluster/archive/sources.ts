@@ -18,7 +18,7 @@ import type { DatabaseRecord } from '../catalog/records.ts';
 import { rebuildIn, withSource } from '../history/local-history.ts';
 import { Peers } from '../history/peers.ts';
 import type { Base, End } from './manifest.ts';
-import { writeBase, type Output } from './objects.ts';
+import { writeBase, writeReplies, type Output } from './objects.ts';
 import { splitBlocks } from './reader.ts';
 
 /** One database gets about this much of one log object. */
@@ -171,7 +171,9 @@ export class Sources {
   }
 
   async #upload(record: DatabaseRecord, at: BaseAt): Promise<Base> {
-    const [{ clock, random, node }, { begins }] = [this.#parts, record];
+    const { clock, random, node } = this.#parts;
+    // The archive has what came before a recovery under the earlier cluster.
+    const begins = record.jumps.at(-1)?.[1] ?? record.begins;
     // A node that has lost some history can only start from a new checkpoint.
     const machine = at === 'latest' ? node.machines.get(record.id) : undefined;
     if (machine !== undefined) await new Promise((resolve) => machine.persist(resolve));
@@ -183,12 +185,16 @@ export class Sources {
     });
     using pages = rebuilt.pages;
     const nowMs = Math.floor(clock.calendar());
-    const point = { ...rebuilt.point, clockMs: rebuilt.point.clockMs || nowMs };
+    const { replies, ...reached } = rebuilt.point;
+    const point = { ...reached, clockMs: reached.clockMs || nowMs };
     if (typeof at !== 'string' && at.digest !== point.digest)
       throw new QuorliteError('not-kept', 'that entry does not end a transaction');
     const id = `${nowMs}-${hexadecimal(random, 12)}`;
     if (pages.pageCount > 0) await writeBase(await this.#output(), id, pages);
-    return { id, point, pageCount: pages.pageCount };
+    const base = { id, point, pageCount: pages.pageCount };
+    if (point.index === 0) return base;
+    await writeReplies(await this.#output(), base, replies);
+    return { ...base, hasReplies: true };
   }
 }
 

@@ -1,14 +1,15 @@
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import { timeAfter } from '../../base/pure/readings.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { isWorn } from './backlog.ts';
+import { isWorn, WORN_MS_MAX } from './backlog.ts';
 import { type Addition, Backlogs, type Ready, type Shared } from './backlogs.ts';
-import { type CatalogChange, changeTo } from './catalog-changes.ts';
+import { type CatalogChange, changeTo, type Goal, groupsToCompare } from './catalog-changes.ts';
 import { LogWriter } from './log-writer.ts';
 import { type Archived, expired, keyOf, type Step } from './manifest.ts';
 import type { Output } from './objects.ts';
-import { checkOwner, noted, readNotes } from './owner.ts';
+import { checkOwner, noted, type Notes, readNotes } from './owner.ts';
 import { Reader } from './reader.ts';
 import type { Entries } from './sources.ts';
 
@@ -17,9 +18,6 @@ const OBJECT_BYTES = 16_777_216;
 
 /** How often old objects are deleted, at most. */
 const CLEAN_MS = 3_600_000;
-
-/** A base is renewed a day after its first entries, or after half of a shorter retention. */
-const DAY_MS = 86_400_000;
 
 /** Whether a turn has written a log object. `full`: another one should follow at once. */
 export type Outcome = 'idle' | 'written' | 'full';
@@ -40,6 +38,7 @@ export class ArchiveWriter {
   readonly #backlogs: Backlogs;
   readonly #cluster: ClusterId;
   readonly #retentionMs: number;
+  readonly #sinceMs: number | null;
   /** The catalog that the manifest is known to match. */
   #matched: Catalog | null = null;
   /** Whether the archive may have objects that the manifest does not need. */
@@ -47,14 +46,15 @@ export class ArchiveWriter {
   #isNoted: boolean;
   #cleanAt: number;
 
-  constructor(shared: Shared, log: LogWriter, options: { retentionMs: number; isNoted: boolean }) {
+  constructor(shared: Shared, log: LogWriter, options: { retentionMs: number; notes: Notes }) {
     this.#parts = shared.parts;
     this.#shared = shared;
     this.#log = log;
     this.#backlogs = new Backlogs(shared, log.manifest);
     this.#cluster = clusterIn(shared.parts);
     this.#retentionMs = options.retentionMs;
-    this.#isNoted = options.isNoted;
+    this.#isNoted = options.notes.cluster === this.#cluster;
+    this.#sinceMs = options.notes.since === undefined ? null : Number(options.notes.since);
     this.#cleanAt = shared.parts.clock.now();
   }
 
@@ -67,8 +67,7 @@ export class ArchiveWriter {
     const notes = await readNotes(table);
     const own = clusterIn(shared.parts);
     checkOwner(reader, own, notes);
-    const isNoted = notes.cluster === own;
-    return new ArchiveWriter(shared, new LogWriter(output, reader), { retentionMs, isNoted });
+    return new ArchiveWriter(shared, new LogWriter(output, reader), { retentionMs, notes });
   }
 
   get output(): Output {
@@ -89,10 +88,11 @@ export class ArchiveWriter {
   async turn(mayWrite: boolean): Promise<Outcome> {
     const { clock, table } = this.#parts;
     if (this.#backlogs.refusal !== null) throw this.#backlogs.refusal;
+    const goal = mayWrite ? await this.#goal() : null;
     const ready = this.#backlogs.turn(this.#wornMs);
-    if (!mayWrite) return 'idle';
-    const timeMs = Math.max(Math.floor(clock.calendar()), this.#log.manifest.timeMs);
-    const outcome = await this.#write(ready, timeMs);
+    if (goal === null) return 'idle';
+    const { timeMs } = goal;
+    const outcome = await this.#write(ready, goal);
     if (!this.#isNoted) await table.change(noted({ cluster: this.#cluster, number: '' }), STEP_MS);
     this.#isNoted = true;
     if (this.#log.isSummaryDue) await this.#log.summarize();
@@ -101,17 +101,49 @@ export class ArchiveWriter {
   }
 
   get #wornMs(): number {
-    return this.#parts.clock.calendar() - Math.min(DAY_MS, this.#retentionMs / 2);
+    return this.#parts.clock.calendar() - Math.min(WORN_MS_MAX, this.#retentionMs / 2);
   }
 
-  async #write(ready: readonly Ready[], timeMs: number): Promise<Outcome> {
-    const { catalog } = this.#parts.agent;
+  async #goal(): Promise<Goal> {
+    const { agent, node, table } = this.#parts;
+    const { catalog } = agent;
+    const matched = this.#matched;
+    const groups = groupsToCompare({ catalog, matched });
+    const rows = Map.groupBy(
+      groups.length === 0 ? [] : await table.readNames(null, groups),
+      ({ holder }) => holder,
+    );
+    const names = new Map(groups.map((group) => [group, rows.get(group) ?? []]));
+    const previousMs = this.#log.manifest.timeMs;
+    const timeMs = timeAfter(previousMs, node.clock.calendar());
+    if (timeMs < previousMs && matched === null) node.clock.noteAhead(previousMs);
+    return {
+      cluster: this.#cluster,
+      catalog,
+      matched,
+      names,
+      sinceMs: this.#sinceMs,
+      timeMs,
+      isOld: this.#isOld,
+    };
+  }
+
+  readonly #isOld = (stampMs: number): boolean =>
+    this.#parts.node.clock.isExpired(
+      stampMs,
+      this.#retentionMs,
+      Object.values(this.#log.manifest.clocks ?? {}),
+    );
+
+  async #write(ready: readonly Ready[], goal: Goal): Promise<Outcome> {
+    const { catalog, timeMs } = goal;
     const { manifest } = this.#log;
-    const oldestMs = timeMs - this.#retentionMs;
-    const goal = { cluster: this.#cluster, catalog, matched: this.#matched, timeMs, oldestMs };
     const change = changeTo(manifest, goal);
     const { databases, entries, additions, bytes } = this.#collect(ready, change);
-    const isChanged = Object.keys(databases).length > 0 || change.users !== undefined;
+    const isChanged =
+      Object.keys(databases).length > 0 ||
+      change.users !== undefined ||
+      change.clocks !== undefined;
     const isNew = bytes > 0 || isChanged || this.#log.isUnsettled;
     if (isNew) await this.#append({ ...change, databases, timeMs }, entries);
     for (const { confirm } of additions) confirm();
@@ -153,27 +185,28 @@ export class ArchiveWriter {
     const wornMs = this.#wornMs;
     for (const [key, archived] of Object.entries(manifest.databases))
       if (isWorn(archived, wornMs)) this.#backlogs.visit(key);
-    const oldestMs = timeMs - this.#retentionMs;
-    const databases = expired(manifest, oldestMs);
+    const databases = expired(manifest, this.#isOld);
     if (Object.keys(databases).length > 0) {
       this.#hasGarbage = true;
       await this.#append({ databases, timeMs }, new Map());
     }
     // A young archive has nothing to delete, except the bases of failed attempts.
     const { sinceMs = timeMs } = Object.values(manifest.databases)[0] ?? {};
-    if (this.#hasGarbage && (sinceMs <= oldestMs || Object.keys(databases).length > 0)) {
+    if (this.#hasGarbage && (this.#isOld(sinceMs) || Object.keys(databases).length > 0)) {
       await this.#log.summarize();
       await this.#log.checkNewest();
       // A base that is being uploaded, or waits for its log object, is not in the manifest yet.
-      const beforeMs = Math.min(oldestMs, this.#backlogs.baseBegunMs - CLEAN_MS);
+      const beforeMs = this.#backlogs.baseBegunMs - CLEAN_MS;
       this.#hasGarbage = false;
-      this.#log.clean(beforeMs).then(
-        (isAll) => (this.#hasGarbage ||= !isAll),
-        (error: unknown) => {
-          this.#hasGarbage = true;
-          this.#shared.onFailure(error);
-        },
-      );
+      this.#log
+        .clean((begunMs) => begunMs < beforeMs && this.#isOld(begunMs))
+        .then(
+          (isAll) => (this.#hasGarbage ||= !isAll),
+          (error: unknown) => {
+            this.#hasGarbage = true;
+            this.#shared.onFailure(error);
+          },
+        );
     }
     this.#cleanAt = clock.now() + Math.min(CLEAN_MS, this.#retentionMs / 8);
   }

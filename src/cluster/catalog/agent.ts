@@ -188,6 +188,9 @@ export class Agent {
     // A node that is alone may use all that its release offers, without a note in the catalog.
     const isAlone = node.members.length === 1 && node.members[0]?.incarnation === node.incarnation;
     node.opened.host.requireFormat(isAlone ? RELEASE_FORMAT : catalog.format);
+    node.clock.published = Object.entries(catalog.clocks).flatMap(([incarnation, readings]) =>
+      incarnation === node.incarnation ? [] : readings,
+    );
     followHistory(node, catalog);
     const records = [...catalog.databases.values()];
     const moving = new Set([

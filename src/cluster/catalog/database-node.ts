@@ -41,7 +41,9 @@ import {
   type DatabaseSettings,
   DEFAULT_SETTINGS,
 } from '../../sqlite/request/database-settings.ts';
+import { ClusterClock } from '../clock/cluster-clock.ts';
 import { assembleDatabase } from './assemble-database.ts';
+import { farAbove } from './log-indexes.ts';
 import type { InitialFile, NodeOptions } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 
@@ -67,6 +69,7 @@ export interface DatabaseNodeEvents {
  * catalog layer maps names to these ids.
  */
 export class DatabaseNode {
+  readonly clock: ClusterClock;
   readonly uploads: UploadParts;
   /** See `SqlPort.copiedScriptBytes`. */
   readonly copiedScriptBytes: number;
@@ -81,13 +84,19 @@ export class DatabaseNode {
   constructor(
     options: NodeOptions,
     node: OpenedNode,
-    { machines, pool }: Pick<ReportParts, 'machines'> & { readonly pool: WorkerPool },
+    {
+      machines,
+      pool,
+      clock,
+    }: Pick<ReportParts, 'machines'> & { pool: WorkerPool; clock: ClusterClock },
   ) {
+    this.clock = clock;
+    clock.start(node);
     this.#options = options;
     this.#node = node;
     this.#machines = machines;
     this.#pool = pool;
-    const { disk, clock, random, storage } = node;
+    const { disk, random, storage } = node;
     const place = { disk, clock, directory: storage.directory.snapshotsPath };
     this.uploads = { ...place, random, work: fileWorkOf(pool, place.directory) };
     this.copiedScriptBytes = (options.ports?.sql ?? THREADED_SQL).copiedScriptBytes;
@@ -113,9 +122,9 @@ export class DatabaseNode {
       timeZone: sql.timeZone,
       functions: url === null ? null : await declareFunctions(url),
     });
-    const clock = options.ports?.clock ?? new SystemClock();
+    const clock = new ClusterClock(options.ports?.clock ?? new SystemClock(), logger);
     const pool = poolOf(sql, { clock, readWorkers, functions: sqlite.functions?.url ?? null });
-    const common = { logger, writeTimeoutMs, sql, sqlite, pool };
+    const common = { logger, writeTimeoutMs, sql, sqlite, pool, clock };
     const machines = new Map<GroupId, DatabaseMachine>();
     const late: { node: DatabaseNode | null } = { node: null };
     const opened = (): DatabaseNode => must(late.node, () => 'The node is not open yet');
@@ -159,11 +168,12 @@ export class DatabaseNode {
         onStopped: (error) => {
           void late.node?.uploads.work.close();
           late.node?.history.close();
+          clock.stop();
           events.onStopped(error);
         },
       },
     });
-    late.node = new DatabaseNode(options, node, { machines, pool });
+    late.node = new DatabaseNode(options, node, { machines, pool, clock });
     return late.node;
   }
 
@@ -334,8 +344,9 @@ export class DatabaseNode {
     using upload = new Upload(this.uploads, options);
     await upload.receive(read());
     for (const warning of await upload.stage()) this.#options.logger.warn?.(warning);
-    await upload.publish(path, newMark(this.#node.clock, { index: 1, settings: 0 }));
-    return 1;
+    const index = farAbove(0, this.#node.random);
+    await upload.publish(path, newMark(this.clock, { index, settings: 0 }));
+    return index;
   }
 
   /**
@@ -424,6 +435,7 @@ export class DatabaseNode {
   async stop(): Promise<void> {
     await this.#node.stop();
     this.history.close();
+    this.clock.stop();
     await this.uploads.work.close();
   }
 

@@ -19,6 +19,7 @@ import {
   NEW_SETTINGS,
 } from '../../sqlite/request/database-settings.ts';
 import { withStamps } from '../../sqlite/request/sink-settings.ts';
+import { publishReadings } from '../clock/publisher.ts';
 import { TimeTravel } from '../history/time-travel.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
@@ -28,11 +29,13 @@ import { checkMinimum, checkNames, viewOf } from './chains.ts';
 import type { ClusterParts } from './cluster-parts.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { Load } from './loads.ts';
+import { INDEX_GAP } from './log-indexes.ts';
 import { checkName, MAIN } from './names.ts';
 import { Operations } from './operations.ts';
 import type { Parts } from './parts.ts';
 import { Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, recordOf, settingsOf } from './records.ts';
+import { loadJumps, noteJumps } from './recovery.ts';
 import type {
   CommitsRequest,
   DatabaseInfo,
@@ -40,9 +43,8 @@ import type {
   LoadOptions,
   SinkPosition,
 } from './registry.ts';
-import { INDEX_GAP } from './staging.ts';
 import { CatalogTable } from './table.ts';
-import { configure, create, saveSinkPosition } from './transitions.ts';
+import { configure, create, saveSinkPosition, unplan } from './transitions.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** Timeout for catching up with the leader, for example to look up an unknown database. */
@@ -74,6 +76,8 @@ export class NodeDatabases implements DatabaseRegistry {
   /** Called when `main` has become usable. Null afterwards. */
   #onUsable: (() => void) | null = () => {};
   #isUsable: (status: DatabaseStatus) => boolean = () => true;
+  /** The errors of `hold`. */
+  readonly #holds = new Set<QuorliteError>();
 
   constructor({ users, ...ports }: Ports & { readonly users: Users }) {
     this.#ports = ports;
@@ -83,8 +87,7 @@ export class NodeDatabases implements DatabaseRegistry {
     });
     this.#names = {
       clock: ports.clock,
-      target: (name) =>
-        name === MAIN && this.#onUsable !== null ? undefined : this.#member?.agent.named.get(name),
+      target: (name) => this.#target(name),
       lookUp: (name) => this.#lookUp(name),
       outside: () => {
         if (this.#outside === null) throw this.#refusal;
@@ -107,6 +110,18 @@ export class NodeDatabases implements DatabaseRegistry {
     this.#isUsable = isUsable;
   }
 
+  /** Refuses all requests of clients, until the returned function is called. */
+  hold(reason: string): () => void {
+    const refusal = new QuorliteError('not-ready', `store not ready: ${reason}`);
+    this.#holds.add(refusal);
+    return () => void this.#holds.delete(refusal);
+  }
+
+  /** The time of the cluster; null until this node is a member. */
+  get clock(): DatabaseNode['clock'] | null {
+    return this.#member?.node.clock ?? null;
+  }
+
   /** The earlier states on this node; null until it is a member. */
   get history(): DatabaseNode['history'] | null {
     return this.#member?.node.history ?? null;
@@ -116,19 +131,24 @@ export class NodeDatabases implements DatabaseRegistry {
   enter(node: DatabaseNode, catalog: ReplicatedDatabase): ClusterParts {
     const isOld = /^0\.[12]\./.test(node.opened.storage.directory.createdBy);
     const table = new CatalogTable(catalog, this.#ports.random, isOld ? {} : NEW_SETTINGS);
+    const ports = { ...this.#ports, clock: node.clock };
     const agent = new Agent(
-      { ...this.#ports, node, table },
+      { ...ports, node, table },
       { onUsers: (documents) => this.users.follow(documents), onMatched: () => this.#onMatched() },
     );
-    const parts = { ...this.#ports, node, table, agent };
+    const parts = { ...ports, node, table, agent };
     const reconciler = new Reconciler(parts);
     const upkeep = new Upkeep(parts, (name) => this.#gateOf(name));
     const operations = new Operations(parts, reconciler);
     const past = new TimeTravel({ ...parts, operations });
     this.#member = { ...parts, reconciler, upkeep, operations, past };
     node.keepMembersUntil((id) => reconciler.knowsGroupsOf(id));
+    const jumps = loadJumps(node.opened.disk, node.opened.storage.directory.path);
+    if (jumps !== null)
+      void noteJumps(parts, jumps).then(this.hold('the recovery has not ended yet'));
+    publishReadings(parts);
     agent.start(catalog);
-    return { ...parts, operations, catalog, databases: this };
+    return { ...parts, operations, reconciler, catalog };
   }
 
   /** Stops background work and rejects all further requests with `reason`. */
@@ -276,7 +296,13 @@ export class NodeDatabases implements DatabaseRegistry {
     });
   }
 
-  async drop(name: string, _timeoutMs: number, force = false): Promise<void> {
+  async drop(name: string, timeoutMs: number, force = false): Promise<void> {
+    const { agent, table } = this.#entered;
+    if (
+      agent.catalog.planned.has(name) &&
+      (await table.change(unplan(name), timeoutMs)).rowsAffected > 0
+    )
+      return agent.catchUp(timeoutMs).catch(() => {});
     keepMain(name, 'drop');
     const { operations } = this.#withData;
     await operations.run([name], force, async () => {
@@ -408,10 +434,18 @@ export class NodeDatabases implements DatabaseRegistry {
     return gate;
   }
 
+  #target(name: string): Named | undefined {
+    if (this.#member === null || this.#holds.size > 0) return undefined;
+    const { named, catalog } = this.#member.agent;
+    const isHeld = (name === MAIN && this.#onUsable !== null) || catalog.planned.has(name);
+    return isHeld ? undefined : named.get(name);
+  }
+
   async #lookUp(name: string): Promise<Named> {
+    const { agent, operations } = this.#entered;
     if (name === MAIN && this.#onUsable !== null) throw this.#refusal;
-    const { agent } = this.#entered;
     await agent.catchUp(FIND_MS);
+    operations.checkNotPlanned(name);
     const named = agent.named.get(name);
     if (named !== undefined) return named;
     throw lostName(name);
@@ -427,7 +461,7 @@ export class NodeDatabases implements DatabaseRegistry {
       const held = agent.named.get(MAIN)?.held;
       if (this.#onUsable === null || held === undefined || agent.isStopped) return;
       if (!held.isReady) held.whenReady(open);
-      else if (!this.#isUsable(held.status())) clock.after(HOLD_MS, open);
+      else if (this.#holds.size > 0 || !this.#isUsable(held.status())) clock.after(HOLD_MS, open);
       else {
         const onUsable = this.#onUsable;
         this.#onUsable = null;
@@ -439,8 +473,9 @@ export class NodeDatabases implements DatabaseRegistry {
 
   get #entered(): Member {
     const member = this.#member;
-    if (member?.agent.knowsUsers === true && !member.agent.isStopped) return member;
-    throw this.#refusal;
+    if (member?.agent.knowsUsers !== true || member.agent.isStopped) throw this.#refusal;
+    for (const refusal of this.#holds) throw refusal;
+    return member;
   }
 
   /** @throws {QuorliteError} `no-data` if this node is a witness (it votes but stores no data) */

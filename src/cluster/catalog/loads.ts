@@ -11,17 +11,17 @@ import { runOnLeader } from '../../database/load/script-parts.ts';
 import { Upload } from '../../database/load/upload.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
-import { newMark } from '../../database/state/import.ts';
+import { newMark, type Start } from '../../database/state/import.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import type { Named } from './agent.ts';
 import { memberWithOldSoundex } from './code-renewal.ts';
+import { farAbove, INDEX_GAP } from './log-indexes.ts';
 import type { Operations } from './operations.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import type { DatabaseRecord } from './records.ts';
 import type { LoadOptions } from './registry.ts';
-import { INDEX_GAP } from './staging.ts';
 
 /** A script of this size runs on a copy even if the database is larger. */
 const ALWAYS_COPY_BYTES = 268_435_456;
@@ -67,7 +67,7 @@ export class Load implements Disposable {
       const named = agent.named.get(name);
       const old = named?.record ?? null;
       const isForced = named !== undefined && (await operations.mustForce(named, force));
-      const state = named === undefined ? { index: 1, settings: 0 } : await after(named, isForced);
+      const state = await after(this.#parts, named, isForced);
       const write: WriteCopy = async (path) => {
         await this.#upload.publish(path, newMark(clock, state));
         return state.index;
@@ -149,14 +149,21 @@ export class Load implements Disposable {
   }
 }
 
-/** Returns the log index and the PRAGMA values with which a file replaces a database. */
-export function after(
-  { held, record }: Named,
+/** Returns the start of content that replaces `named`, or that gets a free name. */
+export async function after(
+  { node, random }: Parts,
+  named: Named | undefined,
   isForced: boolean,
-): Promise<{ index: number; settings: number }> {
+): Promise<Start> {
+  if (named === undefined) return { index: farAbove(0, random), settings: 0 };
+  const { held, record } = named;
   return held.use(async (database) => {
     if (!isForced) await database.caughtUp(STEP_MS);
     const last = Math.max(database.status().lastIndex, record.begins);
-    return { index: last + INDEX_GAP, settings: database.pragmas };
+    // The file may be a backup that has the effects of these requests.
+    const replies = node.machines.get(record.id)?.replies;
+    // The first load of a new cluster may bring the content of a lost one.
+    const index = record.begins === 0 ? farAbove(last, random) : last + INDEX_GAP;
+    return { index, settings: database.pragmas, replies };
   });
 }

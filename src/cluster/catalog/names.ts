@@ -33,3 +33,12 @@ export function unknownDatabase(name: string, names: readonly string[]): Quorlit
       `${names.slice(0, TOLD_MAX).join(', ')}${more}`,
   );
 }
+
+/** Returns the error for a name that the restore of the cluster has yet to fill. */
+export function notRestored(name: string): QuorliteError {
+  return new QuorliteError(
+    'not-ready',
+    `the database ${name} has not been restored from the archive yet. Start the nodes with ` +
+      `--restore-from, or give it up with: quorlite database drop ${name}`,
+  );
+}

@@ -9,7 +9,7 @@ const MEMBERS = ['a', 'b'].map((id) => ({ id, incarnation: id, role: 'voter' }) 
 const MAIN = { id: 1, name: 'main' };
 
 function actions(tables: Tables, situation: Partial<Situation> = {}) {
-  const usual = { members: MEMBERS, format: 3, absentMs: () => 0 };
+  const usual = { members: MEMBERS, format: 3, mayRestore: false, absentMs: () => 0 };
   return nextActions(catalogOf(tables), { ...usual, ...situation });
 }
 
@@ -56,4 +56,13 @@ test('a format is noted once, when all members have it', () => {
     { kind: 'note format', format: 4 },
   ]);
   assert.deepEqual([actions(noted, { format: 4 }), actions(noted, { format: 0 })], [[], []]);
+});
+
+test('planned names are restored four at a time, and only by a node with the archive', () => {
+  const operations = ['a', 'b', 'c', 'd', 'e'].map((name) => ({ name, phase: 'planned' }));
+  assert.deepEqual(actions({ operations }), []);
+  assert.deepEqual(
+    actions({ operations }, { mayRestore: true }),
+    ['a', 'b', 'c', 'd'].map((name) => ({ kind: 'restore', name })),
+  );
 });

@@ -8,11 +8,16 @@ import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
 /** An operation is aborted if the node that makes its copy has been unreachable for this long. */
 export const LOST_MS = 6000;
 
+/** How many databases of a cluster are restored at the same time. */
+const RESTORES_MAX = 4;
+
 /** What the leader knows about the nodes. */
 export interface Situation {
   readonly members: readonly Member[];
   /** The lowest `RELEASE_FORMAT` of the members; 0 if the leader has not met them all. */
   readonly format: number;
+  /** Whether the leader has an archive from which it can fill the planned names. */
+  readonly mayRestore: boolean;
   /** How long the leader has been unable to reach a node; 0 if it is connected. */
   absentMs(incarnation: Incarnation): number;
 }
@@ -21,6 +26,7 @@ export interface Situation {
 export type Action =
   | { readonly kind: 'upgrade' }
   | { readonly kind: 'note format'; readonly format: number }
+  | { readonly kind: 'restore'; readonly name: string }
   | { readonly kind: 'align' | 'abort'; readonly id: GroupId }
   | { readonly kind: 'finish'; readonly token: string }
   | { readonly kind: 'depart'; readonly incarnation: Incarnation };
@@ -32,6 +38,8 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
   if (wantsUpgrade(catalog, situation)) actions.push({ kind: 'upgrade' });
   if (catalog.isUpgraded && situation.format > catalog.format)
     actions.push({ kind: 'note format', format: situation.format });
+  for (const name of situation.mayRestore ? [...catalog.planned].slice(0, RESTORES_MAX) : [])
+    actions.push({ kind: 'restore', name });
   for (const record of databases.values()) {
     const { id, maker } = record;
     if (maker === null && !isAligned(record)) actions.push({ kind: 'align', id });

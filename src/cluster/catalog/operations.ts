@@ -3,7 +3,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { Named } from './agent.ts';
-import { unknownDatabase } from './names.ts';
+import { notRestored, unknownDatabase } from './names.ts';
 import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
 import type { Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, isAligned, recordOf } from './records.ts';
@@ -31,6 +31,7 @@ export class Operations {
   /** Returns the database with this name. @throws {QuorliteError} `unknown-database` */
   get(name: string): Named {
     const { named } = this.#parts.agent;
+    this.checkNotPlanned(name);
     const found = named.get(name);
     if (found === undefined) throw unknownDatabase(name, [...named.keys()]);
     return found;
@@ -38,8 +39,14 @@ export class Operations {
 
   /** @throws {QuorliteError} `name-taken` if a database has this name */
   keepFree(name: string): void {
+    this.checkNotPlanned(name);
     if (!this.#parts.agent.named.has(name)) return;
     throw new QuorliteError('name-taken', `the database ${name} already exists`);
+  }
+
+  /** @throws {QuorliteError} `not-ready` if the restore of the cluster has yet to fill this name */
+  checkNotPlanned(name: string): void {
+    if (this.#parts.agent.catalog.planned.has(name)) throw notRestored(name);
   }
 
   /**
@@ -87,12 +94,17 @@ export class Operations {
     for (;;) {
       await this.settle(names, STEP_MS, isForced);
       const request = await plan();
+      if (request.kind !== 'restore') this.checkNotPlanned(request.name ?? '');
       await this.upgrade();
       const old = request.old?.id;
       const others = agent.catalog.operations.filter((one) => one.old === old);
       const staged = others.find(({ phase }) => phase === 'staging')?.made ?? null;
       if (staged !== null && !isForced) throw busy();
       if (staged !== null) await table.change(abort(staged, true), STEP_MS);
+      const isRevived = ({ lineage }: DatabaseRecord): boolean =>
+        lineage === request.revived?.lineage;
+      if (request.revived !== undefined && [...agent.catalog.databases.values()].some(isRevived))
+        throw busy();
       const token = hexadecimal(random, 32);
       const copy = request.copy && { ...request.copy, maker: node.incarnation };
       agent.staging.add(token);
@@ -163,7 +175,7 @@ export class Operations {
       const phase = (await table.change(decide(token, begins), STEP_MS)).rows[0]?.['phase'];
       if (phase === 'decided') return;
       await this.settle([request.name ?? ''], STEP_MS);
-      if (!agent.catalog.databases.has(id)) throw aborted();
+      if (!agent.catalog.databases.has(id) || request.kind === 'restore') throw aborted();
       this.keepFree(request.name ?? '');
     }
   }

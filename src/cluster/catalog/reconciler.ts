@@ -4,8 +4,10 @@ import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
+import { SPOOL_MS } from '../history/keeping.ts';
 import { type Action, isWaiting, nextActions, type Situation } from './next-actions.ts';
 import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
+import type { DatabaseRecord } from './records.ts';
 import {
   abandon,
   abort,
@@ -24,6 +26,8 @@ const AGAIN_MS = 500;
  * them until the catalog no longer asks. On every node, it also aborts what that node has given up.
  */
 export class Reconciler {
+  /** Fills a planned name from the archive. Null if this node has none to restore from. */
+  restore: ((name: string) => Promise<void>) | null = null;
   readonly #parts: Parts;
   readonly #absence: Absence;
   /** The steps that are under way, as JSON. */
@@ -32,6 +36,7 @@ export class Reconciler {
   readonly #unwritten = new Set<Incarnation>();
   #timer: Timer | null = null;
   #isStopped = false;
+  #hasWarned = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -50,8 +55,14 @@ export class Reconciler {
     const situation: Situation = {
       members: node.members,
       format: Math.min(RELEASE_FORMAT, ...node.members.map(formatOf)),
+      mayRestore: this.restore !== null,
       absentMs: (incarnation) => this.#absence.of(incarnation),
     };
+    if (agent.catalog.planned.size > 0 && this.restore === null && !this.#hasWarned) {
+      const text = 'The cluster lacks databases until a start with --restore-from has succeeded';
+      this.#parts.logger.warn?.(text, { databases: agent.catalog.planned.size });
+      this.#hasWarned = true;
+    }
     const actions = node.isLeader ? nextActions(agent.catalog, situation) : [];
     for (const action of [...actions, ...this.#givenUp()]) this.#start(action);
     if (!node.isLeader || !isWaiting(agent.catalog)) return;
@@ -117,15 +128,25 @@ export class Reconciler {
         return table.change(UPGRADE, STEP_MS);
       case 'note format':
         return table.change(noteFormat(action.format), STEP_MS);
+      case 'restore':
+        return this.restore?.(action.name);
       case 'align':
         return align(this.#parts, action.id);
       case 'abort':
         return table.change(abort(action.id, agent.catalog.isUpgraded), STEP_MS);
       case 'finish':
-        return table.change(finish(action.token), STEP_MS);
+        return table.change(finish(action.token, this.#expired()), STEP_MS);
       case 'depart':
         return this.#depart(action.incarnation);
     }
+  }
+
+  /** The retired groups whose rows can go. */
+  #expired(): GroupId[] {
+    const { agent, node } = this.#parts;
+    const isOld = ({ endedMs, settings }: DatabaseRecord): boolean =>
+      endedMs !== null && node.clock.isExpired(endedMs, Math.max(settings.historyMs, SPOOL_MS));
+    return [...agent.catalog.retired.values()].filter(isOld).map(({ id }) => id);
   }
 
   async #depart(incarnation: Incarnation): Promise<void> {

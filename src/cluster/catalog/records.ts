@@ -1,6 +1,7 @@
 /** The content of the catalog. docs/formats.md describes its tables. */
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import type { Readings } from '../../base/pure/readings.ts';
 import type { Header } from '../../database/state/header.ts';
 import type { Layout } from '../../replication/chain/layout.ts';
 import type { Member } from '../../replication/raft/config.ts';
@@ -11,6 +12,9 @@ import {
   limitsOf,
 } from '../../sqlite/request/database-settings.ts';
 import { MAIN } from './names.ts';
+
+/** The log indexes between these two were never used in this cluster; see `recovery.ts`. */
+export type Jump = readonly [from: Index, to: Index];
 
 /** The catalog's record of a database. */
 export interface DatabaseRecord {
@@ -47,10 +51,12 @@ export interface DatabaseRecord {
   readonly begins: Index;
   /** The log index at which a rename gave the database its present name, or 0. */
   readonly renamed: Index;
+  /** Where `quorlite recover` has moved the end of its log. */
+  readonly jumps: readonly Jump[];
 }
 
-/** The kinds of operation that take several steps. */
-export type OperationKind = 'fork' | 'load' | 'convert' | 'rename' | 'drop';
+/** The kinds of operation that take several steps. `restore` fills a name that is planned. */
+export type OperationKind = 'fork' | 'load' | 'restore' | 'convert' | 'rename' | 'drop';
 
 /** An operation that has not ended. */
 export interface Operation {
@@ -82,6 +88,10 @@ export interface Catalog {
   /** The `RELEASE_FORMAT` that all members have reached. Nodes with a lower one are refused. */
   readonly format: number;
   readonly operations: readonly Operation[];
+  /** The names that the restore of the cluster has yet to fill. */
+  readonly planned: ReadonlySet<string>;
+  /** The readings of the nodes whose time has jumped, by incarnation. */
+  readonly clocks: Readonly<Record<Incarnation, Readings>>;
   /** The nodes on which no database is created any more. */
   readonly departures: ReadonlySet<Incarnation>;
   /** Each user's JSON document, by name. */
@@ -96,7 +106,10 @@ export type Row = Readonly<Record<string, unknown>>;
 export const QUERIES = {
   databases: 'SELECT * FROM databases ORDER BY name',
   sqlite_sequence: "SELECT seq FROM sqlite_sequence WHERE name = 'databases'",
-  operations: "SELECT * FROM operations WHERE phase IN ('staging', 'decided')",
+  operations: "SELECT * FROM operations WHERE phase IN ('planned', 'staging', 'decided')",
+  // Its rows are read when they are needed.
+  names: 'SELECT 1 WHERE 0',
+  clocks: 'SELECT incarnation, readings FROM clocks',
   retired: 'SELECT * FROM retired',
   departures: 'SELECT incarnation FROM departures',
   users: 'SELECT name, document FROM users',
@@ -114,6 +127,7 @@ export type Tables = Partial<Record<keyof typeof QUERIES, readonly Row[]>>;
 export function catalogOf(tables: Tables, settings: string = '{}'): Catalog {
   const { databases = [{ id: 1, name: MAIN, settings }], operations, departures = [] } = tables;
   const isUpgraded = operations !== undefined;
+  const isPlanned = ({ phase }: Row): boolean => phase === 'planned';
   const records = databases.map((row) => recordOf(row, isUpgraded));
   return {
     databases: new Map(records.map((record) => [record.id, record])),
@@ -121,7 +135,14 @@ export function catalogOf(tables: Tables, settings: string = '{}'): Catalog {
     newestId: Number(tables.sqlite_sequence?.[0]?.['seq'] ?? 1),
     isUpgraded,
     format: Number(tables.upgrades?.[0]?.['format'] ?? (isUpgraded ? UPGRADED_FORMAT : 0)),
-    operations: (operations ?? []).map(operationOf),
+    operations: (operations ?? []).filter((row) => !isPlanned(row)).map(operationOf),
+    planned: new Set(operations?.filter(isPlanned).map((row) => String(row['name']))),
+    clocks: Object.fromEntries(
+      (tables.clocks ?? []).map((row) => [
+        String(row['incarnation']),
+        JSON.parse(String(row['readings'])) as Readings,
+      ]),
+    ),
     departures: new Set(departures.map((row) => String(row['incarnation']))),
     users: new Map(tables.users?.map((row) => [String(row['name']), String(row['document'])])),
     layouts: new Map(
@@ -149,6 +170,7 @@ interface DatabaseRow {
   readonly begins?: number;
   readonly renamed?: number;
   readonly ended?: number;
+  readonly jumps?: string;
 }
 
 /** Interprets a row of the table `databases`. */
@@ -176,6 +198,7 @@ export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
     endedMs: row.ended ?? null,
     begins: row.begins ?? 0,
     renamed: row.named === epoch ? (row.renamed ?? 0) : 0,
+    jumps: row.jumps === undefined ? [] : (JSON.parse(row.jumps) as Jump[]),
   };
 }
 

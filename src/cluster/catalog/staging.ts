@@ -10,12 +10,6 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import type { OperationKind } from './records.ts';
 
-/**
- * When a database is replaced, the new log starts this far above the old one. A client may still
- * have an index of the old log. A read must not wait for it, and a stream must not resume there.
- */
-export const INDEX_GAP = 1_000_000_000;
-
 /** Timeout for replicating a new database to the other nodes. */
 const CHECK_MS = 3_600_000;
 

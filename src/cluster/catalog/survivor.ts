@@ -1,19 +1,47 @@
-import type { QuorliteError } from '../../base/pure/errors.ts';
+import type { Disk } from '../../base/disk/disk.ts';
+import { NodeDisk } from '../../base/disk/node-disk.ts';
+import { must } from '../../base/pure/assert.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import type { Random } from '../../base/pure/prng.ts';
 import { VERSION } from '../../base/pure/version.ts';
-import { SystemClock } from '../../base/system/system.ts';
-import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
+import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
+import { Recorder } from '../../database/history/recorder.ts';
+import { HistoryStore } from '../../database/history/store.ts';
+import {
+  openDatabase,
+  type OpenDatabaseOptions,
+  poolOf,
+  type SqlPort,
+  THREADED_SQL,
+} from '../../database/open.ts';
+import { encodeEntry, NO_BODY, NO_REPLIES } from '../../database/state/entry.ts';
 import type { DatabaseMachine } from '../../database/state/machine.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
+import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import { applyLog, type StoredNode } from '../../replication/host/read-catalog.ts';
+import { examineGroup, type KeptGroup } from '../../replication/host/recover.ts';
 import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { planJumps } from './recovery.ts';
 import { CatalogReader, READ_MS } from './table.ts';
 
 export type { KeptDatabase, Survivor } from '../../replication/host/survivor.ts';
 
-/** Settings for opening databases during recovery. Recovery only reads, so minimal ones suffice. */
-const LIMITS = { writeTimeoutMs: READ_MS, limits: () => DEFAULT_SETTINGS };
+/** The node's own limits are not known here. With these, nothing that it has kept is deleted. */
+const LIMITS = { ...DEFAULT_SETTINGS, changes: true, changesMaxBytes: 0, changesMaxAgeMs: 0 };
+
+/** What a recovery needs of the outside. The simulator supplies its own. */
+export interface RecoveryPorts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly sql: SqlPort;
+}
 
 /**
  * Opens the data directory of a stopped node whose cluster has lost its majority.
@@ -21,19 +49,28 @@ const LIMITS = { writeTimeoutMs: READ_MS, limits: () => DEFAULT_SETTINGS };
  * codes are `locked`, `corrupt`, `wrong-version`, `disk` and `disk-full`.
  */
 export function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
-  const pool = poolOf(THREADED_SQL, { clock: new SystemClock(), readWorkers: 1, functions: null });
-  const shared = { sqlite: new SharedSqlite(), pool };
+  const ports = {
+    disk: new NodeDisk(),
+    clock: SYSTEM_CLOCK,
+    random: new SystemRandom(),
+    logger,
+    sql: THREADED_SQL,
+  };
+  const options = optionsOf(ports);
   return openOver({
     directory,
     version: VERSION,
     logger,
-    openMachine: (place) =>
-      openDatabase({ ...place, ...LIMITS, logger, ...shared, sql: THREADED_SQL }),
+    openMachine: (place) => openDatabase({ ...options, ...place }),
     readNames,
+    prepare: (stored, databases) => moveLogEnds(ports, stored, databases),
   });
 }
 
-async function readNames(catalog: DatabaseMachine): Promise<ReadonlyMap<GroupId, string | null>> {
+/** Returns the name of each group, or null for one that is still being made. */
+export async function readNames(
+  catalog: DatabaseMachine,
+): Promise<ReadonlyMap<GroupId, string | null>> {
   const reader = new CatalogReader(
     (work) =>
       new Promise((resolve, reject: (error: QuorliteError) => void) => {
@@ -42,4 +79,86 @@ async function readNames(catalog: DatabaseMachine): Promise<ReadonlyMap<GroupId,
   );
   const { databases } = await reader.read();
   return new Map([...databases.values()].map(({ id, name }) => [id, name]));
+}
+
+/** Returns what opens the databases of a stopped node. */
+export function optionsOf(ports: RecoveryPorts): Omit<OpenDatabaseOptions, 'directory'> {
+  const sqlite = new SharedSqlite({ random: ports.sql.random });
+  const pool = poolOf(ports.sql, { clock: ports.clock, readWorkers: 1, functions: null });
+  return {
+    ...ports,
+    sqlite,
+    pool,
+    writeTimeoutMs: READ_MS,
+    isSettled: false,
+    limits: () => LIMITS,
+  };
+}
+
+/**
+ * Applies the whole log of each database, and then an empty entry with a far higher index; see
+ * `recovery.ts`. Returns the groups with their new ends. An interrupted call can be repeated.
+ *
+ * @throws {QuorliteError} `disk`, `disk-full`
+ */
+export async function moveLogEnds(
+  ports: RecoveryPorts,
+  stored: StoredNode,
+  groups: readonly (KeptGroup & { readonly name: string | null })[],
+): Promise<KeptGroup[]> {
+  const { disk, clock, logger } = ports;
+  const { directory } = stored.storage;
+  // A new database that the node never received must stay recognizable as empty.
+  const used = groups.filter(
+    ({ group, name, last, isUnusable }) =>
+      group !== CLUSTER_GROUP && !isUnusable && (name !== null || last.index > 0),
+  );
+  const ends = new Map(used.map(({ group, last }) => [group, last.index]));
+  const jumps = planJumps(ports, directory.path, ends);
+  const history = new HistoryStore({
+    disk,
+    clock,
+    logger,
+    path: `${directory.path}/history`,
+    bytesMax: Infinity,
+  });
+  // Without its timer, the store deletes nothing.
+  history.close();
+  const options = optionsOf(ports);
+  const moved = new Map<GroupId, KeptGroup>();
+  for (const [group, [, index]] of jumps) {
+    const makeRecorder: OpenDatabaseOptions['makeRecorder'] = (main) =>
+      new Recorder(history, group, main);
+    const machine = await openDatabase({
+      ...options,
+      directory: directory.claimDatabase(group),
+      makeRecorder,
+    });
+    try {
+      if ((await applyLog(machine, stored, group)) !== null) continue;
+      if (machine.applied < index) await continueAt(machine, index);
+      moved.set(group, examineGroup(group, index, stored));
+    } finally {
+      await machine.close();
+    }
+  }
+  return groups.map((kept) => moved.get(kept.group) ?? kept);
+}
+
+async function continueAt(machine: DatabaseMachine, index: Index): Promise<void> {
+  const { digest: base, clockMs, settings } = must(machine.recorder, () => 'No recorder').last;
+  const empty = {
+    begins: true,
+    ends: true,
+    holds: false,
+    replies: NO_REPLIES,
+    rows: null,
+    newHeader: null,
+  };
+  const data = encodeEntry({ ...empty, base, clockMs, settings }, NO_BODY);
+  machine.apply([{ index, term: 0, kind: 'normal', data }], index);
+  if ((await new Promise((resolve) => machine.persist(resolve))) === index) return;
+  const text =
+    'Cannot recover this node: a database cannot be saved. Check the disk, and try again';
+  throw new QuorliteError('disk', text);
 }

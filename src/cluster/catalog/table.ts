@@ -1,12 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
 import { type Change, workOf } from './ask.ts';
+import { type NameRow, rowsAbout } from './name-rows.ts';
 import { type Catalog, catalogOf, QUERIES, type Row } from './records.ts';
 import { schemaOf } from './transitions.ts';
 
@@ -46,6 +48,11 @@ export class CatalogReader {
       if (isDeepStrictEqual(asked, this.#tables))
         return catalogOf(Object.fromEntries(asked.map((name, at) => [name, rows[at]])), settings);
     }
+  }
+
+  /** Whether the previous read has found a table. */
+  has(table: TableName): boolean {
+    return this.#tables.includes(table);
   }
 
   /** Returns the rows of each query. A table that does not exist has none. */
@@ -98,6 +105,12 @@ export class CatalogTable {
     return new Map(rows.map((row) => Object.values(row).map(String) as [string, string]));
   }
 
+  /** Returns the rows in `names` of the groups that have had `name`, and of `groups`. */
+  async readNames(name: string | null, groups: readonly GroupId[]): Promise<readonly NameRow[]> {
+    const [rows = []] = await this.#reader.select([rowsAbout(name, groups)]);
+    return rows as unknown as readonly NameRow[];
+  }
+
   /**
    * Saves the local catalog to disk with a checkpoint. After a restart, this node can then read the
    * catalog even if no other node is reachable. Returns false on failure, for example if the disk
@@ -116,8 +129,9 @@ export class CatalogTable {
   /** Executes statements in one transaction, at most once even if the request is retried. */
   async change(changes: readonly Change[], timeoutMs: number): Promise<Changed> {
     const client = hexadecimal(this.#random, 32);
+    const schema = this.#reader.has('names') ? [] : schemaOf(this.#settings);
     const { body } = await this.#catalog.execute({
-      work: workOf([...schemaOf(this.#settings), ...changes], true),
+      work: workOf([...schema, ...changes], true),
       timeoutMs,
       forward: true,
       key: { client, number: 1, received: 0, since: this.index, digest: '' },

@@ -8,15 +8,16 @@ import type { Revision } from '../../database/requests/headers.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Change } from './ask.ts';
+import { NAMES, NOW } from './name-rows.ts';
 import { MAIN } from './names.ts';
 import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
 import type { SinkPosition } from './registry.ts';
 
-/** Returns the statements that precede every change. `main` gets `stored` as its settings. */
+/** Returns the statements that the first change needs. `main` gets `stored` as its settings. */
 export function schemaOf(stored: string): Change[] {
   const sql = `INSERT INTO databases(id, name, settings) SELECT 1, '${MAIN}', ?
     WHERE NOT EXISTS (SELECT 1 FROM databases)`;
-  return [...TABLES, [sql, stored]];
+  return [...TABLES, [sql, stored], [RETIRED], ...NAMES];
 }
 
 /** The tables of release 0.2. */
@@ -79,14 +80,12 @@ const RETIRED = `CREATE TABLE IF NOT EXISTS retired (
   ended INTEGER NOT NULL
 ) STRICT`;
 
-const NOW = "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)";
-
 const ACTIVE = "phase IN ('staging', 'decided')";
 
 /** The condition that no database has the name, and that none is about to get it. */
-function isFree(name: string): string {
+function isFree(name: string, phases = "'planned', 'decided'"): string {
   return `NOT EXISTS (SELECT 1 FROM databases AS d WHERE d.name = ${name}) AND
-    NOT EXISTS (SELECT 1 FROM operations AS o WHERE o.phase = 'decided' AND o.name = ${name})`;
+    NOT EXISTS (SELECT 1 FROM operations AS o WHERE o.phase IN (${phases}) AND o.name = ${name})`;
 }
 
 /** The settings of the database `id`, for a copy. Only a successor keeps the sinks. */
@@ -128,7 +127,7 @@ export function configure(record: DatabaseRecord, patch: object, isInHeader: boo
   const earlier = `UPDATE retired
     SET settings = json_patch(settings, json_object('historyMs', ?4 ->> 'historyMs'))
     WHERE ifnull(generation, id) = ?5 AND EXISTS (SELECT 1 FROM databases WHERE ${isSame})`;
-  const window: Change[] = [[RETIRED], [earlier, ...values, BigInt(record.lineage)]];
+  const window: Change[] = [[earlier, ...values, BigInt(record.lineage)]];
   return [
     ...('historyMs' in patch ? window : []),
     [`UPDATE databases SET ${set} WHERE ${successor}`, ...values],
@@ -151,6 +150,8 @@ export interface Beginning {
   readonly old: DatabaseRecord | null;
   readonly name: string | null;
   readonly isForced: boolean;
+  /** The dropped group whose database the operation brings back. */
+  readonly revived?: DatabaseRecord | undefined;
   /** The node that makes the new database, the source of its settings, and a patch of them. */
   readonly copy: { maker: Incarnation; like: GroupId | null; patch: object } | null;
 }
@@ -159,16 +160,25 @@ export interface Beginning {
  * Begins an operation, unless another one uses its database or its name. Returns the row of the new
  * database, or any row if there is none. A rename and a drop are decided at once.
  */
-export function begin({ token, kind, old, name, isForced, copy }: Beginning): Change[] {
+export function begin({ token, kind, old, name, isForced, revived, copy }: Beginning): Change[] {
+  // A lineage has only one last group.
+  const isLast = `(?8 IS NULL OR
+    NOT EXISTS (SELECT 1 FROM databases WHERE generation = ?9) AND
+    NOT EXISTS (SELECT 1 FROM retired WHERE id > ?8 AND generation = ?9))`;
   const isIdle = `(?4 IS NULL OR EXISTS (SELECT 1 FROM databases WHERE id = ?4 AND name = ?7)
     AND NOT EXISTS (SELECT 1 FROM operations WHERE ${ACTIVE} AND old = ?4))`;
   const insert = `INSERT INTO operations(token, kind, phase, old, name, forced)
-    SELECT ?1, ?2, ?3, ?4, ?5, ?6 WHERE ${isIdle} AND (?2 <> 'rename' OR ${isFree('?5')})`;
+    SELECT ?1, ?2, ?3, ?4, ?5, ?6 WHERE ${isIdle} AND ${isLast} AND
+    (?2 <> 'rename' OR ${isFree('?5')})`;
   const phase = copy === null ? 'decided' : 'staging';
   const values = [integer(old?.id ?? null), name, BigInt(isForced), old?.name ?? null];
+  const lineage = integer((old ?? revived)?.lineage ?? null);
   const changes: Change[] = [
-    [`DELETE FROM operations WHERE NOT ${ACTIVE} AND id <= ${newest('operations')} - ${KEPT_MAX}`],
-    [insert, token, kind, phase, ...values],
+    [
+      `DELETE FROM operations WHERE phase IN ('done', 'failed')
+       AND id <= ${newest('operations')} - ${KEPT_MAX}`,
+    ],
+    [insert, token, kind, phase, ...values, integer(revived?.id ?? null), lineage],
   ];
   const own = 'FROM operations WHERE token = ?1';
   // A conversion copies the database, so it must stop changing first.
@@ -178,11 +188,10 @@ export function begin({ token, kind, old, name, isForced, copy }: Beginning): Ch
   if (copy === null || kind === 'convert') changes.push([fence, token]);
   if (copy === null) return [...changes, [`SELECT id ${own}`, token]];
   const make = `INSERT INTO databases(maker, replaces, settings, revision, generation)
-    SELECT ?2, old, json_patch(${settingsLike('?3', old !== null)}, ?4), 1,
-      (SELECT ifnull(generation, id) FROM databases WHERE id = old) ${own}`;
+    SELECT ?2, old, json_patch(${settingsLike('?3', old !== null)}, ?4), 1, ?5 ${own}`;
   return [
     ...changes,
-    [make, token, copy.maker, integer(copy.like), JSON.stringify(copy.patch)],
+    [make, token, copy.maker, integer(copy.like), JSON.stringify(copy.patch), lineage],
     ['UPDATE operations SET made = last_insert_rowid() WHERE token = ?1', token],
     [`SELECT * FROM databases WHERE id = (SELECT made ${own})`, token],
   ];
@@ -195,14 +204,18 @@ export function seal(token: string): Change[] {
   return [[sql, token]];
 }
 
-/** Decides an operation whose copy is ready, unless its name is in use. Returns its phase. */
+/**
+ * Decides an operation whose copy is ready, unless its name is in use. Only a restore can take a
+ * planned name. Returns its phase.
+ */
 export function decide(token: string, begins: Index): Change[] {
   const own = "FROM operations WHERE token = ?1 AND phase = 'decided'";
   return [
     [
       `UPDATE operations SET phase = 'decided' WHERE token = ?1 AND phase = 'staging'
        AND made IN (SELECT id FROM databases)
-       AND (old IS NOT NULL OR ${isFree('operations.name')})`,
+       AND (kind = 'restore') = (name IN (SELECT name FROM operations WHERE phase = 'planned'))
+       AND (old IS NOT NULL OR ${isFree('operations.name', "'decided'")})`,
       token,
     ],
     [
@@ -261,8 +274,11 @@ export function noteHeader(id: GroupId, sent: number, found: Revision): Change[]
   return [[sql, row, revision, index]];
 }
 
-/** Ends a decided operation whose databases have their headers: the name moves. */
-export function finish(token: string): Change[] {
+/**
+ * Ends a decided operation whose databases have their headers: the name moves. It also removes the
+ * retired groups `expired`.
+ */
+export function finish(token: string, expired: readonly GroupId[]): Change[] {
   const own = "operations AS o WHERE o.phase = 'ending'";
   const isOld = `id = (SELECT old FROM ${own} AND kind <> 'rename')`;
   return [
@@ -271,16 +287,13 @@ export function finish(token: string): Change[] {
        NOT EXISTS (SELECT 1 FROM databases WHERE id IN (old, made) AND applied <> revision))`,
       token,
     ],
-    [RETIRED],
+    ['DELETE FROM retired WHERE id IN (SELECT value FROM json_each(?))', JSON.stringify(expired)],
+    [`DELETE FROM operations WHERE phase = 'planned' AND name = (SELECT name FROM ${own})`],
+    // The empty database that a restored one replaces has no past.
+    [`DELETE FROM names WHERE holder = (SELECT old FROM ${own} AND kind = 'restore')`],
     [
-      `DELETE FROM retired
-       WHERE ended + max(ifnull(settings ->> 'historyMs', 0), 3600000) < ${NOW}`,
-    ],
-    // `ended` orders the holders of a name, but the time stands still while a clock is behind.
-    [
-      `INSERT INTO retired SELECT id, name, settings, revision, begins, generation,
-       max(${NOW}, (SELECT ifnull(max(ended), 0) + 1 FROM retired WHERE name = databases.name))
-       FROM databases WHERE ${isOld}`,
+      `INSERT INTO retired SELECT id, name, settings, revision, begins, generation, ${NOW}
+       FROM databases WHERE id = (SELECT old FROM ${own} AND kind NOT IN ('rename', 'restore'))`,
     ],
     [`DELETE FROM databases WHERE ${isOld}`],
     [
@@ -289,6 +302,20 @@ export function finish(token: string): Change[] {
     ],
     ["UPDATE operations SET phase = 'done' WHERE phase = 'ending'"],
   ];
+}
+
+/** Reserves names for the restore of the cluster. */
+export function plan(names: readonly string[]): Change[] {
+  const sql = `INSERT INTO operations(token, kind, phase, name)
+    SELECT 'restore ' || value, 'restore', 'planned', value FROM json_each(?)`;
+  return [[sql, JSON.stringify(names)]];
+}
+
+/** Gives up the restore of one database, unless it is decided. */
+export function unplan(name: string): Change[] {
+  const sql = `DELETE FROM operations WHERE phase = 'planned' AND name = ?1
+    AND NOT EXISTS (SELECT 1 FROM operations WHERE phase = 'decided' AND name = ?1)`;
+  return [[sql, name]];
 }
 
 /** Records that a node is leaving, so that no later database needs it. */

@@ -85,7 +85,8 @@ export class Upkeep {
     this.#gateOf = gateOf;
     this.#clock = clock;
     this.#logger = logger;
-    this.#startedMs = clock.calendar();
+    // The nodes have not compared their clocks yet.
+    this.#startedMs = parts.node.opened.clock.calendar();
     this.#timer = this.#lookLater();
   }
 
@@ -163,7 +164,9 @@ export class Upkeep {
   #isDue(lastMs: number | null, intervalMs: number): boolean {
     if (intervalMs === 0) return false;
     const nextMs = lastMs === null ? this.#startedMs + FIRST_MS : lastMs + intervalMs;
-    return this.#clock.calendar() >= nextMs;
+    const nowMs = this.#clock.calendar();
+    // A time from a clock that was ahead must not put the task off for long.
+    return nowMs >= nextMs || nowMs < nextMs - 2 * Math.max(intervalMs, FIRST_MS);
   }
 
   /** Runs one maintenance task. Returns the reason for a failure, or null. */

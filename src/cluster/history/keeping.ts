@@ -4,7 +4,7 @@ import type { DatabaseNode } from '../catalog/database-node.ts';
 import type { Catalog } from '../catalog/records.ts';
 
 /** With an archive, every node keeps this much history, for an upload that has fallen behind. */
-const SPOOL_MS = 3_600_000;
+export const SPOOL_MS = 3_600_000;
 
 /** Makes a node keep the history that `catalog` asks for. */
 export function followHistory(

@@ -3,7 +3,6 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
-import type { Point } from '../../database/history/block.ts';
 import type { Moment } from '../../database/history/moment.ts';
 import { PageFile } from '../../database/history/page-file.ts';
 import {
@@ -13,16 +12,11 @@ import {
   type Source,
   startsOf,
 } from '../../database/history/past.ts';
+import type { Rebuilt } from '../../database/history/replay.ts';
 import { moved } from '../../database/state/moved.ts';
 import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
-import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
-
-/** Returns the groups that are or were databases, in the order in which they were made. */
-export function holdersIn({ databases, retired }: Catalog): DatabaseRecord[] {
-  const all = [...retired.values(), ...databases.values()];
-  return all.filter(({ name }) => name !== null).sort((a, b) => a.id - b.id);
-}
+import type { DatabaseRecord } from '../catalog/records.ts';
 
 /** Calls `use` with this node's history of a group, which includes all acknowledged writes. */
 export async function withSource<T>(
@@ -83,7 +77,7 @@ export async function rebuildIn(
   parts: Parts,
   source: Source,
   moment: Moment,
-): Promise<{ pages: PageFile; point: Point }> {
+): Promise<{ pages: PageFile; point: Rebuilt }> {
   const pages = makePages(parts, source.saved.pageCount * PAGE_BYTES);
   try {
     return { pages, point: await rebuild(source, moment, pages) };

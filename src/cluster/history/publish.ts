@@ -1,42 +1,53 @@
 import { finished } from '../../base/disk/task.ts';
-import type { Point } from '../../database/history/block.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
+import type { Rebuilt } from '../../database/history/replay.ts';
 import { newMark } from '../../database/state/import.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { writeCopy } from '../../sqlite/pages/copy.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { after, type LoadParts } from '../catalog/loads.ts';
+import { farAbove } from '../catalog/log-indexes.ts';
+import type { Request } from '../catalog/operations.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
+import type { Content } from '../catalog/staging.ts';
 
 /** A rebuilt state that becomes a database. */
 export interface Publication {
   readonly name: string;
   readonly pages: PageFile;
-  readonly point: Point;
+  readonly point: Rebuilt;
   /** A patch for the settings of the database that is replaced, or for none. */
   readonly settings: Partial<DatabaseSettings>;
   /** Throws unless the name may be taken from `old`, which is null if no database has it. */
   readonly check: (old: DatabaseRecord | null) => void;
+  /** The highest log index that the name is known to have had in a database that is gone, or 0. */
+  readonly lastIndex: Index;
+  /** What is special about the operation. It is a load otherwise. */
+  readonly operation: Partial<Pick<Request, 'kind' | 'revived'>> & Pick<Content, 'confirm'>;
 }
 
 /** Creates or replaces a database, as a load does. Returns it, and the index at which it begins. */
 export async function publish(
-  { agent, node, clock, operations }: LoadParts,
-  { name, pages, point, settings, check }: Publication,
+  parts: LoadParts,
+  { name, pages, point, settings, check, lastIndex, operation }: Publication,
 ): Promise<{ made: DatabaseRecord | null; index: number }> {
-  let index = 1;
+  const { agent, node, clock, operations } = parts;
+  const { kind = 'load', revived, ...confirming } = operation;
+  let index = 0;
   node.opened.checkFreeSpace(pages.pageCount * PAGE_BYTES);
   const made = await operations.run([name], false, async () => {
     const named = agent.named.get(name);
     const old = named?.record ?? null;
     check(old);
     const isForced = named !== undefined && (await operations.mustForce(named, false));
-    index = named === undefined ? 1 : (await after(named, isForced)).index;
-    const mark = newMark(clock, { index, settings: point.settings });
+    const start = await after(parts, named, isForced);
+    index = lastIndex === 0 ? start.index : farAbove(lastIndex, parts.random);
+    const mark = newMark(clock, { index, settings: point.settings, replies: point.replies });
     const write = async (path: string): Promise<number> =>
       (await finished(writeCopy({ disk: node.uploads.disk, clock, path }, pages, mark))).index;
-    const copy = { like: old?.id ?? null, patch: settings, write };
-    return { kind: 'load', old, name, isForced, copy };
+    const copy = { like: old?.id ?? null, patch: settings, write, ...confirming };
+    return { kind, old, name, isForced, revived, copy };
   });
   return { made, index };
 }

@@ -1,18 +1,17 @@
+import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
-import type { Point } from '../../database/history/block.ts';
+import { ABSORBED_MS } from '../../base/pure/readings.ts';
 import { commitsOf } from '../../database/history/commits.ts';
 import {
-  isWithin,
   LATEST,
   type Moment,
   momentText,
   parseMoment,
+  placeOf,
   timeText,
 } from '../../database/history/moment.ts';
-import type { PageFile } from '../../database/history/page-file.ts';
-import type { Source } from '../../database/history/past.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import { moved } from '../../database/state/moved.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -21,10 +20,11 @@ import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { CommitsRequest } from '../catalog/registry.ts';
-import { holdersAt, lineagesOf } from './lineage.ts';
-import { holdersIn, makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
+import { holdersIn, type OwnHolder, timelineOf } from './holders.ts';
+import { makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
 import { Peers } from './peers.ts';
 import { publish, settingsAnew } from './publish.ts';
+import type { Timeline } from './timeline.ts';
 
 /** A client's clock may be this far ahead. */
 const AHEAD_MS = 1000;
@@ -95,7 +95,7 @@ export class TimeTravel {
       const { name, settings, endedMs } = lineage.at(-1) as DatabaseRecord;
       if (endedMs !== null || settings.historyMs === 0 || name === null) continue;
       const sinceMs = sinceMsOf(this.#parts, lineage);
-      const oldestMs = this.#parts.clock.calendar() - settings.historyMs;
+      const oldestMs = this.#parts.node.clock.horizonMs(settings.historyMs);
       if (sinceMs !== null) windows.set(name, { from: timeText(Math.max(sinceMs, oldestMs)) });
     }
     return windows;
@@ -103,14 +103,23 @@ export class TimeTravel {
 
   /** Lists the dropped databases that are within their windows, newest first. */
   dropped(): DroppedDatabase[] {
-    const nowMs = this.#parts.clock.calendar();
+    const { clock } = this.#parts.node;
+    const nowMs = clock.calendar();
     const all = this.#lineages().flatMap((lineage) => {
       const { name, settings, endedMs } = lineage.at(-1) as DatabaseRecord;
-      const untilMs = (endedMs ?? 0) + settings.historyMs;
-      if (endedMs === null || settings.historyMs === 0 || untilMs < nowMs) return [];
-      return { name: name ?? '', droppedAt: timeText(endedMs), keptUntil: timeText(untilMs) };
+      const { historyMs } = settings;
+      if (endedMs === null || historyMs === 0 || clock.isOlder(endedMs, historyMs)) return [];
+      // If the clock was ahead, the window may end at any time.
+      const untilMs = endedMs > nowMs + ABSORBED_MS ? nowMs : endedMs + historyMs;
+      return { name: name ?? '', endedMs, untilMs, rank: untilMs - historyMs };
     });
-    return all.sort((a, b) => Date.parse(b.droppedAt) - Date.parse(a.droppedAt));
+    return all
+      .sort((a, b) => b.rank - a.rank)
+      .map(({ name, endedMs, untilMs }) => ({
+        name,
+        droppedAt: timeText(endedMs),
+        keptUntil: timeText(untilMs),
+      }));
   }
 
   #lineages(): DatabaseRecord[][] {
@@ -155,117 +164,182 @@ export class TimeTravel {
   }
 
   async #answer(question: Question): Promise<unknown> {
-    const { agent, node, operations } = this.#parts;
+    const { node, operations } = this.#parts;
     const { name } = question;
-    const moment = momentOf(question.at);
+    const asked = momentOf(question.at);
     if (node.isWitness) throw noData(null);
     await operations.settle([name], STEP_MS);
-    const lineages = lineagesOf(holdersIn(agent.catalog), name);
-    const [lineage = []] = lineages;
-    const newest = lineage.at(-1);
-    if (newest === undefined) throw unknownDatabase(name, [...agent.named.keys()]);
-    if (question.kind === 'commits') {
-      this.#checkWindow(newest, LATEST);
-      return this.#commits(lineage, { ...question, until: moment });
+    operations.checkNotPlanned(name);
+    const timeline = await timelineOf(this.#parts, name);
+    const moment = { ...asked, clocks: node.clock.clocks };
+    if (question.kind === 'commits') return this.#commits(timeline, { ...question, until: moment });
+    try {
+      return await this.#goBack(timeline, question, moment);
+    } catch (error) {
+      if (!(error instanceof QuorliteError) || error.code !== 'invalid-request') throw error;
+      throw new QuorliteError(
+        error.code,
+        `Cannot restore ${name} to ${momentText(moment)}: ${error.message}`,
+      );
     }
+  }
+
+  async #goBack(
+    timeline: Timeline<OwnHolder>,
+    question: Exclude<Question, { kind: 'commits' }>,
+    moment: Moment,
+  ): Promise<DatabaseRecord | Restored | null> {
+    const { node, operations } = this.#parts;
+    const { name } = question;
+    const newest = timeline.lastHolders(name)[0]?.record ?? null;
+    const isInPlace = question.kind === 'restore' && newest?.endedMs === null;
     if (question.kind === 'fork') operations.keepFree(question.to);
-    else if (question.at === null && newest.endedMs === null) {
-      const text = `Cannot restore ${name}: it exists, so give the time or the log index as "at"`;
-      throw new QuorliteError('invalid-request', text);
-    }
-    node.checkMayFound(newest.settings.protocol === 'chain');
-    const rebuilt = await this.#rebuild(holdersAt(lineages, moment), newest, moment);
+    else if (question.at === null && isInPlace)
+      throw new QuorliteError(
+        'invalid-request',
+        'it exists, so give the time or the log index as "at"',
+      );
+    const { record, last, within } = this.#find(timeline, name, moment);
+    const model = question.kind === 'fork' ? last : (newest ?? last);
+    node.checkMayFound(model.settings.protocol === 'chain');
+    const rebuilt = await withSource(this.#parts, record, (source) => {
+      this.#checkExists(record, moment);
+      return rebuildIn(this.#parts, source, within);
+    });
     using pages = rebuilt.pages;
     const { point } = rebuilt;
-    const { sinks: _sinks, ...copied } = settingsAnew(newest);
-    const isInPlace = question.kind === 'restore' && newest.endedMs === null;
     const to = question.kind === 'fork' ? question.to : name;
+    const revived = question.kind === 'restore' && !isInPlace ? (newest ?? undefined) : undefined;
     const check = (old: DatabaseRecord | null): void => {
       if (!isInPlace) operations.keepFree(to);
       else if (old?.lineage !== newest.lineage) throw moved();
+      if (revived !== undefined && this.#hasSuccessor(revived)) throw moved();
     };
-    const kept = isInPlace ? {} : settingsAnew(newest);
-    const settings = question.kind === 'fork' ? copied : kept;
-    const { index, made } = await publish(this.#parts, { name: to, pages, point, settings, check });
+    const { sinks: _sinks, ...copied } = settingsAnew(model);
+    // Only a database that comes back takes its sinks along.
+    const settings = isInPlace ? {} : revived === undefined ? copied : settingsAnew(revived);
+    const lastIndex =
+      revived === undefined
+        ? 0
+        : Math.max(revived.jumps.at(-1)?.[1] ?? revived.begins, point.index);
+    const publication = {
+      name: to,
+      pages,
+      point,
+      settings,
+      check,
+      lastIndex,
+      operation: { revived },
+    };
+    const { index, made } = await publish(this.#parts, publication);
     if (question.kind === 'fork') return made;
     const undo = isInPlace ? index - 1 : null;
-    return { index: point.index, time: timeText(point.clockMs), undo } satisfies Restored;
+    // An empty database has no commit.
+    const clockMs = point.clockMs || Math.min(moment.clockMs, node.clock.calendar());
+    return { index: point.index, time: timeText(clockMs), undo };
   }
 
-  /** Rebuilds the state in the first of `holders` whose history reaches back to it. */
-  async #rebuild(
-    holders: readonly DatabaseRecord[],
-    newest: DatabaseRecord,
+  /** Returns the group that has a moment, the last group of its database, and the moment in it. */
+  #find(
+    timeline: Timeline<OwnHolder>,
+    name: string,
     moment: Moment,
-  ): Promise<{ pages: PageFile; point: Point }> {
-    let failure: unknown = null;
-    for (const holder of holders) {
-      try {
-        this.#checkWindow(holder.lineage === newest.lineage ? newest : holder, moment);
-        return await withSource(this.#parts, holder, (source) => {
-          this.#checkFuture(holder, source, moment);
-          return rebuildIn(this.#parts, source, moment);
-        });
-      } catch (error) {
-        const isEarlier = error instanceof QuorliteError && error.reason === 'expired';
-        failure ??= error;
-        if (!isEarlier) throw error;
-      }
+  ): { record: DatabaseRecord; last: DatabaseRecord; within: Moment } {
+    const resolved = timeline.resolve(name, moment);
+    if (resolved === null) {
+      const newest = this.#newest(timeline, name);
+      this.#checkWindow(newest, moment);
+      const { namedMs } = timeline.lineageOf(newest)[0] as OwnHolder;
+      const begin = namedMs === null ? '' : `. The history begins at ${timeText(namedMs)}`;
+      throw new QuorliteError('not-kept', `no database had that name then${begin}`);
     }
-    throw failure;
-  }
-
-  #checkWindow({ name, settings, endedMs }: DatabaseRecord, { clockMs }: Moment): void {
-    const oldestMs = this.#parts.clock.calendar() - settings.historyMs;
-    const refuse = (text: string): never => {
-      throw new QuorliteError('not-kept', text, { reason: 'expired' });
+    const { holder } = resolved;
+    const last = this.#checkWindow(timeline.lineageOf(holder).at(-1) as OwnHolder, moment);
+    return {
+      record: must(holder.record, () => `${name} has no record`),
+      last,
+      within: resolved.moment,
     };
-    if (settings.historyMs === 0) {
-      const remedy = `Switch it on with: quorlite database set ${name} --history 24h`;
-      refuse(endedMs === null ? `it keeps no history. ${remedy}` : 'it kept no history');
-    }
-    if (endedMs !== null && endedMs < oldestMs)
-      refuse(`it was dropped at ${timeText(endedMs)}, which is before its window`);
-    // Whole seconds, so that all nodes are likely to give the same reason.
-    const from = timeText(Math.ceil(oldestMs / 1000) * 1000);
-    if (clockMs < oldestMs) refuse(`its window begins at ${from}`);
   }
 
-  #checkFuture({ name, endedMs }: DatabaseRecord, { group }: Source, moment: Moment): void {
+  /** @throws {QuorliteError} `unknown-database` unless a database has the name, or ended with it */
+  #newest(timeline: Timeline<OwnHolder>, name: string): OwnHolder {
+    const [newest] = timeline.lastHolders(name);
+    if (newest === undefined) throw unknownDatabase(name, [...this.#parts.agent.named.keys()]);
+    return newest;
+  }
+
+  #hasSuccessor({ id, lineage }: DatabaseRecord): boolean {
+    const retired = [...this.#parts.agent.catalog.retired.values()];
+    return retired.some((one) => one.lineage === lineage && one.id > id);
+  }
+
+  /** Returns the record of the last group of a database. @throws {QuorliteError} `not-kept` */
+  #checkWindow({ name, record, endedMs }: OwnHolder, { clockMs }: Moment): DatabaseRecord {
+    const { clock } = this.#parts.node;
+    const historyMs = record?.settings.historyMs;
+    const refusal = (text: string): QuorliteError =>
+      new QuorliteError('not-kept', text, { reason: 'expired' });
+    if (historyMs === 0) {
+      const remedy = `Switch it on with: quorlite database set ${name} --history 24h`;
+      throw refusal(endedMs === null ? `it keeps no history. ${remedy}` : 'it kept no history');
+    }
+    if (record === null || (endedMs !== null && clock.isOlder(endedMs, record.settings.historyMs)))
+      throw refusal(
+        `the database of that time ended at ${timeText(endedMs ?? 0)}, which is before its window`,
+      );
+    const oldestMs = clock.horizonMs(record.settings.historyMs);
+    // Whole seconds, so that all nodes are likely to give the same reason.
+    if (clockMs < oldestMs)
+      throw refusal(`its window begins at ${timeText(Math.ceil(oldestMs / 1000) * 1000)}`);
+    return record;
+  }
+
+  /** @throws {QuorliteError} if `moment` is in the future, or its log index was never used */
+  #checkExists({ id, endedMs, jumps }: DatabaseRecord, moment: Moment): void {
     const { node, clock } = this.#parts;
-    const machine = endedMs === null ? node.machines.get(group) : undefined;
-    const nowMs = Math.max(clock.calendar(), machine?.recorder?.last.clockMs ?? 0);
-    const last = { index: machine?.applied ?? Infinity, clockMs: nowMs + AHEAD_MS };
-    const bound = moment.clockMs === Infinity ? 'index' : 'clockMs';
-    if (moment[bound] <= last[bound]) return;
-    const text = `that is in the future. It is now ${momentText({ ...last, clockMs: nowMs })}`;
-    const what = `Cannot restore ${name} to ${momentText(moment)}`;
-    throw new QuorliteError('invalid-request', `${what}: ${text}`);
+    const { index, clockMs } = moment;
+    const machine = endedMs === null ? node.machines.get(id) : undefined;
+    const now = { index: machine?.applied ?? Infinity, clockMs: clock.calendar() };
+    if (clockMs === Infinity ? index > now.index : clockMs > now.clockMs + AHEAD_MS)
+      throw new QuorliteError(
+        'invalid-request',
+        `that is in the future. It is now ${momentText(now)}`,
+      );
+    const [from] = jumps.find((jump) => jump[0] < index && index < jump[1] - 1) ?? [];
+    if (from !== undefined)
+      throw new QuorliteError(
+        'not-kept',
+        `the entries after ${from} were lost when the cluster was recovered`,
+      );
   }
 
   async #commits(
-    lineage: readonly DatabaseRecord[],
-    { limit, isSchemaOnly, until }: CommitsRequest & { readonly until: Moment },
+    timeline: Timeline<OwnHolder>,
+    { name, limit, isSchemaOnly, until }: CommitsRequest & { name: string; until: Moment },
   ): Promise<Commits> {
+    const newest = this.#newest(timeline, name);
+    const { historyMs } = this.#checkWindow(newest, LATEST).settings;
+    const isOld = (stampMs: number): boolean => this.#parts.node.clock.isOlder(stampMs, historyMs);
     const commits: Commit[] = [];
-    const oldestMs = this.#parts.clock.calendar() - (lineage.at(-1)?.settings.historyMs ?? 0);
     let isAll = true;
-    for (const [at, holder] of [...lineage.entries()].toReversed()) {
-      if (commits.length >= limit || (holder.endedMs ?? Infinity) < oldestMs) break;
-      const began = { index: holder.begins, clockMs: lineage[at - 1]?.endedMs ?? 0 };
-      if (!isWithin(began, until)) continue;
+    for (const [at, holder] of [...timeline.lineageOf(newest).entries()].toReversed()) {
+      const { record, endedMs, begins, namedMs } = holder;
+      if (record === null || commits.length >= limit || (endedMs !== null && isOld(endedMs))) break;
+      const began = { index: begins, clockMs: at === 0 ? 0 : (namedMs ?? 0) };
+      if (placeOf(began, until) === 'after') continue;
       const selection = { until, limit: limit - commits.length, isSchemaOnly };
-      const { commits: own, since } = await withSource(this.#parts, holder, (source) =>
+      const { commits: own, since } = await withSource(this.#parts, record, (source) =>
         commitsOf(source, selection, () => makePages(this.#parts, 0)),
       );
       commits.push(...own);
-      const lastNeeded = commits.length >= limit ? (own.at(-1)?.index ?? 0) : holder.begins;
-      isAll &&= since !== null && (since.index <= lastNeeded || since.clockMs <= oldestMs);
+      const lastNeeded = commits.length >= limit ? (own.at(-1)?.index ?? 0) : begins;
+      isAll &&= since !== null && (since.index <= lastNeeded || isOld(since.clockMs));
       if (at === 0) continue;
       const nothing = { bytes: 0, usedBytes: 0, schema: [], isReplacement: true } as const;
       commits.push({ index: began.index, time: timeText(began.clockMs), ...nothing });
     }
-    return { commits: commits.filter(({ time }) => Date.parse(time) >= oldestMs), isAll };
+    return { commits: commits.filter(({ time }) => !isOld(Date.parse(time))), isAll };
   }
 }
 

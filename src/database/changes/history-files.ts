@@ -143,15 +143,15 @@ export class ChangeFiles {
 
   /**
    * Removes the oldest files until the rest fit in `maxBytes`, but not the newest one. Also removes
-   * files whose newest change was made before the time `sinceMs`.
+   * files whose newest change `isOld`.
    */
-  prune(maxBytes: number, sinceMs: number): void {
+  prune(maxBytes: number, isOld: (stampMs: number) => boolean): void {
     let bytes = this.#blocks.reduce((sum, { length }) => sum + length, 0);
     while (this.#blocks.length > 0) {
       const path = this.#blocks[0]?.path;
       const oldest = this.#blocks.filter((block) => block.path === path);
       const fits = bytes <= maxBytes || oldest.length === this.#blocks.length;
-      if (fits && (oldest.at(-1)?.clockMs ?? 0) >= sinceMs) return;
+      if (fits && !isOld(oldest.at(-1)?.clockMs ?? 0)) return;
       bytes -= oldest.reduce((sum, { length }) => sum + length, 0);
       this.#blocks = this.#blocks.slice(oldest.length);
       this.#place.disk.remove(path ?? '');

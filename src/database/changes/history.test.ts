@@ -9,7 +9,7 @@ import { ChangeHistory, type HistoryLimits } from './history.ts';
 import type { ChangeRecord } from './record.ts';
 
 const clock = new TestClock();
-const LIMITS: HistoryLimits = { isKept: true, maxBytes: 1e9, sinceMs: 0 };
+const LIMITS: HistoryLimits = { isKept: true, maxBytes: 1e9, isOld: () => false };
 
 function open(disk: MemoryDisk, index: number): ChangeHistory {
   return new ChangeHistory({ disk, clock, path: '/data' }, index);
@@ -96,7 +96,7 @@ test('a history removes its oldest files and reports their changes as missing', 
   assert.ok(history.after > 20 && history.after < 45, String(history.after));
   assert.equal(history.read(history.after - 1), null);
   assert.equal(indexesAfter(history, history.after)?.length, 60 - history.after);
-  assert.equal(save(history, { sinceMs: 1000 }), null);
+  assert.equal(save(history, { isOld: (ms) => ms < 1000 }), null);
   assert.deepEqual([history.after, disk.list('/data')], [60, []]);
 });
 
@@ -153,7 +153,7 @@ test('save() never removes only the first part of a transaction', () => {
 test('save() does not stop inside a transaction that was added while it ran', () => {
   const history = open(testDisk(clock), 0);
   history.add([recordOf(1, 2 ** 20), recordOf(2)], 2);
-  runTask(history.save({ ...LIMITS, sinceMs: Infinity }), { cancelled: false }, () => {});
+  runTask(history.save({ ...LIMITS, isOld: () => true }), { cancelled: false }, () => {});
   history.add([recordOf(3, 2 ** 20), recordOf(4)], 4);
   clock.drain();
   assert.equal(history.after, 4);
@@ -162,7 +162,7 @@ test('save() does not stop inside a transaction that was added while it ran', ()
 test('save() does not treat a history without changes as expired', () => {
   const history = open(testDisk(clock), 5);
   history.add([], 6);
-  save(history, { sinceMs: clock.calendar() - 1000 });
+  save(history, { isOld: (ms) => ms < clock.calendar() - 1000 });
   assert.deepEqual(indexesAfter(history, 5), []);
 });
 

@@ -15,8 +15,8 @@ export interface HistoryLimits {
   /** Whether changes are still being recorded. */
   readonly isKept: boolean;
   readonly maxBytes: number;
-  /** Files whose newest change is before this time (milliseconds since 1970) are removed. */
-  readonly sinceMs: number;
+  /** A file is removed if this holds for the time of its newest change. */
+  readonly isOld: (stampMs: number) => boolean;
 }
 
 /**
@@ -89,7 +89,7 @@ export class ChangeHistory {
   }
 
   /** Saves the unsaved changes to disk, then deletes old files to meet the size and age limits. */
-  *save({ isKept, maxBytes, sinceMs }: HistoryLimits): Task<void> {
+  *save({ isKept, maxBytes, isOld }: HistoryLimits): Task<void> {
     const restarts = this.#restarts;
     let through = this.#through;
     const isEmpty = this.#recent.length === 0 && this.#files.after === null;
@@ -109,7 +109,7 @@ export class ChangeHistory {
       for (const index of this.#continued) if (index < this.#saved) this.#continued.delete(index);
     }
     this.#saved = Math.max(this.#saved, through);
-    this.#files.prune(maxBytes, sinceMs);
+    this.#files.prune(maxBytes, isOld);
   }
 
   #recentFrom(start: number): HistoryPart {

@@ -1,5 +1,5 @@
 import type { Task } from '../../base/disk/task.ts';
-import type { Clock } from '../../base/pure/clock.ts';
+import { type Clock, isExpired } from '../../base/pure/clock.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
@@ -79,7 +79,8 @@ export class KeptChanges {
   /** Makes the history durable. Runs before each checkpoint of the database. */
   save(): Task<void> {
     const { changes: isKept, changesMaxBytes, changesMaxAgeMs } = this.#limits();
-    const sinceMs = this.#clock.calendar() - (changesMaxAgeMs || Infinity);
-    return this.#history.save({ isKept, maxBytes: changesMaxBytes || Infinity, sinceMs });
+    const isOld = (stampMs: number): boolean =>
+      changesMaxAgeMs > 0 && isExpired(this.#clock, stampMs, changesMaxAgeMs);
+    return this.#history.save({ isKept, maxBytes: changesMaxBytes || Infinity, isOld });
   }
 }

@@ -2,7 +2,7 @@ import type { Commit } from '../../base/pure/history.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { decodeEntry } from '../state/entry.ts';
 import { type Checkpoint, entriesOf } from './block.ts';
-import { isWithin, type Moment, timeText } from './moment.ts';
+import { isWithin, type Moment, placeOf, timeText } from './moment.ts';
 import type { PageFile } from './page-file.ts';
 import { forward, rewind, type Source, startsOf, undo } from './past.ts';
 import { Replay } from './replay.ts';
@@ -57,7 +57,7 @@ async function list(
   makePages: () => PageFile,
   goBack: Rewind,
 ): Promise<Listing> {
-  const starts = startsOf(source).filter((one) => isWithin(one, selection.until));
+  const starts = startsOf(source).filter((one) => placeOf(one, selection.until) !== 'after');
   const first = firstIndex(source, selection);
   const commits: Commit[] = [];
   // Each round goes on until a gap, and the next one begins after it.

@@ -11,8 +11,9 @@ export interface StoredBlock extends BlockHead {
 /** What is known about the content of a file. */
 export interface Summary {
   bytes: number;
-  /** The time of its newest block. */
+  /** Its highest stamp, and that of its last block. They differ after a jump of the clock. */
   newestMs: number;
+  lastMs: number;
   /** Its highest log index. */
   through: Index;
 }
@@ -34,7 +35,7 @@ export class HistoryFile {
   static create(disk: Disk, path: string): HistoryFile {
     disk.open(path, 'create').close();
     const file = new HistoryFile(disk, path);
-    file.#summary = { bytes: 0, newestMs: 0, through: 0 };
+    file.#summary = { bytes: 0, newestMs: 0, lastMs: 0, through: 0 };
     return file;
   }
 
@@ -45,7 +46,7 @@ export class HistoryFile {
 
   get summary(): Summary {
     if (this.#summary !== null) return this.#summary;
-    const summary = { bytes: 0, newestMs: 0, through: 0 };
+    const summary = { bytes: 0, newestMs: 0, lastMs: 0, through: 0 };
     for (const head of this.blocks(-1)) add(summary, head);
     this.#summary = summary;
     return summary;
@@ -97,5 +98,6 @@ export class HistoryFile {
 function add(summary: Summary, { bytes, to }: BlockHead): void {
   summary.bytes += bytes;
   summary.newestMs = Math.max(summary.newestMs, to.clockMs);
+  summary.lastMs = to.clockMs;
   summary.through = Math.max(summary.through, to.index);
 }

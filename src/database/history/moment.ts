@@ -1,11 +1,19 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { type Clocks, type Place, placeStamp } from '../../base/pure/readings.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 
 /** The state after the last commit that is within both bounds. At most one of them is finite. */
 export interface Moment {
   readonly index: Index;
   readonly clockMs: number;
+  /** What places stamps relative to `clockMs`. Without it, each is taken at its word. */
+  readonly clocks?: Clocks;
+  /** The states up to this log index are known to be within the moment, whatever their stamps. */
+  readonly floor?: Index;
 }
+
+/** How every refusal of a time begins that a jump of the clock has caused. */
+export const DOUBTFUL = 'the clock of the cluster has jumped around that time';
 
 /** The newest state. */
 export const LATEST: Moment = { index: Infinity, clockMs: Infinity };
@@ -29,9 +37,21 @@ export function parseMoment(text: string): Moment {
   );
 }
 
-/** Whether a state is not later than `moment`. */
-export function isWithin({ index, clockMs }: Moment, moment: Moment): boolean {
-  return index <= moment.index && clockMs <= moment.clockMs;
+/** Places a state relative to `moment`. */
+export function placeOf({ index, clockMs }: Moment, moment: Moment): Place {
+  if (index > moment.index) return 'after';
+  return index <= (moment.floor ?? -1) ? 'before' : placeTime(clockMs, moment);
+}
+
+/** Places a stamp relative to the time of `moment`. */
+export function placeTime(stampMs: number, { clockMs, clocks }: Moment): Place {
+  if (clocks !== undefined && clockMs < Infinity) return placeStamp(stampMs, clockMs, clocks);
+  return stampMs <= clockMs ? 'before' : 'after';
+}
+
+/** Whether a state is certainly not later than `moment`. */
+export function isWithin(state: Moment, moment: Moment): boolean {
+  return placeOf(state, moment) === 'before';
 }
 
 /** Returns a time in RFC 3339. */

@@ -15,11 +15,12 @@ import { recover } from '../../sqlite/pages/recovery.ts';
 import { StateDirectory } from '../../sqlite/pages/state-directory.ts';
 import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
 import { decodeEntry } from '../state/entry.ts';
+import { stateOf } from '../state/metadata.ts';
 import { type Checkpoint, entriesOf, payloadOf, type Point } from './block.ts';
-import { isWithin, type Moment, momentText } from './moment.ts';
+import { isWithin, type Moment, momentText, placeOf } from './moment.ts';
 import type { PageFile } from './page-file.ts';
 import { checkpointOf, type SavedPages } from './recorder.ts';
-import { Replay } from './replay.ts';
+import { type Rebuilt, Replay } from './replay.ts';
 import type { HistoryStore } from './store.ts';
 
 const PAGES_PER_TURN = 128;
@@ -49,16 +50,16 @@ export function startsOf({ store, group, saved, end }: Source): Checkpoint[] {
 /** Returns the last checkpoint within `moment`. @throws {QuorliteError} `not-kept` */
 export function startOf(source: Source, moment: Moment): Checkpoint {
   const starts = startsOf(source);
-  const start = starts.findLast((one) => isWithin(one, moment));
+  const start =
+    starts.findLast((one) => isWithin(one, moment)) ??
+    starts.find((one) => placeOf(one, moment) === 'unknown');
   if (start !== undefined) return start;
   if (starts[0] === undefined)
     throw new QuorliteError(
       'not-kept',
       'its history is missing, or was deleted to free disk space',
     );
-  const text = `the history begins at ${momentText(starts[0])}`;
-  // Only a moment before the first state can belong to an earlier database with the same name.
-  throw new QuorliteError('not-kept', text, starts[0].index <= 1 ? { reason: 'expired' } : {});
+  throw new QuorliteError('not-kept', `the history begins at ${momentText(starts[0])}`);
 }
 
 /** Makes `pages` the state `start`. @throws {QuorliteError} `corrupt` if they differ from it */
@@ -120,12 +121,12 @@ export async function forward({ store, group, end }: Source, replay: Replay): Pr
 }
 
 /** Rebuilds the state at `moment` in `pages`. @throws {QuorliteError} `not-kept`, `corrupt` */
-export async function rebuild(source: Source, moment: Moment, pages: PageFile): Promise<Point> {
+export async function rebuild(source: Source, moment: Moment, pages: PageFile): Promise<Rebuilt> {
   const start = startOf(source, moment);
   await rewind(source, start, pages);
-  const replay = new Replay(pages, start, moment);
+  const replay = new Replay(pages, start, moment, stateOf(source.saved.mark).replies);
   await forward(source, replay);
-  return replay.point;
+  return replay.result();
 }
 
 /** Returns the last entry of a removed group, if this node has its seal with that `revision`. */

@@ -1,9 +1,16 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import { decodeEntry, digestOf } from '../state/entry.ts';
+import { KeptReplies } from '../state/kept-replies.ts';
 import { withCloser } from '../state/settings.ts';
 import { entriesOf, type Point } from './block.ts';
-import { isWithin, type Moment } from './moment.ts';
+import { DOUBTFUL, isWithin, type Moment, placeOf } from './moment.ts';
 import type { PageFile } from './page-file.ts';
+
+/** An earlier state, and the replies to the requests that had an effect on it. */
+export interface Rebuilt extends Point {
+  readonly replies: KeptReplies;
+}
 
 /**
  * Applies entries to the pages of an earlier state, up to a moment. Each entry must name the digest
@@ -21,13 +28,24 @@ export class Replay {
   onCommit: (bytes: number) => void = () => {};
   readonly pages: PageFile;
   readonly #moment: Moment;
+  readonly #replies: KeptReplies;
   /** The changes of the transaction that has not ended yet. */
   #bodies: Uint8Array[] = [];
+  /** The earliest state that the moment may stand for, if a jump of the clock leaves several. */
+  #earliest: Index | null;
 
-  constructor(pages: PageFile, start: Point, moment: Moment) {
+  /** `replies` must have those up to `start`. Later ones do no harm. */
+  constructor(
+    pages: PageFile,
+    start: Point,
+    moment: Moment,
+    replies: KeptReplies = new KeptReplies(),
+  ) {
+    this.#replies = replies;
     [this.pages, this.#moment, this.read] = [pages, moment, start];
     this.point = { ...start, settings: withCloser(start.settings, 0) };
     this.isDone = start.index >= moment.index;
+    this.#earliest = isWithin(start, moment) ? null : start.index;
   }
 
   /**
@@ -44,8 +62,13 @@ export class Replay {
       if (entry?.base !== this.read.digest)
         throw new QuorliteError('corrupt', `entry ${index} does not follow ${this.read.index}`);
       const { clockMs, body } = entry;
-      this.isDone = !isWithin({ index, clockMs }, this.#moment);
+      const place = placeOf({ index, clockMs }, this.#moment);
+      this.isDone = place === 'after';
       if (this.isDone) return;
+      // A later entry that is certainly within the moment removes the doubt about this one.
+      if (place === 'before') this.#earliest = null;
+      else if (body.length > 0) this.#earliest ??= this.point.index;
+      this.#replies.add(index, entry.replies);
       const digest = digestOf(data);
       this.read = { index, digest };
       if (entry.begins) this.#bodies = [];
@@ -54,6 +77,14 @@ export class Replay {
         this.#commit({ index, digest, clockMs, settings: withCloser(entry.settings, 0) });
       this.isDone = index === this.#moment.index;
     }
+  }
+
+  /** Returns the state that was reached. @throws {QuorliteError} if the moment may be another */
+  result(): Rebuilt {
+    const { index } = this.point;
+    if (this.#earliest === null) return { ...this.point, replies: this.#replies.upTo(index) };
+    const text = `${DOUBTFUL}, so it may mean any state from index ${this.#earliest} to ${index}`;
+    throw new QuorliteError('invalid-request', `${text}. Give a log index instead`);
   }
 
   #commit(point: Point): void {

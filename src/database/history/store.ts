@@ -5,7 +5,7 @@
 
 import type { Disk } from '../../base/disk/disk.ts';
 import { synced, type Task, TaskMutex } from '../../base/disk/task.ts';
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { type Clock, isExpired, type Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -269,17 +269,19 @@ export class HistoryStore {
   }
 
   #sweep(): void {
-    const nowMs = this.options.clock.calendar();
+    const { clock } = this.options;
     let reads = READ_PER_SWEEP;
     for (const [group, kept] of this.#groups) {
       const { windowMs, endedMs } = this.keepingOf(group) ?? { windowMs: Infinity, endedMs: null };
-      if (windowMs === 0 || nowMs > (endedMs ?? Infinity) + windowMs) {
+      if (windowMs === 0 || (endedMs !== null && isExpired(clock, endedMs, windowMs))) {
         this.#clear(group);
         continue;
       }
-      const oldestMs = nowMs - windowMs - Math.min(windowMs, CHECKPOINT_MS);
+      const ageMs = windowMs + Math.min(windowMs, CHECKPOINT_MS);
+      const isOld = ({ summary }: HistoryFile): boolean =>
+        isExpired(clock, summary.newestMs, ageMs) && isExpired(clock, summary.lastMs, ageMs);
       const read = kept.files.filter((file) => file.isKnown || reads-- > 0);
-      for (const file of read.filter(({ summary }) => summary.newestMs < oldestMs))
+      for (const file of read.filter(isOld))
         if (file === kept.files[0]) this.#removeOldest(group, kept);
     }
     this.makeRoom(0);

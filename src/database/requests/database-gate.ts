@@ -43,6 +43,8 @@ export interface Target {
     readonly begins: Index;
     /** The log index at which the database got the name by a rename. */
     readonly renamed: Index;
+    /** The ranges of log indexes that only a cluster before `quorlite recover` can have used. */
+    readonly jumps: readonly (readonly [from: Index, to: Index])[];
   };
   /** The number with which the database's header must agree. */
   readonly epoch: number;
@@ -148,7 +150,7 @@ export class DatabaseGate implements Database {
 
   changes(request: ChangesRequest): Promise<ChangesPart> {
     return this.#use(async (database, { epoch, record }) => {
-      const { id, generation, begins, renamed } = record;
+      const { id, generation, begins, renamed, jumps } = record;
       if ((request.group ?? id) !== id) throw lostName(this.#name);
       if ((request.generation || generation) !== generation) {
         // This node may not have heard yet that another database has the name.
@@ -161,6 +163,8 @@ export class DatabaseGate implements Database {
       const isPlain = !request.generation && request.group === undefined;
       if (after < Math.max(begins, isPlain ? renamed : 0))
         throw gap('replaced', `the content was replaced after entry ${after}`);
+      if (jumps.some(([from, to]) => from < after && after < to))
+        throw gap('replaced', `entry ${after} was lost when the cluster was recovered`);
       return { ...(await database.changes(request, epoch)), generation };
     });
   }

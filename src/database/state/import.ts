@@ -23,19 +23,21 @@ export interface Import {
   readonly mark: StateMark;
 }
 
-/**
- * Returns the mark of content that has no history. The group's log continues after `index`.
- * `settings` are the values of the replicated PRAGMAs, encoded by `packSettings`.
- */
-export function newMark(
-  clock: Clock,
-  { index, settings }: { readonly index: Index; readonly settings: number },
-): StateMark {
+/** What a group with new content starts from, apart from its pages. */
+export interface Start {
+  /** Its log continues after this index. */
+  readonly index: Index;
+  /** The values of the replicated PRAGMAs, encoded by `packSettings`. */
+  readonly settings: number;
+  /** The replies to earlier requests that the content may include. Default: none. */
+  readonly replies?: KeptReplies | undefined;
+}
+
+/** Returns the mark of content that has no history. */
+export function newMark(clock: Clock, { index, settings, replies }: Start): StateMark {
   const clockMs = Math.floor(clock.calendar());
-  // An imported file does not record which client requests were already executed. To avoid
-  // executing a request twice, `KeptReplies(index)` rejects retries of requests that were first
-  // sent before the import.
-  return { index, ...factsOf({ ...FIRST_STATE, clockMs, settings }, new KeptReplies(index)) };
+  const kept = (replies ?? new KeptReplies()).movedTo(index);
+  return { index, ...factsOf({ ...FIRST_STATE, clockMs, settings }, kept) };
 }
 
 /** Converts a SQLite file to the initial snapshot of a Raft group. */

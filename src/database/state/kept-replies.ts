@@ -89,6 +89,23 @@ export class KeptReplies {
     }
   }
 
+  /** Returns a copy for the state at `index`. A free-form key that was used later is new again. */
+  upTo(index: Index): KeptReplies {
+    const copy = new KeptReplies(this.#forgotten);
+    for (const { at, replies } of this.#clients.values())
+      for (const reply of replies.values())
+        if (at <= index || reply.key.since !== ALONE) copy.#add(Math.min(at, index), reply);
+    return copy;
+  }
+
+  /** Returns a copy for a log that begins at `index`. It rejects older clients that it lacks. */
+  movedTo(index: Index): KeptReplies {
+    const copy = new KeptReplies(index);
+    for (const { replies } of this.#clients.values())
+      for (const reply of replies.values()) copy.#add(index, reply);
+    return copy;
+  }
+
   /**
    * Encodes the replies for a checkpoint. The output starts with the log index up to which replies
    * may have been evicted, and the number of clients. Then, for each client, it has the log index

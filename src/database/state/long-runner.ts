@@ -3,6 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { timeAfter } from '../../base/pure/readings.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import { ChangeRecorder } from '../../sqlite/execute/change-recorder.ts';
 import {
@@ -106,7 +107,8 @@ export class LongRunner {
     this.#files = new Files(this.#reader, directory);
     this.#user = {
       files: this.#files,
-      calendar: () => Math.max(this.#clockMs, this.#isClockStopped ? 0 : clock.calendar()),
+      calendar: () =>
+        this.#isClockStopped ? this.#clockMs : timeAfter(this.#clockMs, clock.calendar()),
     };
     const now = (): number => clock.now();
     this.#reading = new LazyRunner({
@@ -268,7 +270,7 @@ export class LongRunner {
       if (!isOpen || Buffer.compare(outcome.results, request.results) !== 0)
         throw new QuorliteError('transaction-ended', NOT_REPEATED);
     } finally {
-      [this.#clockMs, this.#isClockStopped] = [Math.max(job.clockMs, request.clockMs), false];
+      [this.#clockMs, this.#isClockStopped] = [timeAfter(job.clockMs, request.clockMs), false];
     }
   }
 

@@ -38,7 +38,7 @@ export interface LongWrite extends Omit<LongRead, 'kind' | 'at' | 'channel'> {
    * its cached pages, which may hold changes that were never committed.
    */
   readonly term: number;
-  /** A lower bound for 'now' in SQL date functions. It keeps the time from running backward. */
+  /** The time of the last entry. It keeps 'now' from small steps back. */
   readonly clockMs: number;
   /** Maximum size of the database; 0 means no limit. */
   readonly maxBytes: number;

@@ -1,5 +1,5 @@
 import type { Caller } from '../../base/pure/caller.ts';
-import type { Clock } from '../../base/pure/clock.ts';
+import type { Clock, Dating } from '../../base/pure/clock.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
@@ -13,7 +13,7 @@ import type { SharedSqlite } from './shared-sqlite.ts';
 export interface DatabaseMachineOptions {
   /** The database file, which must already be open. `DatabaseMachine.close` closes it. */
   readonly main: MainFile;
-  readonly clock: Clock;
+  readonly clock: Clock & Partial<Dating>;
   readonly logger: Logger;
   readonly sqlite: SharedSqlite;
   /** A temporary file for page versions that do not fit in memory. */

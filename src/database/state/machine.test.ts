@@ -115,19 +115,24 @@ test('PRAGMA foreign_keys applies on all nodes once it is committed', () => {
   group.compare();
 });
 
-test("execute() never lets 'now' run backward, even if the system clock does", (t) => {
+test("execute() keeps 'now' from a small step back of the clock, and follows a large one", (t) => {
   const group = madeGroup();
   const insert = "INSERT INTO t (b) VALUES (unixepoch('now', 'subsec'))";
   const { calendar } = clock;
   t.after(() => (clock.calendar = calendar));
   clock.calendar = () => 2_000_000_000_000;
   group.write([insert]);
-  clock.calendar = () => 1_000_000_000_000;
+  clock.calendar = () => 2_000_000_000_000 - 4000;
   group.write([insert]);
   group.elect(group.node(1));
   group.write([insert]);
+  clock.calendar = () => 1_000_000_000_000;
+  group.write([insert]);
   group.commit();
-  assert.equal(group.leader.value('SELECT group_concat(DISTINCT b) FROM t'), '2000000000.0');
+  assert.equal(
+    group.leader.value('SELECT group_concat(DISTINCT b) FROM t'),
+    '2000000000.0,1000000000.0',
+  );
 });
 
 test('apply() stops the node on an entry from a newer quorlite', () => {

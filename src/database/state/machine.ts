@@ -112,7 +112,7 @@ export class DatabaseMachine implements Machine {
     this.#sqlite = new LocalSqlite({
       versions: this.#versions,
       base,
-      calendar: () => this.#calendar(),
+      calendar: () => this.#sequence.time(clock),
       now,
       limits,
       sqlite,
@@ -235,6 +235,11 @@ export class DatabaseMachine implements Machine {
     return withCloser(this.#sequence.complete.settings, 0);
   }
 
+  /** The replies to committed requests with an idempotency key. */
+  get replies(): Replies['kept'] {
+    return this.#replies.kept;
+  }
+
   /** The group for which release 0.2 has left this database closed, or 0. */
   get closedBy(): GroupId {
     return closedBy(this.#settings);
@@ -317,7 +322,8 @@ export class DatabaseMachine implements Machine {
 
   /** Writes a snapshot without header and seal, from which another group starts `gap` higher. */
   copy(path: string, gap: number, done: (outcome: SnapshotOutcome) => void): void {
-    const facts = this.#facts({ header: null, settings: this.pragmas, clockMs: this.#calendar() });
+    const clockMs = this.#sequence.time(this.#options.clock);
+    const facts = this.#facts({ header: null, settings: this.pragmas, clockMs });
     this.#copies.snapshot(path, { facts, gap }, done);
   }
 
@@ -414,11 +420,6 @@ export class DatabaseMachine implements Machine {
     return true;
   }
 
-  /** Returns the time for SQL's 'now': the later of the wall clock and the last entry's time. */
-  #calendar(): number {
-    return Math.max(Math.floor(this.#options.clock.calendar()), this.#sequence.tip.clockMs);
-  }
-
   /** Discards a transaction if an earlier leader logged only some of its entries. */
   #abandon(): void {
     if (!this.#sequence.isOpen) return;
@@ -430,7 +431,7 @@ export class DatabaseMachine implements Machine {
   }
 
   #make(body: PackedBody, fields: Pick<Fields, 'begins' | 'ends' | 'holds' | 'rows'>): Uint8Array {
-    const clockMs = this.#calendar();
+    const clockMs = this.#sequence.stamp(this.#options.clock);
     // A transaction's last log entry stores its replies, so a retried request gets the same reply.
     const replies = fields.ends ? this.#replies.take() : NO_REPLIES;
     const newHeader = this.#header === this.#sequence.tip.header ? null : this.#header;

@@ -28,6 +28,8 @@ export interface ThreadUser {
 
 /** What the `LongRunner`s of one thread share: SQLite, and the memory for changed pages. */
 export class RunnerThread {
+  /** The `Dating.correctionMs` of the running job. The clock in `options` includes it. */
+  correctionMs = 0;
   readonly options: RunnerThreadOptions;
   readonly #sqlite: Sqlite;
   #user: ThreadUser | null = null;
@@ -38,7 +40,9 @@ export class RunnerThread {
 
   constructor(options: RunnerThreadOptions) {
     const user = (): ThreadUser => must(this.#user, () => 'SQLite runs for no database');
-    this.options = options;
+    const { clock } = options;
+    const calendar = (): number => clock.calendar() + this.correctionMs;
+    this.options = { ...options, clock: { now: () => clock.now(), calendar } };
     this.#sqlite = new Sqlite({
       ...options,
       heapBytesMax: memoryShare('workerHeap'),

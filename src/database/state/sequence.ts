@@ -1,5 +1,7 @@
 import { assert } from '../../base/pure/assert.ts';
+import type { Clock, Dating } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { timeAfter } from '../../base/pure/readings.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
 import {
   type DecodedEntry,
@@ -18,10 +20,7 @@ import { RecentDigests } from './recent-digests.ts';
 export interface State {
   readonly index: Index;
   readonly digest: string;
-  /**
-   * The latest entry timestamp so far. A new leader never uses an earlier time for SQL's 'now',
-   * even if its own clock is behind.
-   */
+  /** The time of the entry. It is earlier than the one before only after a jump of the clock. */
   readonly clockMs: number;
   readonly settings: number;
   readonly header: Header | null;
@@ -101,6 +100,18 @@ export class Sequence {
   /** Whether the newest entry is in the middle of a transaction. */
   get isOpen(): boolean {
     return !this.#tip.ends;
+  }
+
+  /** Returns the time for SQL's 'now'. It does not follow a small step back of `clock`. */
+  time(clock: Clock): number {
+    return timeAfter(this.#tip.clockMs, Math.floor(clock.calendar()));
+  }
+
+  /** Returns the time for the next entry, and tells `clock` if the last one is in the future. */
+  stamp(clock: Clock & Partial<Dating>): number {
+    const clockMs = this.time(clock);
+    if (clockMs < this.#tip.clockMs) clock.noteAhead?.(this.#tip.clockMs);
+    return clockMs;
   }
 
   /** Abandons the transaction that an earlier leader left incomplete. */

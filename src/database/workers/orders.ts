@@ -56,8 +56,9 @@ export class Orders<Main> {
     }
   }
 
-  #run({ job, database, timeoutMs }: RunOrder): Result {
+  #run({ job, database, timeoutMs, correctionMs }: RunOrder): Result {
     const { thread, disk, report, send } = this.#parts;
+    thread.correctionMs = correctionMs;
     if (job.kind === 'file')
       return runFileJob(job, { ...thread.options, disk, directory: job.directory });
     const { runner } = must(this.#open.get(database), () => 'The database is not open');

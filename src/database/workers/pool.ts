@@ -10,7 +10,7 @@
  */
 
 import { assert } from '../../base/pure/assert.ts';
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import type { Clock, Dating, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { checkMemory } from '../../base/system/memory-watch.ts';
@@ -48,7 +48,7 @@ const THREADS_MAX = { none: Infinity, short: 2, exhausted: 1 };
 
 /** Options of `WorkerPool`. */
 export interface WorkerPoolOptions {
-  readonly clock: Clock;
+  readonly clock: Clock & Partial<Dating>;
   readonly startThread: StartThread;
   readonly threadsMax: number;
   /** Maximum number of threads that run the reads of one database. */
@@ -324,7 +324,8 @@ export class WorkerPool {
     thread.activity = { kind: 'running', queue, task, since };
     this.#after(thread, LONG_MS, () => this.#onLong(thread, task, timeoutMs - LONG_MS));
     openOn(thread, queue);
-    thread.worker.post({ kind: 'run', database: queue.id, job, timeoutMs });
+    const { correctionMs = 0 } = this.#options.clock;
+    thread.worker.post({ kind: 'run', database: queue.id, job, timeoutMs, correctionMs });
   }
 
   #onLong(thread: Thread, task: Task, leftMs: number): void {

@@ -31,6 +31,8 @@ export interface RunOrder {
   readonly database: number;
   readonly job: Job;
   readonly timeoutMs: number;
+  /** See `Dating.correctionMs`. */
+  readonly correctionMs: number;
 }
 
 /** A message from a thread. */

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import type { SnapshotStore } from '../journal/snapshots.ts';
 import type { Machine } from '../replica/machine.ts';
 import { reconcile } from './groups/make-replica.ts';
@@ -32,7 +33,8 @@ export async function readCatalog<M extends Machine, T>(
     cpSync(directory.databasePath(CLUSTER_GROUP), copy, { recursive: true });
     const machine = await openMachine(copy);
     try {
-      await catchUp(machine, stored);
+      const problem = await applyLog(machine, stored, CLUSTER_GROUP);
+      if (problem !== null) throw incomplete(problem);
       return await read(machine);
     } finally {
       await machine.close();
@@ -42,11 +44,15 @@ export async function readCatalog<M extends Machine, T>(
   }
 }
 
-async function catchUp(machine: Machine, { storage, snapshots }: StoredNode): Promise<void> {
-  const log = storage.restored(CLUSTER_GROUP);
-  const start = reconcile(log, machine.applied, snapshots.list(CLUSTER_GROUP));
+/** Applies all entries of a group's log, committed or not. Returns why it cannot, or null. */
+export async function applyLog(
+  machine: Machine,
+  { storage, snapshots }: StoredNode,
+  group: GroupId,
+): Promise<string | null> {
+  const start = reconcile(storage.restored(group), machine.applied, snapshots.list(group));
   const { restored, unfinished, lost } = start;
-  if (lost !== null) throw incomplete(lost);
+  if (lost !== null) return lost;
   if (unfinished !== null) {
     await new Promise((resolve) => {
       machine.restore(unfinished.path, resolve);
@@ -55,7 +61,7 @@ async function catchUp(machine: Machine, { storage, snapshots }: StoredNode): Pr
   const entries = restored.entries.filter(({ index }) => index > machine.applied);
   const through = entries.at(-1)?.index ?? machine.applied;
   const normal = entries.filter(({ kind }) => kind === 'normal');
-  if (!machine.apply(normal, through)) throw incomplete('a page of the database file is damaged');
+  return machine.apply(normal, through) ? null : 'a page of the database file is damaged';
 }
 
 function incomplete(reason: string): QuorliteError {

@@ -58,7 +58,10 @@ async function recover(disk: MemoryDisk, applied = 0): Promise<void> {
   const stored = openDisk(disk);
   const { storage, failed } = stored;
   const kept = GROUPS.map((group) => examineGroup(group, applied, stored));
-  await Promise.race([makeClusterAlone(storage, kept, new Sfc32(3, disk.calls)), failed]);
+  await Promise.race([
+    makeClusterAlone(storage, new Sfc32(3, disk.calls), () => Promise.resolve(kept)),
+    failed,
+  ]);
   storage.journal.close();
 }
 

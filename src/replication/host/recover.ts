@@ -49,20 +49,22 @@ export function examineGroup(
  * Durably turns this node into a single-node cluster. All log entries are kept and committed,
  * because any of them may have been acknowledged.
  *
- * The cluster id is changed first, so that the former members can no longer connect. Then this node
- * is made the only member of each Raft group. The group that manages the cluster comes last, so the
- * node cannot lead the cluster until all groups are done. An interrupted call can be repeated.
+ * The cluster id is changed first, so that the former members can no longer connect. `prepare` may
+ * then change the state machines, and returns the groups. This node becomes the only member of
+ * each. The group that manages the cluster comes last, so the node cannot lead the cluster until
+ * all groups are done. An interrupted call can be repeated.
  */
 export async function makeClusterAlone(
   storage: NodeStorage,
-  groups: readonly KeptGroup[],
   random: Random,
+  prepare: () => Promise<readonly KeptGroup[]>,
 ): Promise<ClusterId> {
   const { directory, journal } = storage;
   const cluster = hexadecimal(random, 32);
   const self = memberOf(storage);
   directory.changeCluster(cluster);
   journal.setCluster(cluster);
+  const groups = await prepare();
   await new Promise<void>((resolve) => {
     const usable = groups.filter(({ isUnusable }) => !isUnusable);
     for (const kept of usable.toSorted((left, right) => right.group - left.group)) {

@@ -20,6 +20,7 @@ test('openSurvivor() rejects a directory without a cluster, and creates no files
         version: '',
         logger: silentLogger,
         openMachine: () => Promise.resolve(new IdleMachine(0)),
+        prepare: (_stored, databases) => Promise.resolve(databases),
         readNames: () => Promise.resolve(new Map()),
       });
     const expected = { code: 'configuration', message: /no cluster data.*serve --join/ };

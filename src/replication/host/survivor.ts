@@ -26,6 +26,11 @@ export interface SurvivorOptions<M extends Machine> {
    * The name is null for a database that is still being created.
    */
   readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, string | null>>;
+  /** Runs when the former members can no longer connect. Returns the groups as they then are. */
+  readonly prepare: (
+    stored: StoredNode,
+    databases: readonly KeptDatabase[],
+  ) => Promise<readonly KeptGroup[]>;
 }
 
 /** The state of a database as found on a node's disk. */
@@ -88,7 +93,10 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
     members,
     databases,
     makeCluster: () =>
-      Promise.race([makeClusterAlone(storage, databases, TIME.random), failed.promise]),
+      Promise.race([
+        makeClusterAlone(storage, TIME.random, () => options.prepare(stored, databases)),
+        failed.promise,
+      ]),
     close: () => undo.run(),
   };
 }

@@ -243,7 +243,7 @@ function clear(disk: Disk, path: string): void {
     for (const name of namesIn(directory)) remove(name);
     remove(directory);
   }
-  remove('meta');
+  for (const name of ['meta', 'clock', 'recovered.json']) remove(name);
   // Make the deletions durable before the node gets a new identity.
   disk.syncDirectory(path);
 }

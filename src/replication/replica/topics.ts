@@ -22,6 +22,8 @@ export const TOPIC = {
   grpcAddress: 16,
   /** Asks a node where the logs of its Raft groups end. */
   logEnds: 18,
+  /** Asks a node for the time of its own clock, and for that of the majority. */
+  clock: 19,
   /** An empty request, used to measure the round-trip time. */
   ping: 13,
   /** Asks the leader to execute a command. */

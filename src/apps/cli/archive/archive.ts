@@ -7,19 +7,11 @@ import path from 'node:path';
 import { NodeDisk } from '../../../base/disk/node-disk.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { checkNoJournal, putInPlace } from '../../../base/system/save-file.ts';
+import { type Choice, chooseByName, momentIn, periodsOf } from '../../../cluster/archive/choose.ts';
+import { groupsIn, type Keyed } from '../../../cluster/archive/holders.ts';
 import { openStore } from '../../../cluster/archive/open-store.ts';
 import type { Reader } from '../../../cluster/archive/reader.ts';
-import {
-  checkEnd,
-  type Choice,
-  chooseByName,
-  explained,
-  groupsIn,
-  type Keyed,
-  openArchive,
-  periodsOf,
-  rebuildFrom,
-} from '../../../cluster/archive/restore.ts';
+import { explained, openArchive, rebuildFrom } from '../../../cluster/archive/restore.ts';
 import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
 import type { Point } from '../../../database/history/block.ts';
 import { LATEST, momentText, parseMoment, timeText } from '../../../database/history/moment.ts';
@@ -46,8 +38,7 @@ export function restore(
   checkNoJournal(file);
   return withReader({ archiveKey }, from, (reader) =>
     explained(`Cannot restore ${db} to ${momentText(moment)}`, async () => {
-      checkEnd(reader, moment, Date.now());
-      const choice = chooseByName(reader, db, moment);
+      const choice = chooseByName(reader, db, momentIn(reader, moment, Date.now()));
       if (choice.warning !== null) process.stderr.write(`${choice.warning}.\n`);
       const point = await writeFile(reader, choice, file);
       process.stdout.write(`Restored ${db} as of ${momentText(point)} to ${file}.\n`);

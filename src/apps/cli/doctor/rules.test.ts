@@ -56,3 +56,18 @@ test('judgeNode() does not mistake a slow response for clock skew', () => {
   });
   assert.deepEqual(levels, ['warning', 'ok']);
 });
+
+test('judgeNode() warns of a clock that disagrees with the others, or has jumped back', () => {
+  const status = {
+    node: { current_time: '' },
+    http: { auth: '' },
+    store: { node_id: '', election_timeout: '' },
+  };
+  const warningsOf = (sample: string): string[] =>
+    judgeNode({ status, metrics: `quorlite_members 1\n${sample}`, offsetMs: 0, roundTripMs: 1 })
+      .filter(({ check, level }) => check === 'clock' && level === 'warning')
+      .map(({ message }) => message);
+  assert.deepEqual(warningsOf('quorlite_clock_offset_seconds 1.5'), []);
+  assert.match(warningsOf('quorlite_clock_offset_seconds -7200').join(), /other nodes by -7200 s/);
+  assert.match(warningsOf('quorlite_clock_steps_back_total 1').join(), /jump back/);
+});

@@ -1,3 +1,4 @@
+import { AGREED_MS } from '../../../cluster/clock/agreement.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { problemsOf, type Reported } from '../../sidecar/health.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
@@ -64,6 +65,7 @@ export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): read
   const [connected, others] = [one('members_connected'), one('members') - 1];
   const offset = `${Math.round(offsetMs)} ± ${Math.ceil(roundTripMs / 2)} ms`;
   const problems = [
+    ...judgeClock(one('clock_offset_seconds'), one('clock_steps_back_total')),
     judge('space', 'The node rejects writes because its disk is almost full', [
       one('disk_low') > 0,
       'error',
@@ -136,6 +138,21 @@ export function judgeSettings(nodes: readonly Observation[]): readonly Finding[]
   return [
     ...judgeEqual('configuration', '--election-timeout', timeouts),
     ...judgeEqual('configuration', 'Authentication', logins),
+  ];
+}
+
+function judgeClock(aheadS: number, stepsBack: number): readonly Finding[] {
+  return [
+    judge('clock', `The node's clock differs from those of the other nodes by ${aheadS} s`, [
+      1000 * Math.abs(aheadS) > AGREED_MS,
+      'warning',
+      `Synchronize the clocks with NTP. ${runbook('ClockWrong')}`,
+    ]),
+    judge('clock', "The node has seen the cluster's time jump back", [
+      stepsBack > 0,
+      'warning',
+      `Restore moments near the jump by their log index. ${runbook('ClockWrong')}`,
+    ]),
   ];
 }
 

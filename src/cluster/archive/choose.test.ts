@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { LATEST } from '../../database/history/moment.ts';
+import { chooseAll } from './choose.ts';
 import { type Archived, emptyManifest } from './manifest.ts';
-import { chooseAll } from './restore-cluster.ts';
 
 /** A group whose only span has `index` as its first state, at `clockMs`. */
 function group(
@@ -25,10 +25,7 @@ function choose(clockMs: number, ...groups: [string, Archived][]): [string[], re
 
 test('chooseAll() keeps both databases when the archive has learnt of a rename late', () => {
   const renamed = group('c-1', [0, 10], { name: 'b', renames: [{ name: 'a', untilMs: 100 }] });
-  assert.deepEqual(choose(60, renamed, group('c-2', [0, 50], {})), [
-    ['a c-2', 'b c-1'],
-    ['A second database a is restored as b'],
-  ]);
+  assert.deepEqual(choose(60, renamed, group('c-2', [0, 50], {})), [['a c-2', 'b c-1'], []]);
 });
 
 test('chooseAll() warns of a database that may be older than its first copy', () => {

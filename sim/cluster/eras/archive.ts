@@ -1,0 +1,133 @@
+/** Asks the archive for the past of names, as `quorlite restore` and `--restore-at` do. */
+
+import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import {
+  type Choice,
+  chooseAll,
+  chooseByName,
+  momentIn,
+} from '../../../src/cluster/archive/choose.ts';
+import type { Reader } from '../../../src/cluster/archive/reader.ts';
+import { rebuildFrom } from '../../../src/cluster/archive/restore.ts';
+import { LATEST, type Moment, parseMoment } from '../../../src/database/history/moment.ts';
+import { PageFile } from '../../../src/database/history/page-file.ts';
+import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
+import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
+import type { Answer } from '../cluster.ts';
+import { idsOfFile } from '../rows.ts';
+import { judge } from './judge.ts';
+import { type Mark, type Promised, textOf } from './model.ts';
+import type { Owner } from './owner.ts';
+import type { Era, Setting } from './setting.ts';
+
+/** The archive may need this long after the faults. */
+const CATCH_UP_MS = 40_000;
+
+/** Waits until the archive has the present contents of all owners, who must rest meanwhile. */
+export async function awaitArchive(setting: Setting, owners: readonly Owner[]): Promise<void> {
+  const { world, bucket } = setting.cluster;
+  const beganMs = world.now;
+  const lack = async (): Promise<string | null> => {
+    const writers = setting.usable.flatMap(({ lifetime }) => bucket.statusOf(lifetime) ?? []);
+    const writer = writers.find(({ isWriter }) => isWriter);
+    if (writer === undefined || writer.lagMs > 1500)
+      return `its writer says ${JSON.stringify(writer)}`;
+    const reader = await bucket.read();
+    for (const owner of owners.filter(({ unsure }) => unsure === null)) {
+      const found = await attempt(() => contentsOf(reader, owner, null));
+      const [got, wanted] = [
+        found.kind === 'done' ? found.value : JSON.stringify(found),
+        textOf(owner.model.contents),
+      ];
+      if (got !== wanted) return `it has ${got} instead of ${wanted}`;
+    }
+    return null;
+  };
+  // The contents may be equal by chance, before the writer has even noticed the last changes.
+  await world.sleep(3000);
+  const complaint = await world.eventually(CATCH_UP_MS, lack);
+  world.violate('archive', complaint && `the archive does not catch up: ${complaint}`);
+  (setting.eras.at(-1) as Era).archivedMs = beganMs;
+}
+
+/** Checks each name of an owner at a mark, alone and as a part of its cluster. */
+export async function checkArchivedMark(owner: Owner, mark: Mark): Promise<void> {
+  const { setting, model } = owner;
+  const { world, bucket } = setting.cluster;
+  const reader = await bucket.read();
+  const common = { invariant: 'moments', mark, beganMs: world.now } as const;
+  const excuse = excuseFor(setting, mark);
+  const mayBeEarlier = !setting.isArchived(mark);
+  for (const name of owner.names) {
+    // A database of a later cluster is not the one that had another name in an earlier cluster.
+    const rows =
+      mark.era === setting.era ? model.rowsAt(name, mark) : mark.contents.get(name)?.rows;
+    if (rows === undefined) continue;
+    const answer = await attempt(() =>
+      rowsOf(reader, chooseByName(reader, name, momentOf(reader, owner, mark))),
+    );
+    const what = `the archive's ${name} at ${mark.time}`;
+    const promised: Promised = {
+      rows,
+      excuse,
+      mayBeEarlier: mayBeEarlier || isExpired(setting, mark),
+    };
+    judge(setting, model, { ...common, kind: 'archive by time', what, promised }, answer);
+  }
+  if (mayBeEarlier || isExpired(setting, mark)) return;
+  const found = await attempt(() => contentsOf(reader, owner, mark));
+  const what = `the archive's cluster at ${mark.time}`;
+  const promised = { rows: [], excuse, mayBeEarlier };
+  const question = { ...common, kind: 'archived cluster', what, promised };
+  if (found.kind !== 'done') judge(setting, model, question, found);
+  else if (found.value === textOf(mark.contents))
+    world.count('archived cluster: right names and rows');
+  else world.violate('moments', `${what} has ${found.value} instead of ${textOf(mark.contents)}`);
+}
+
+function excuseFor(setting: Setting, mark: Mark): string | null {
+  if (!setting.isArchived(mark)) return 'not uploaded';
+  if (isExpired(setting, mark)) return 'too old';
+  return setting.cluster.bucket.gaps > 0 ? 'a gap was reported' : null;
+}
+
+/** Whether a mark may have left the retention. */
+export function isExpired({ cluster }: Setting, { atMs }: Pick<Mark, 'atMs'>): boolean {
+  const { archiveRetentionMs = Infinity } = cluster.bucket.settings;
+  return cluster.world.now - atMs > archiveRetentionMs - 1000;
+}
+
+/** Describes what a cluster that is restored to a mark, or to the last state, has of an owner. */
+async function contentsOf(reader: Reader, owner: Owner, mark: Mark | null): Promise<string> {
+  const { names } = owner;
+  const { databases } = chooseAll(reader, momentOf(reader, owner, mark));
+  const contents = new Map<string, { rows: readonly number[] }>();
+  for (const [name, choice] of databases)
+    if (names.includes(name)) contents.set(name, { rows: await rowsOf(reader, choice) });
+  return textOf(contents);
+}
+
+function momentOf(reader: Reader, { setting }: Owner, mark: Mark | null): Moment {
+  const nowMs = setting.cluster.world.clock.calendar();
+  return momentIn(reader, mark === null ? LATEST : parseMoment(mark.time), nowMs);
+}
+
+async function rowsOf(reader: Reader, choice: Choice): Promise<readonly number[]> {
+  using pages = new PageFile(new MemoryDisk(), '/pages');
+  await rebuildFrom(reader, choice, pages);
+  const bytes = new Uint8Array(pages.pageCount * PAGE_BYTES);
+  for (let page = 1; page <= pages.pageCount; page++)
+    pages.read(page, bytes, (page - 1) * PAGE_BYTES);
+  if (bytes.length > 0) toPlain(bytes, false);
+  return idsOfFile(bytes);
+}
+
+async function attempt<T>(run: () => Promise<T>): Promise<Answer<T>> {
+  try {
+    return { kind: 'done', value: await run() };
+  } catch (error) {
+    if (!(error instanceof QuorliteError)) throw error;
+    return { kind: 'refused', code: error.code, message: error.message };
+  }
+}

@@ -1,0 +1,95 @@
+/** The deliberate bugs in names, clocks, positions and restored clusters. */
+
+import type { Edit } from '../bugs.ts';
+
+const CLOCK = 'cluster/clock/cluster-clock.ts';
+const SQL = 'cluster/catalog/transitions.ts';
+const TIMELINE = 'cluster/history/timeline.ts';
+
+/** The edits of each bug, by its name. */
+export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
+  'eras: a time always means the newest group': [
+    [
+      TIMELINE,
+      'const then = this.holderAt(name, moment);',
+      'const then = newest ? { holder: newest, moment, name } : null;',
+    ],
+  ],
+  'eras: a time follows the database, not the name': [
+    [
+      TIMELINE,
+      'const then = this.holderAt(name, moment);',
+      'const then = newest ? null : this.holderAt(name, moment);',
+    ],
+  ],
+  'eras: history never expires': [
+    [
+      'database/history/store.ts',
+      'endedMs !== null && isExpired(clock, endedMs, windowMs)',
+      'false',
+    ],
+    ['database/history/store.ts', 'if (file === kept.files[0])', 'if (false)'],
+  ],
+  'eras: force deletes all databases': [
+    [
+      SQL,
+      '[`DELETE FROM databases WHERE ${isOld}`]',
+      "[`DELETE FROM databases WHERE ${isOld} OR name <> 'main' AND (SELECT forced FROM ${own})`]",
+    ],
+  ],
+  'eras: an abandoned operation throws': [
+    [SQL, "return fail(made, 'decided');", "throw new Error('abandon');"],
+  ],
+  'eras: a database that comes back begins a new history': [
+    [SQL, '(old ?? revived)?.lineage', 'old?.lineage'],
+  ],
+  'eras: a node trusts its own clock': [[CLOCK, 'ownMs + this.#agreement.correctionMs', 'ownMs']],
+  'eras: the time never steps back': [
+    ['base/pure/readings.ts', ' && previousMs - shownMs <= ABSORBED_MS', ''],
+  ],
+  'eras: a stamp is taken at its word': [
+    ['database/history/moment.ts', 'clocks !== undefined && clockMs < Infinity', 'false'],
+  ],
+  'eras: a jump of the clock expires history': [
+    [CLOCK, 'Math.min(nowMs - ageMs, timeAgo(this.readings.stretches, ageMs))', 'nowMs - ageMs'],
+  ],
+  'eras: the archive knows no jumps': [
+    ['cluster/archive/choose.ts', 'Object.values(manifest.clocks ?? {})', '[]'],
+  ],
+  'eras: a takeover ends the earlier cluster late': [
+    [
+      'cluster/archive/writer.ts',
+      'sinceMs: this.#sinceMs',
+      'sinceMs: this.#sinceMs && timeMs + 20_000',
+    ],
+  ],
+  'eras: clients may use a cluster before its plan': [
+    ['node/assemble.ts', 'archive?.mayRestore ?', 'false ?'],
+  ],
+  'eras: a planned name is free': [
+    [SQL, `phases = "'planned', 'decided'"`, `phases = "'decided'"`],
+    ['cluster/catalog/operations.ts', 'this.#parts.agent.catalog.planned.has(name)', 'false'],
+  ],
+  'eras: a restored log begins at 1': [
+    [
+      'cluster/history/publish.ts',
+      'lastIndex === 0 ? start.index :',
+      "kind === 'restore' ? 1 : lastIndex === 0 ? start.index :",
+    ],
+  ],
+  'eras: a recovered log reuses its indexes': [
+    ['cluster/catalog/recovery.ts', 'farAbove(end, random)', 'end + 1'],
+  ],
+  'eras: a lost position is accepted': [
+    ['database/requests/database-gate.ts', 'from < after && after < to', 'false'],
+  ],
+  'eras: a restore forgets the replies of its entries': [
+    ['database/history/replay.ts', 'this.#replies.add(index, entry.replies);', ''],
+  ],
+  'eras: a load forgets the replies': [
+    ['cluster/catalog/loads.ts', 'node.machines.get(record.id)?.replies', 'undefined'],
+  ],
+  'eras: a base has no replies': [
+    ['cluster/archive/objects.ts', 'base.hasReplies !== true', 'true'],
+  ],
+};

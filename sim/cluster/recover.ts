@@ -1,0 +1,72 @@
+import { silentLogger } from '../../src/base/pure/logger.ts';
+import { VERSION } from '../../src/base/pure/version.ts';
+import { moveLogEnds, optionsOf, readNames } from '../../src/cluster/catalog/survivor.ts';
+import { openDatabase } from '../../src/database/open.ts';
+import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
+import { openStorage } from '../../src/replication/host/open-storage.ts';
+import { applyLog } from '../../src/replication/host/read-catalog.ts';
+import { examineGroup, makeClusterAlone } from '../../src/replication/host/recover.ts';
+import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
+import type { Lifetime } from '../common/lifetime.ts';
+import type { Cluster } from './cluster.ts';
+import { DATA, type Machine } from './machine.ts';
+
+/**
+ * Loses all other machines, and does with `machine` what `quorlite recover` does. The machine may
+ * lose power meanwhile, and the operator then repeats the command.
+ */
+export async function recover(cluster: Cluster, machine: Machine): Promise<void> {
+  const { world } = cluster;
+  const draw = world.drawFor(`recover ${world.now}`);
+  cluster.lose(machine);
+  for (let isDone = false; !isDone;) {
+    const lifetime = world.newLifetime(machine.number);
+    const patienceMs = draw.percent(40) ? draw.exponential(100) : 60_000;
+    const ended = command(machine, lifetime).then(() => world.sleep(lifetime.time - world.now));
+    isDone = await Promise.race([
+      ended.then(() => true),
+      world.sleep(patienceMs).then(() => false),
+    ]);
+    lifetime.end();
+    machine.disk.onProcessEnd(world.now);
+    machine.disk.onPowerLoss(world.now);
+    world.count(isDone ? 'recoveries' : 'recoveries interrupted');
+  }
+  machine.start();
+}
+
+/** The steps of `openSurvivor`, without the lock and the copy, which need a real file system. */
+async function command(machine: Machine, lifetime: Lifetime): Promise<void> {
+  const ports = { ...machine.portsFor(lifetime), logger: silentLogger };
+  const { disk, clock, random } = ports;
+  const ignored = { onFatal: () => {}, onSpace: () => {}, logger: silentLogger, defaultId: '' };
+  const place = { disk, clock, random, path: DATA, id: null, version: VERSION };
+  const storage = openStorage({ ...place, ...ignored, journal: { segmentBytes: 65_536 } });
+  const { directory } = storage;
+  const stored = {
+    storage,
+    snapshots: SnapshotStore.open({ disk, clock, directory: directory.snapshotsPath }),
+  };
+  const options = optionsOf(ports);
+  const open = (group: number) =>
+    openDatabase({ ...options, directory: directory.databasePath(group) });
+  const catalog = await open(CLUSTER_GROUP);
+  const groups = [
+    { ...examineGroup(CLUSTER_GROUP, catalog.applied, stored), name: null as string | null },
+  ];
+  await applyLog(catalog, stored, CLUSTER_GROUP);
+  const names = await readNames(catalog);
+  await catalog.close();
+  const withState = new Set(directory.groups);
+  for (const group of new Set([...names.keys(), ...withState])) {
+    if (group === CLUSTER_GROUP) continue;
+    const database = withState.has(group) ? await open(group) : null;
+    await database?.close();
+    groups.push({
+      ...examineGroup(group, database?.applied ?? 0, stored),
+      name: names.get(group) ?? null,
+    });
+  }
+  await makeClusterAlone(storage, random, () => moveLogEnds(ports, stored, groups));
+  storage.journal.close();
+}

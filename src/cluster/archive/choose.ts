@@ -1,0 +1,189 @@
+/** Chooses the states that a restore from an archive gives. Nothing here does I/O. */
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import {
+  isWithin,
+  type Moment,
+  momentText,
+  placeOf,
+  placeTime,
+  timeText,
+} from '../../database/history/moment.ts';
+import { type Resolved, Timeline } from '../history/timeline.ts';
+import { groupsIn, type Keyed } from './holders.ts';
+import type { Archived, Span } from './manifest.ts';
+import type { Reader } from './reader.ts';
+
+/** Which state of which group a restore gives. */
+export interface Choice {
+  readonly archived: Keyed;
+  readonly span: Span;
+  readonly moment: Moment;
+  /** Set if the state may not be the one that the user expects. */
+  readonly warning: string | null;
+}
+
+/** The databases that a cluster had at one moment, by name. */
+export interface ClusterChoice {
+  readonly databases: ReadonlyMap<string, Choice>;
+  readonly warnings: readonly string[];
+}
+
+type Stored = Pick<Archived, 'spans' | 'begins' | 'ending'>;
+
+/**
+ * Returns `moment` with what the archive knows about jumps of the clock.
+ *
+ * @throws {QuorliteError} if it is in the future, or may need last objects that are damaged
+ */
+export function momentIn({ damage, manifest }: Reader, moment: Moment, nowMs: number): Moment {
+  const { clockMs } = moment;
+  if (clockMs > nowMs && clockMs < Infinity)
+    throw new QuorliteError(
+      'invalid-request',
+      `that is in the future. It is now ${timeText(nowMs)}`,
+    );
+  if (damage === null || clockMs <= manifest.timeMs)
+    return { ...moment, clocks: { nowMs, readings: Object.values(manifest.clocks ?? {}) } };
+  const rest = manifest.number === 0 ? 'Nothing' : `Times up to ${timeText(manifest.timeMs)}`;
+  throw new QuorliteError('corrupt', `${damage}. ${rest} can be restored`);
+}
+
+/** Finds the state of a name. @throws {QuorliteError} `unknown-database`, `not-kept` */
+export function chooseByName(
+  { manifest }: Pick<Reader, 'manifest'>,
+  name: string,
+  moment: Moment,
+): Choice {
+  const groups = groupsIn(manifest);
+  const timeline = new Timeline(groups);
+  const resolved = timeline.resolve(name, moment);
+  if (resolved !== null) {
+    const choice = choose(timeline, resolved);
+    const renamed =
+      resolved.name === name ? null : `At that time, ${name} was named ${resolved.name}`;
+    return { ...choice, warning: choice.warning ?? renamed };
+  }
+  const all = timeline
+    .lastHolders(name)
+    .toReversed()
+    .flatMap((last) => timeline.lineageOf(last));
+  if (all.length > 0)
+    throw new QuorliteError(
+      'not-kept',
+      `no database had that name then. The archive has ${periodsText(all)}`,
+    );
+  const names = [...new Set(groups.map((one) => one.name))].slice(0, 20).join(', ');
+  throw new QuorliteError('unknown-database', `the archive has no such database. It has: ${names}`);
+}
+
+/** Finds the state of every database at a time, or the newest. @throws {QuorliteError} */
+export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment): ClusterChoice {
+  const groups = groupsIn(manifest);
+  const timeline = new Timeline(groups);
+  const databases = new Map<string, Choice>();
+  const warnings: string[] = [];
+  for (const name of timeline.names) {
+    try {
+      const resolved = timeline.holderAt(name, moment);
+      if (resolved === null) continue;
+      const lack = lackOf(timeline.lineageOf(resolved.holder), resolved.moment);
+      if (lack !== null) {
+        warnings.push(`The database ${name} is left out: ${lack}`);
+        continue;
+      }
+      const choice = choose(timeline, resolved);
+      if (choice.warning !== null) warnings.push(choice.warning);
+      databases.set(name, choice);
+    } catch (cause) {
+      if (!(cause instanceof QuorliteError)) throw cause;
+      throw new QuorliteError(cause.code, `for ${name}, ${messageOf(cause)}`, { cause });
+    }
+  }
+  if (databases.size > 0) return { databases, warnings };
+  const firstMs = groups.find(({ spans }) => spans.length > 0)?.sinceMs;
+  const begin = firstMs === undefined ? '' : `. It begins at ${timeText(firstMs)}`;
+  throw new QuorliteError('not-kept', `the archive has no database at that time${begin}`);
+}
+
+/** Returns the span of a group that has the state at `moment`, or null. */
+export function spanAt({ spans, ending }: Stored, moment: Moment): Span | null {
+  let at = spans.findLastIndex(({ point }) => isWithin(point, moment));
+  // The entries after a base that cannot be placed may show that it is early enough.
+  const mayGoOn = (end: Moment | undefined, next: Span | undefined): boolean =>
+    next !== undefined &&
+    placeOf(next.point, moment) === 'unknown' &&
+    (end === undefined || placeOf(end, moment) !== 'after');
+  while (mayGoOn(spans[at]?.end, spans[at + 1])) at++;
+  const span = spans[at];
+  if (span === undefined) return null;
+  const { index, clockMs } = span.end;
+  const isBeyond =
+    moment.index > index && clockMs !== moment.clockMs && placeTime(clockMs, moment) === 'before';
+  const isOpen = ending === 'whole' || (ending === null && moment.index === Infinity);
+  return !isBeyond || (span === spans.at(-1) && isOpen) ? span : null;
+}
+
+/** Returns the periods that the spans of some groups cover, each from one state to another. */
+export function periodsOf(groups: readonly Stored[]): { from: Moment; to: Moment }[] {
+  const periods: { from: Moment; to: Moment }[] = [];
+  for (const [number, { spans, begins }] of groups.entries())
+    for (const [at, { point, end }] of spans.entries()) {
+      const [last, before] = [periods.at(-1), spans[at - 1]];
+      const follows =
+        before === undefined
+          ? groups[number - 1]?.ending === 'whole' && point.index === begins && begins > 1
+          : before.point.index <= point.index && point.index <= before.end.index;
+      if (last !== undefined && follows) last.to = end;
+      else periods.push({ from: point, to: end });
+    }
+  return periods;
+}
+
+/** Describes `periodsOf` for a message. */
+export function periodsText(groups: readonly Stored[]): string {
+  const texts = periodsOf(groups).map(({ from, to }) => `${momentText(from)} to ${momentText(to)}`);
+  return texts.length === 0 ? 'no state of it' : `it from ${texts.join(', and from ')}`;
+}
+
+/** @throws {QuorliteError} `not-kept` */
+function choose(timeline: Timeline<Keyed>, { holder, moment }: Resolved<Keyed>): Choice {
+  const isLatest = moment.index === Infinity && moment.clockMs === Infinity;
+  const archived = isLatest ? lastStored(timeline, holder) : holder;
+  const span = isLatest ? archived.spans.at(-1) : spanAt(archived, moment);
+  if (span === undefined || span === null)
+    throw new QuorliteError(
+      'not-kept',
+      `the archive has ${periodsText(timeline.lineageOf(holder))}`,
+    );
+  const isEarlier = isLatest && (archived !== holder || archived.ending === 'lost');
+  const { name } = holder;
+  const warning = `The archive lacks the last content of ${name}, so this is an earlier state`;
+  return { archived, span, moment, warning: isEarlier ? warning : null };
+}
+
+/** Returns the newest group of a database that has a copy, in its own cluster or an earlier one. */
+function lastStored(timeline: Timeline<Keyed>, last: Keyed): Keyed {
+  const lineage = timeline.lineageOf(last);
+  const stored = lineage.findLast(({ spans }) => spans.length > 0);
+  const { isInherited, namedMs, name, renames } = lineage[0] as Keyed;
+  if (stored !== undefined || !isInherited) return stored ?? last;
+  const earlier = timeline
+    .lastHolders(renames[0]?.name ?? name)
+    .find((one) => one.endedMs === namedMs && one.order < last.order);
+  return earlier === undefined ? last : lastStored(timeline, earlier);
+}
+
+/** Says why the archive cannot have had a database yet at `moment`, or returns null. */
+function lackOf(lineage: readonly Keyed[], moment: Moment): string | null {
+  const first = lineage[0] as Keyed;
+  if (first.isInherited) return null;
+  if (lineage.every(({ spans }) => spans.length === 0))
+    return 'no copy of it has reached the archive';
+  const [span] = first.spans;
+  const isLater =
+    placeTime(first.sinceMs, moment) === 'after' &&
+    span !== undefined &&
+    placeOf(span.point, moment) === 'after';
+  return isLater ? `the archive has ${periodsText(lineage)}` : null;
+}
