@@ -116,7 +116,8 @@ const GRAMMAR: Readonly<Record<string, readonly string[]>> = {
   query: [
     ...Array<string>(6).fill('<select>'),
     'EXPLAIN QUERY PLAN SELECT * FROM <source> WHERE a = 1 AND b = 1',
-    'EXPLAIN QUERY PLAN SELECT * FROM t1 JOIN t2 USING (a)',
+    // No join: after DROP INDEX, its order depends on when SQLite has last read the statistics.
+    'EXPLAIN QUERY PLAN SELECT * FROM t2 WHERE a = 1 AND b > 1',
     'SELECT type, name, sql FROM sqlite_schema ORDER BY name',
     "SELECT name, type FROM pragma_table_info('<source>')",
     'PRAGMA table_xinfo(<source>)',
