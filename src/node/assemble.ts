@@ -5,6 +5,7 @@ import type { Address } from '../base/pure/ids.ts';
 import type { Random } from '../base/pure/prng.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
+import { Application } from '../cluster/application/application.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
 import type { ClusterParts } from '../cluster/catalog/cluster-parts.ts';
@@ -45,6 +46,7 @@ export interface NodePorts extends AssemblyPorts {
 /** A running node with its servers. */
 export interface AssembledNode extends RunningNode {
   readonly renewCodes: NodeDatabases['renewCodes'];
+  readonly application: Application;
   /** The URL for clients, or null without an HTTP server. */
   readonly httpUrl: string | null;
   /** The users of the cluster. */
@@ -75,7 +77,8 @@ export async function assembleNode(
   const discovery = settings.discovery && (await import('./discovery.ts')).discoveryOf(settings);
   const archive = await archiveOf(settings, ports);
   const release = archive?.mayRestore ? databases.hold('the cluster is being restored') : null;
-  const parts = { databases, users, backups, archive, sinks, discovery };
+  const application = new Application(settings.applicationFiles ?? null);
+  const parts = { databases, users, backups, archive, sinks, discovery, application };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;
   // The callback is only called once a leader is known, so `node` is assigned by then.
@@ -99,6 +102,7 @@ export async function assembleNode(
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,
       onEntered: async (entered: ClusterParts): Promise<void> => {
+        application.enter(entered, databases);
         await archive?.start(entered);
         release?.();
       },
@@ -111,9 +115,10 @@ export async function assembleNode(
     await server.stop(0);
     throw error;
   }
-  const services = { server, backups, archive, sinks, discovery, clientAddress };
+  const services = { ...parts, server, clientAddress };
   return {
     ...node,
+    application,
     httpUrl,
     users: databases.users,
     renewCodes: (name) => databases.renewCodes(name),
@@ -149,7 +154,7 @@ async function archiveOf(
 
 function runServices(
   node: RunningNode,
-  { server, backups, archive, sinks, discovery, clientAddress }: Services,
+  { server, backups, archive, sinks, discovery, application, clientAddress }: Services,
   settings: NodeSettings,
 ): Pick<RunningNode, 'stop' | 'stopped'> {
   const { sidecar } = settings;
@@ -173,6 +178,7 @@ function runServices(
   });
   void stopped.then(() => {
     ending.abort();
+    application.stop();
   });
   const found =
     discovery &&

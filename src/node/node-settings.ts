@@ -1,4 +1,5 @@
 import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
+import type { LocalFiles } from '../cluster/application/files.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
@@ -57,6 +58,8 @@ export interface NodeSettings
   readonly cdcConfig: string | null;
   /** Service discovery settings; null to use the `join` addresses. */
   readonly discovery: DiscoveryOptions | null;
+  /** The files of the application that runs on this node, if one does. */
+  readonly applicationFiles?: LocalFiles;
   /** An optional sidecar that replicates an application's SQLite file through this node. */
   readonly sidecar?: NodeExtension;
 }

@@ -5,6 +5,7 @@ import type { Address, NodeId } from '../base/pure/ids.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { VERSION } from '../base/pure/version.ts';
 import { loadOptional } from '../base/system/package-files.ts';
+import type { Application } from '../cluster/application/application.ts';
 import type { ArchiveService } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
 import type { NodeDatabases } from '../cluster/catalog/databases.ts';
@@ -38,6 +39,7 @@ export interface Shown {
   readonly archive: ArchiveService | null;
   readonly sinks: Sinks;
   readonly discovery: Discovery | null;
+  readonly application: Application;
 }
 
 type Parts = Shown & Pick<HttpServerOptions, 'users'> & { readonly databases: NodeDatabases };
@@ -101,7 +103,7 @@ export async function startServers(
 
 /** Returns what the services add to `/status` and `/metrics`. */
 function reportsOf(
-  { backups, archive, sinks, discovery, databases }: Parts,
+  { application, backups, archive, sinks, discovery, databases }: Parts,
   { sidecar }: NodeSettings,
 ) {
   return {
@@ -110,8 +112,10 @@ function reportsOf(
       ...(archive?.status ? { archive: archive.status } : {}),
       ...(discovery === null ? {} : { disco: discovery.status() }),
       ...(sinks.status === null ? {} : { sinks: sinks.status }),
+      ...(application.status === null ? {} : { application: application.status }),
       ...sidecar?.sections(),
     }),
+    isActive: (): boolean => application.isActive,
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
     readiness: sidecar?.readiness.bind(sidecar),
     writeMetrics: (out: Exposition): void => {

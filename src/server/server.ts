@@ -13,7 +13,7 @@ import type { WriteQueueOptions } from '../sqlite/request/write-queue-options.ts
 import { clusterRoutes, type ServerStatus } from './admin/cluster-routes.ts';
 import { consoleRoutes } from './admin/console-routes.ts';
 import { databaseRoutes } from './admin/database-routes.ts';
-import { healthRoutes, type MoreChecks } from './admin/health-routes.ts';
+import { activeRoutes, healthRoutes, type MoreChecks } from './admin/health-routes.ts';
 import { monitoringRoutes } from './admin/monitoring-routes.ts';
 import { profileRoutes } from './admin/profile-routes.ts';
 import { userRoutes } from './admin/user-routes.ts';
@@ -73,6 +73,8 @@ export interface HttpServerOptions extends GateOptions {
   /** Returns the counters of automatic backups, or null if automatic backups are disabled. */
   readonly backupCounts: () => BackupCounts | null;
   readonly readiness?: MoreChecks | undefined;
+  /** Whether this node runs the application, for `/active`. Default: no. */
+  readonly isActive?: () => boolean;
   readonly writeMetrics?: MonitoringSources['writeMore'];
   /** The server's size, connection and time limits. Usually `DEFAULT_HTTP_LIMITS`. */
   readonly limits: HttpLimits;
@@ -144,6 +146,7 @@ export class HttpServer {
       ...loadRoutes(databases, answers),
       ...userRoutes(options.directory, answers),
       ...healthRoutes(answers, users, databases, options.readiness),
+      ...activeRoutes(answers, () => options.isActive?.() === true),
       ...hranaRoutes({ answers, inFlight, version }),
       ...monitoringRoutes(answers, this.#monitoring),
       ...profileRoutes(answers),

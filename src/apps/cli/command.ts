@@ -26,11 +26,15 @@ export interface CommandSpec<V> {
   readonly argument: Argument | null;
   /** The second positional argument, if any. */
   readonly second?: Argument;
+  /** The command line that follows the options, for a command that has no other argument. */
+  readonly rest?: Argument;
   readonly options: OptionTable<V>;
   /** Prefix of the command's environment variables, such as `QUORLITE_DEV_`. */
   readonly envPrefix: string;
   /** Runs the command, and resolves with the exit code. */
-  readonly run: (options: V, argument: string | null, second: string | null) => Promise<number>;
+  readonly run: (
+    ...given: [options: V, argument: string | null, second: string | null, rest: readonly string[]]
+  ) => Promise<number>;
 }
 
 /** The declaration of each command that was added, for the manual's reference. */
@@ -55,6 +59,7 @@ export function addCommand<V>(
   if (hasShort) command.helpOption('-h, --help', 'show this help');
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
   for (const { name, about } of expected) command.argument(name, about);
+  if (spec.rest) command.argument(spec.rest.name, spec.rest.about).passThroughOptions();
   for (const [name, option] of optionEntries(spec.options)) {
     command.addOption(toFlag(name, option));
   }
@@ -67,7 +72,8 @@ export function addCommand<V>(
     const [argument, second] = expected.map((_, at) =>
       typeof all[at] === 'string' ? all[at] : null,
     );
-    onExit(await spec.run(resolve(spec, command.opts()), argument ?? null, second ?? null));
+    const options = optionsOf(spec, command.opts());
+    onExit(await spec.run(options, argument ?? null, second ?? null, command.args));
   });
 }
 
@@ -100,7 +106,11 @@ export function addGoCommand(
   SPECS.set(command, spec);
 }
 
-function resolve<V>(spec: CommandSpec<V>, given: Readonly<Record<string, string | true>>): V {
+/** Returns a command's options, from the `given` flags, the environment and the config file. */
+export function optionsOf<V>(
+  spec: Pick<CommandSpec<V>, 'options' | 'envPrefix'>,
+  given: Readonly<Record<string, string | true>>,
+): V {
   const flags = Object.fromEntries(
     Object.entries(given).map(([name, value]) => [name, value === true ? 'true' : value]),
   );
@@ -114,7 +124,7 @@ function resolve<V>(spec: CommandSpec<V>, given: Readonly<Record<string, string 
 
 /** Returns the path of the configuration file, from `--config` or the environment. */
 function configPath<V>(
-  spec: CommandSpec<V>,
+  spec: Pick<CommandSpec<V>, 'options' | 'envPrefix'>,
   flags: Readonly<Record<string, string | undefined>>,
 ): string | null {
   if (!('config' in spec.options)) return null;

@@ -20,6 +20,7 @@ import {
   tailOptions,
   verifyOptions,
 } from './options.ts';
+import { runOptions } from './run-command/options.ts';
 import { serveOptions } from './serve/options.ts';
 import { addSidecarCommands } from './sidecar/commands.ts';
 import { addUserCommands } from './user/commands.ts';
@@ -31,6 +32,7 @@ const URL_ARGUMENT = {
 
 /** Adds all commands. Each implementation is imported only when it runs, to keep startup fast. */
 export function addCommands(program: Command, onExit: (code: number) => void): void {
+  addRun(program, onExit);
   addServers(program, onExit);
   addSidecarCommands(program, onExit);
   addClients(program, onExit);
@@ -40,6 +42,28 @@ export function addCommands(program: Command, onExit: (code: number) => void): v
   addDatabaseCommands(program, onExit);
   addArchiveCommands(program, onExit);
   addUserCommands(program, onExit);
+}
+
+function addRun(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'run',
+      summary: 'Run one node, and an unchanged Node application on it.',
+      notes:
+        'Example: quorlite run -- node app.js\n' +
+        "The application's imports of better-sqlite3 and node:sqlite then use replicated\n" +
+        'databases. In a cluster, one node runs the command, and another starts it if that\n' +
+        'node fails. GET /active answers 200 on the node that runs it.\n',
+      argument: null,
+      rest: { name: '<command...>', about: 'the program and its arguments' },
+      options: runOptions,
+      envPrefix: 'QUORLITE_',
+      run: async (options, _first, _second, words) =>
+        (await import('./run-command/run.ts')).runCommand(options, words),
+    },
+    onExit,
+  );
 }
 
 function addServers(program: Command, onExit: (code: number) => void): void {

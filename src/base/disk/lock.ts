@@ -2,6 +2,7 @@ import { readFileSync, truncateSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 
 import { messageOf, QuorliteError } from '../pure/errors.ts';
+import { nodeSqlite } from '../system/originals.ts';
 
 /** An exclusive lock on a data directory, held until it is closed or the process exits. */
 export class DirectoryLock {
@@ -75,7 +76,7 @@ function isTorn(path: string, error: unknown): boolean {
 function openDatabase(path: string): DatabaseSync {
   try {
     // Not imported, so that an older Node gets as far as `checkNodeVersion`.
-    return new (process.getBuiltinModule('node:sqlite').DatabaseSync)(path);
+    return new (nodeSqlite().DatabaseSync)(path);
   } catch (cause) {
     throw unusable(path, cause);
   }

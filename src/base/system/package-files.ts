@@ -14,7 +14,11 @@ const HERE = import.meta.url as string | undefined;
  */
 export const PROGRAMS = {
   'cli/main': 'apps/cli/main',
+  'run/hook': 'apps/run/hook',
+  'sdk/better-sqlite3/index': 'sdk/better-sqlite3/index',
+  'sdk/node-sqlite/index': 'sdk/node-sqlite/index',
   'workers/functions': 'sqlite/functions/declaring',
+  'workers/node': 'apps/run/node-thread',
   'workers/sidecar': 'apps/sidecar/worker',
   'workers/sidecar-restore': 'apps/sidecar/restore-worker',
   'workers/sql': 'database/workers/worker',

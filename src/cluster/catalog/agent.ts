@@ -214,7 +214,7 @@ export class Agent {
   }
 
   #hold(
-    { id, name, founders, maker, settings }: DatabaseRecord,
+    { id, name, founders, maker, settings, header }: DatabaseRecord,
     { operations }: Catalog,
   ): HeldDatabase {
     const { node } = this.#parts;
@@ -223,7 +223,7 @@ export class Agent {
     const awaitsCopy = operations.some(({ made, token }) => made === id && this.staging.has(token));
     const held =
       node.held.get(id) ?? node.add({ group: id, founders, staysAwake: name === MAIN, awaitsCopy });
-    node.configure(id, { ...settings, maxBytes, statementTimeoutMs });
+    node.configure(id, { ...settings, maxBytes, statementTimeoutMs }, header.writer !== undefined);
     // The node that makes a database must write its first data before it loads the group.
     const isChain = settings.protocol === 'chain' && maker !== node.incarnation;
     if (name === MAIN || isChain) node.keepAwake(id);

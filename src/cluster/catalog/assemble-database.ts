@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { Changes } from '../../database/changes/changes.ts';
+import { LocalPages } from '../../database/pages/local-pages.ts';
 import { pull } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
 import { Headers } from '../../database/requests/headers.ts';
@@ -77,6 +78,7 @@ export function assembleDatabase(
       return pull({ replica, clock, origin, machine }, request, epoch);
     },
     machine,
+    pages: new LocalPages({ replica, machine, clock, random, idleMs: limits.idleMs }),
     headers: new Headers({ replica, machine, rpc, clock }),
     onlyReads: (statements, rights) =>
       replica.isOutside ? statements.every(isSingleSelect) : machine.onlyReads(statements, rights),

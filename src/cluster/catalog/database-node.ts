@@ -187,6 +187,10 @@ export class DatabaseNode {
     return this.#machines;
   }
 
+  get electionTimeoutMs(): number {
+    return this.#options.electionTimeoutMs;
+  }
+
   get isArchived(): boolean {
     return this.#options.isArchived === true;
   }
@@ -306,11 +310,14 @@ export class DatabaseNode {
     return this.#held;
   }
 
-  /** Applies a database's settings. Their limits hold only as long as it has no header. */
-  configure(group: GroupId, settings: DatabaseSettings): void {
+  /**
+   * Applies a database's settings. Their limits hold only as long as it has no header. One that
+   * `isFenced` is led by the node of the application's active copy.
+   */
+  configure(group: GroupId, settings: DatabaseSettings, isFenced: boolean): void {
     this.#limits.set(group, settings);
     const isPlaced = settings.shardLeader !== '' || this.#options.placesLeaders === true;
-    this.#node.host.groups.pin(group, isPlaced);
+    this.#node.host.groups.pin(group, isPlaced || isFenced);
   }
 
   /** Keeps a group in memory even when it is idle. */

@@ -1,6 +1,6 @@
 /** The content of the catalog. docs/formats.md describes its tables. */
 
-import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Readings } from '../../base/pure/readings.ts';
 import type { Header } from '../../database/state/header.ts';
 import type { Layout } from '../../replication/chain/layout.ts';
@@ -75,6 +75,14 @@ export interface Operation {
   readonly isForced: boolean;
 }
 
+/** The active copy of the application that runs on the cluster. */
+export interface ActiveCopy {
+  /** Grows with each start of a copy. It is 0 if there has been none. */
+  readonly term: number;
+  /** The node that runs the copy, or null if it has ended or is lost. */
+  readonly node: NodeId | null;
+}
+
 /** The whole catalog at one point in time. */
 export interface Catalog {
   /** Sorted by name. */
@@ -97,6 +105,7 @@ export interface Catalog {
   /** Each user's JSON document, by name. */
   readonly users: ReadonlyMap<string, string>;
   readonly layouts: ReadonlyMap<GroupId, Layout>;
+  readonly active: ActiveCopy;
 }
 
 /** A row, by column name. */
@@ -115,6 +124,8 @@ export const QUERIES = {
   users: 'SELECT name, document FROM users',
   upgrades: 'SELECT max(format) AS format FROM upgrades',
   chains: 'SELECT id, layout FROM chains',
+  active_copy: 'SELECT term, node FROM active_copy',
+  fenced: 'SELECT lineage FROM fenced',
 } as const;
 
 /** Release 0.3 added operations, and noted no format. */
@@ -128,7 +139,11 @@ export function catalogOf(tables: Tables, settings: string = '{}'): Catalog {
   const { databases = [{ id: 1, name: MAIN, settings }], operations, departures = [] } = tables;
   const isUpgraded = operations !== undefined;
   const isPlanned = ({ phase }: Row): boolean => phase === 'planned';
-  const records = databases.map((row) => recordOf(row, isUpgraded));
+  const active = (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveCopy;
+  const fenced = new Set(tables.fenced?.map((row) => Number(row['lineage'])));
+  const records = databases
+    .map((row) => recordOf(row, isUpgraded))
+    .map((record) => (fenced.has(record.lineage) ? withWriter(record, active.term) : record));
   return {
     databases: new Map(records.map((record) => [record.id, record])),
     retired: new Map(tables.retired?.map((row) => [Number(row['id']), recordOf(row, true)])),
@@ -148,7 +163,12 @@ export function catalogOf(tables: Tables, settings: string = '{}'): Catalog {
     layouts: new Map(
       tables.chains?.map((row) => [Number(row['id']), JSON.parse(String(row['layout'])) as Layout]),
     ),
+    active,
   };
+}
+
+function withWriter(record: DatabaseRecord, writer: number): DatabaseRecord {
+  return { ...record, header: { ...record.header, writer } };
 }
 
 /** A row of `databases`. An older catalog lacks the later columns. */

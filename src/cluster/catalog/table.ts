@@ -96,12 +96,18 @@ export class CatalogTable {
     return this.#reader.read(this.#settings);
   }
 
+  /** Runs a query on the local catalog. It has no rows if its table does not exist. */
+  async select(...query: Change): Promise<readonly Row[]> {
+    const [rows = []] = await this.#reader.select([query]);
+    return rows;
+  }
+
   /**
    * Runs a two-column query on the local catalog, and returns a map from the first column to the
    * second. The map is empty if the queried table does not exist.
    */
   async readPairs(...query: Change): Promise<ReadonlyMap<string, string>> {
-    const [rows = []] = await this.#reader.select([query]);
+    const rows = await this.select(...query);
     return new Map(rows.map((row) => Object.values(row).map(String) as [string, string]));
   }
 

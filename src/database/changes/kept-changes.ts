@@ -57,6 +57,11 @@ export class KeptChanges {
     this.#history.begin(index);
   }
 
+  /** Whether the database records its changed rows. */
+  get isOn(): boolean {
+    return this.#limits().changes;
+  }
+
   /** The history has all changes after this log index. Null if change capture is off. */
   get after(): Index | null {
     return this.#limits().changes ? this.#history.after : null;

@@ -10,6 +10,7 @@ export type DatabaseEngine = Pick<
   | 'execute'
   | 'query'
   | 'keep'
+  | 'pinPages'
   | 'accepts'
   | 'isSealed'
   | 'header'
@@ -54,6 +55,7 @@ export const NO_DATA: DatabaseEngine = {
   execute: refuse,
   query: refuse,
   keep: refuse,
+  pinPages: refuse,
   setHeader: refuse,
   reopen: refuse,
   holdNext: refuse,

@@ -62,11 +62,11 @@ export class OpenTransactions<State> {
     this.#options = options;
   }
 
-  /** Registers a new transaction. That of a script lasts as long as its parts keep coming. */
-  begin(state: State, isScript = false): HeldTransaction<State> {
+  /** Registers a new transaction. One that `isEndless` lasts as long as requests come. */
+  begin(state: State, isEndless = false): HeldTransaction<State> {
     const { clock, limits, random } = this.#options;
     const id = hexadecimal(random, ID_DIGITS);
-    const endsAt = isScript ? Infinity : clock.now() + limits.totalMs;
+    const endsAt = isEndless ? Infinity : clock.now() + limits.totalMs;
     const held = { state, endsAt, id, count: 0, timer: null, isAbandoned: false };
     this.#held.set(id, held);
     return held;

@@ -19,6 +19,7 @@ import { takeSession } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { Changes, ChangesRequest } from '../changes/changes.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
+import type { LocalPages } from '../pages/local-pages.ts';
 import type { PageUpdate } from '../replicas/page-source.ts';
 import type { PullRequest } from '../replicas/pull.ts';
 import { moved } from '../state/moved.ts';
@@ -91,6 +92,7 @@ export interface DatabaseParts {
   readonly pull: (request: PullRequest, epoch: number) => Promise<PageUpdate>;
   readonly machine: Pick<DatabaseEngine, 'copy' | 'header' | 'pragmas' | 'lastWrite'>;
   readonly headers: Headers;
+  readonly pages: LocalPages;
   readonly onlyReads: Database['onlyReads'];
   readonly connected: () => readonly PeerView[];
   /** Returns false while the local replica cannot be used, for example because it is damaged. */
@@ -110,6 +112,10 @@ export class ReplicatedDatabase implements Database {
 
   get headers(): Headers {
     return this.#parts.headers;
+  }
+
+  get pages(): LocalPages {
+    return this.#parts.pages;
   }
 
   /** Whether this node leads, and has applied all that earlier leaders committed. */

@@ -140,7 +140,8 @@ export class WriteService {
       done: (outcome) => {
         if (outcome.kind === 'applied') {
           const isOver = owner === undefined || (outcome.transaction ?? 'none') === 'none';
-          const token = isOver ? null : this.#keep(this.#open.begin(owner, work.isScript), outcome);
+          const isEndless = work.isScript ?? work.isPages;
+          const token = isOver ? null : this.#keep(this.#open.begin(owner, isEndless), outcome);
           settle.resolve(replyOf(outcome, token));
           return;
         }

@@ -7,6 +7,7 @@ import type { SnapshotOutcome } from '../../replication/replica/machine.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import { plainState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
+import { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import { failureOf } from './failure.ts';
 import { HeldStates } from './held-states.ts';
@@ -43,6 +44,8 @@ export class Copies {
   readonly held: HeldStates;
   readonly #options: CopiesOptions;
   readonly #callbacks = new PendingCallbacks();
+  /** Ends the reads of `pin`. */
+  #pinned = { cancelled: false };
 
   constructor(options: CopiesOptions) {
     this.#options = options;
@@ -114,6 +117,21 @@ export class Copies {
     return { index: state.version, end };
   }
 
+  /** Keeps the committed pages readable until `forget`. @throws {QuorliteError} `not-ready` */
+  pin(): PinnedPages {
+    const { versions, isBroken, isDamage } = this.#options;
+    if (isBroken())
+      throw new QuorliteError('not-ready', "this node's copy is damaged or being replaced");
+    return new PinnedPages(versions, this.#pinned, isDamage);
+  }
+
+  /** Releases all earlier states, before the pages are replaced or closed. */
+  forget(): void {
+    this.held.clear();
+    this.#pinned.cancelled = true;
+    this.#pinned = { cancelled: false };
+  }
+
   /** Checks the database file for damage, then hashes the snapshot taken at log index `index`. */
   contentHash(index: Index, settle: Settle<string>): void {
     this.held.hash(index, ({ error, result }) => {
@@ -133,7 +151,7 @@ export class Copies {
         this.persist(resolve);
       });
     }
-    this.held.clear();
+    this.forget();
   }
 
   /** Answers the callers that still wait. Call it after the database file is closed. */

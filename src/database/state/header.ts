@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { type ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 
@@ -14,21 +16,30 @@ export interface Header {
   /** Whether the database is being replaced or dropped, and so rejects requests. */
   readonly isSealed: boolean;
   readonly limits: DatabaseLimits;
+  /** The term of the application's active copy. Copies with other terms cannot write. */
+  readonly writer?: number;
 }
 
 const FLAG = { sealed: 1, changes: 2 } as const;
 
+/** Returns the header of a database that had `current`, and has got `given`. */
+export function headerAfter(current: Header | null, given: Header): Header | null {
+  const isNew = given.revision > 0 && !isDeepStrictEqual(given, current);
+  return isNew && given.revision >= (current?.revision ?? 0) ? given : current;
+}
+
 /** Encodes a header. docs/formats.md has the layout. */
-export function encodeHeader({ revision, epoch, isSealed, limits }: Header): Uint8Array {
-  return new ByteWriter(48)
+export function encodeHeader({ revision, epoch, isSealed, limits, writer }: Header): Uint8Array {
+  const bytes = new ByteWriter(48)
     .varint(revision)
     .varint(epoch)
     .u8((isSealed ? FLAG.sealed : 0) | (limits.changes ? FLAG.changes : 0))
     .varint(limits.maxBytes)
     .varint(limits.statementTimeoutMs)
     .varint(limits.changesMaxBytes)
-    .varint(limits.changesMaxAgeMs)
-    .view();
+    .varint(limits.changesMaxAgeMs);
+  if (writer !== undefined) bytes.varint(writer);
+  return bytes.view();
 }
 
 /** Decodes a header. The caller checks `reader.failed`. Further fields are left unread. */
@@ -41,5 +52,6 @@ export function readHeader(reader: ByteReader): Header {
     changesMaxBytes: reader.varint(),
     changesMaxAgeMs: reader.varint(),
   };
-  return { revision, epoch, isSealed: (flags & FLAG.sealed) !== 0, limits };
+  const header = { revision, epoch, isSealed: (flags & FLAG.sealed) !== 0, limits };
+  return reader.left === 0 ? header : { ...header, writer: reader.varint() };
 }

@@ -25,14 +25,12 @@ import { VACUUMED, VacuumedFile, writeBackup } from './backup.ts';
 import { type PackedBody, packBody } from './entry.ts';
 import { LazyRunner } from './lazy-runner.ts';
 import type { EarlierRequest, LongBackup, LongRead, LongWrite, Written } from './long-work.ts';
+import { PackedBodies } from './packed-bodies.ts';
 import { sendPiece } from './piece-channel.ts';
 import type { RunnerThread, ThreadUser } from './runner-thread.ts';
 import { packSettings } from './settings.ts';
 import { sizeLimit } from './size-limit.ts';
 import { TemporaryFile } from './temporary-file.ts';
-
-/** A node takes writes only while its disk has room for this much. */
-const RESERVED_BYTES = 16_777_216;
 
 /**
  * Limits the page cache to 8 MB, so that a large sort can be interrupted promptly. SQLite sorts in
@@ -319,41 +317,18 @@ function sendTo(channel: SharedArrayBuffer): SendPiece {
   };
 }
 
-/**
- * Encodes the changed pages as compressed log entries.
- *
- * @throws {QuorliteError} `too-large` if the entries take too much memory; `disk-full`
- *   if the journal could not take them, which would stop the node
- */
+/** Encodes the changed pages as compressed log entries. @throws as `PackedBodies.add` */
 function pack(
   parts: Iterable<Uint8Array<ArrayBuffer>>,
   freeBytes: number,
   onMore: () => void,
 ): PackedBody[] {
-  const bodies: PackedBody[] = [];
-  const bytesMax = memoryShare('logOfRequest');
-  let [bytes, diskBytes] = [0, 0];
+  const bodies = new PackedBodies(freeBytes);
   for (const body of parts) {
-    if (bodies.length === 1) onMore();
-    const packed = packBody(body);
-    // The disk must hold the entries and the changed pages at the same time.
-    diskBytes += packed.bytes.length + body.length;
-    if (diskBytes > Math.max(freeBytes, RESERVED_BYTES)) {
-      const text = `no space left on device for a change this large (${freeBytes} bytes are free)`;
-      throw new QuorliteError('disk-full', `${text}; free some space, or split the request`);
-    }
-    // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
-    // might keep it for a long time.
-    if (packed.bytes !== body) body.buffer.transfer(0);
-    bytes += packed.bytes.length;
-    // Every node holds the entries in memory until it has applied them.
-    if (bytes > bytesMax) {
-      const text = `the request would create more than ${bytesMax} bytes of log entries`;
-      throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
-    }
-    bodies.push(packed);
+    if (bodies.all.length === 1) onMore();
+    bodies.add(body);
   }
-  return bodies;
+  return bodies.all;
 }
 
 /**

@@ -1,5 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
-
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -17,6 +15,7 @@ import { onConnection } from '../../sqlite/execute/work.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
+import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
@@ -28,7 +27,7 @@ import { PageSource } from '../replicas/page-source.ts';
 import { type BegunBackup, Copies } from './copies.ts';
 import { NO_REPLIES, type PackedBody, packBody, partsOf, unpackBody } from './entry.ts';
 import { failureOf } from './failure.ts';
-import type { Header } from './header.ts';
+import { type Header, headerAfter } from './header.ts';
 import { LocalSqlite } from './local-sqlite.ts';
 import {
   leavesOpen,
@@ -40,13 +39,14 @@ import {
 import type { DatabaseMachineOptions, ExecutionOptions } from './machine-options.ts';
 import { factsOf, stateOf } from './metadata.ts';
 import { moved } from './moved.ts';
+import { type AnyTransaction, begin, type PageTransactionParts } from './page-transaction.ts';
 import { Queries, type Query } from './queries.ts';
 import { keyWasUsed, Replies } from './replies.ts';
 import { type Fields, Sequence, type State } from './sequence.ts';
 import { closedBy, packSettings, withCloser } from './settings.ts';
 import type { SqliteFacts } from './shared-sqlite.ts';
 import { TimeLimitedBase } from './time-limited-base.ts';
-import { Transaction, type TransactionParts, type TransactionRequest } from './transaction.ts';
+import type { TransactionRequest } from './transaction.ts';
 
 /**
  * The replicated state machine of a SQLite database. It executes requests on the leader, applies
@@ -63,12 +63,12 @@ export class DatabaseMachine implements Machine {
   readonly #versions: PageVersions;
   readonly #sqlite: LocalSqlite;
   readonly #longWork: LongWork;
-  readonly #transactionParts: TransactionParts;
+  readonly #transactionParts: PageTransactionParts;
   readonly #queries: Queries;
   readonly #copies: Copies;
   #pageSource: PageSource | null = null;
   /** The transaction that is open, or the long write that is running. */
-  #transaction: Transaction | null = null;
+  #transaction: AnyTransaction | null = null;
   #sequence: Sequence;
   #replies: Replies;
   #applied: Index;
@@ -83,13 +83,12 @@ export class DatabaseMachine implements Machine {
   #header: Header | null;
 
   constructor(options: DatabaseMachineOptions) {
-    const { main, clock, spillPath, memoryBytes, spillBytesMax, sqlite } = options;
+    const { main, clock, sqlite } = options;
     const { start, replies } = stateOf(main.mark);
     const now = (): number => clock.now();
     const base = new TimeLimitedBase(main, now);
-    const committed = start.index;
     this.#options = options;
-    this.#versions = new PageVersions({ base, committed, spillPath, memoryBytes, spillBytesMax });
+    this.#versions = new PageVersions({ ...options, base, committed: start.index });
     this.#sequence = new Sequence(start);
     this.#replies = new Replies(replies);
     this.#applied = start.index;
@@ -122,6 +121,7 @@ export class DatabaseMachine implements Machine {
       term: 0,
       limits,
       behind: () => (this.#sequence.hasUncommitted ? this.#sequence.complete.settings : null),
+      now: () => ({ header: this.#header, tip: this.#sequence.tip.index, applied: this.#applied }),
       sqlite: this.#sqlite,
       longWork: this.#longWork,
       versions: this.#versions,
@@ -224,10 +224,8 @@ export class DatabaseMachine implements Machine {
 
   /** Makes the next entry set the header, unless it is outdated. Returns the resulting revision. */
   setHeader(header: Header): number {
-    const revision = this.#header?.revision ?? 0;
-    const isNew = header.revision > 0 && !isDeepStrictEqual(header, this.#header);
-    if (isNew && header.revision >= revision) this.#header = header;
-    return Math.max(revision, header.revision);
+    this.#header = headerAfter(this.#header, header);
+    return this.#header?.revision ?? 0;
   }
 
   /** The PRAGMA values that all connections share, encoded by `packSettings`. */
@@ -335,7 +333,7 @@ export class DatabaseMachine implements Machine {
   restore(path: string, done: (applied: Index) => void): void {
     this.#isBroken = true;
     this.#sqlite.reset();
-    this.#copies.held.clear();
+    this.#copies.forget();
     this.#options.main.installCopy(path, this.#versions, ({ error, result: mark }) => {
       if (error !== null) {
         this.#fail(error);
@@ -358,6 +356,10 @@ export class DatabaseMachine implements Machine {
   /** Takes a snapshot of the committed data, for a read-only transaction or a backup. */
   keep(share?: number): KeptState {
     return this.#versions.keep(share);
+  }
+
+  pinPages(): PinnedPages {
+    return this.#copies.pin();
   }
 
   /** Returns the source of pages for replicas in clients. It is made at the first call. */
@@ -442,7 +444,7 @@ export class DatabaseMachine implements Machine {
   #exclusive(request: TransactionRequest, key: RequestKey | null): Exclusive {
     const run = (done: (finished: Finished) => void): void => {
       const context = { settings: this.#settings, clockMs: this.#sequence.tip.clockMs };
-      this.#transaction ??= new Transaction(this.#transactionParts);
+      this.#transaction ??= begin(request, this.#transactionParts);
       this.#transaction.run(request, context, (written) => {
         done(this.#onWritten(written, request, key));
       });

@@ -43,6 +43,10 @@ export const TOPIC = {
   header: 26,
   /** Asks a node to list, fork or restore from its own history. */
   history: 27,
+  /** Asks a node whether it still runs the active copy of the application. */
+  activeCopy: 40,
+  /** Asks a node about the application's own SQLite files, or to load one. */
+  applicationFiles: 41,
   /** Asks a node for data that the archive lacks. It uses the channel for bulk data. */
   archive: 32_796,
   /** A one-way chain replication message that carries no log entries. */

@@ -36,7 +36,7 @@ export interface HistoryOptions {
 }
 
 /** Where a SQLite file or an SQL script comes from: its path, or its bytes. */
-export type DatabaseSource = string | AsyncIterable<Uint8Array>;
+export type DatabaseSource = string | Uint8Array | AsyncIterable<Uint8Array>;
 
 /**
  * Manages the databases of the cluster. The database `main` always exists. A database name consists
@@ -188,7 +188,8 @@ export function reportWarnings(options: LoadOptions, warnings: readonly string[]
 /** Reads `source` in chunks. @throws {QuorliteError} `disk` if reading fails */
 export async function* piecesOf(source: DatabaseSource): AsyncGenerator<Uint8Array> {
   try {
-    yield* typeof source === 'string' ? readUserFile(source) : source;
+    if (source instanceof Uint8Array) yield source;
+    else yield* typeof source === 'string' ? readUserFile(source) : source;
   } catch (cause) {
     if (cause instanceof QuorliteError && typeof source === 'string') throw cause;
     const text = `Cannot read the data to load: ${messageOf(cause)}`;

@@ -3,6 +3,7 @@ import { keepDuring, releaseWith } from '../driver/abandoned.ts';
 import type { Progress } from '../driver/backup.ts';
 import type { Callable } from '../driver/functions.ts';
 import { NO_EXTENSIONS } from '../driver/link.ts';
+import { originalFor } from '../driver/store/original.ts';
 import { showMethods } from '../driver/values.ts';
 import { firstString, flagOf, optionsAt, schemaOf, switchOf } from './arguments.ts';
 import { backUpTo } from './backup.ts';
@@ -130,6 +131,8 @@ class Connection {
 
 /** Unlike a class, it can be called without `new`. */
 function Database(path: unknown, options: unknown): Connection {
+  const Original = originalFor('better-sqlite3', path) as typeof Connection | null;
+  if (Original !== null) return new Original(path, options);
   const target = (new.target as typeof Database | undefined) ?? Database;
   return Reflect.construct(Connection, [path, options], target) as Connection;
 }

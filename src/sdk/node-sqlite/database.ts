@@ -4,6 +4,7 @@ import { deserialize, serialize } from '../../sqlite/wasm/backup.ts';
 import type { Statement } from '../../sqlite/wasm/statement.ts';
 import { releaseWith } from '../driver/abandoned.ts';
 import { NO_EXTENSIONS } from '../driver/link.ts';
+import { originalFor } from '../driver/store/original.ts';
 import { showMethods } from '../driver/values.ts';
 import { bytes, flag, isObject, option, optionsOf, pathOf, text } from './arguments.ts';
 import { coded, invalidState, invalidValue, notOpen } from './errors.ts';
@@ -179,8 +180,15 @@ class DatabaseSync {
   }
 }
 
+type Original = Readonly<Record<'DatabaseSync', DatabaseConstructor>>;
+
 /** The constructor of `node:sqlite`. */
 export const Constructor = new Proxy(DatabaseSync, {
+  construct: (target, given: unknown[], newTarget) => {
+    const original = originalFor('node:sqlite', pathOf(given[0])) as Original | null;
+    if (original === null) return Reflect.construct(target, given, newTarget) as object;
+    return Reflect.construct(original.DatabaseSync, given) as object;
+  },
   apply: () => {
     const error = new TypeError('Cannot call constructor without `new`');
     throw coded(error, 'ERR_CONSTRUCT_CALL_REQUIRED');

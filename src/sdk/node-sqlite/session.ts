@@ -85,6 +85,7 @@ export function apply(state: State, first: unknown, second: unknown): boolean {
     return isInt32(given) ? given : INVALID_ANSWER;
   };
   state.requireOpen();
+  link.call(() => link.store.beforeSession());
   return link.run(() =>
     applyChangeset(link.connection.handle, changeset, {
       takesTable: (name) => filter === undefined || link.decide(() => Boolean(filter(name)), false),

@@ -32,6 +32,18 @@ export function healthRoutes(
   };
 }
 
+/** `GET /active`: tells a load balancer whether this node runs the application. */
+export function activeRoutes(
+  answers: Answers,
+  isActive: () => boolean,
+): Readonly<Record<string, Route>> {
+  const active: Handler = ({ response }) => {
+    if (isActive()) answers.text(response, 200, 'active');
+    else answers.text(response, 503, 'standby');
+  };
+  return { '/active': { permissions: [], methods: { GET: active } } };
+}
+
 /** `GET /readyz`: reports the readiness of each component, in rqlite's format. */
 function readyzHandler(
   answers: Answers,

@@ -105,6 +105,12 @@ export class ChangeRecorder {
     return this.#writer.take();
   }
 
+  /** Like `take`, but includes the transaction whose pages SQLite is writing for its commit. */
+  takeCommitting(): readonly Uint8Array[] {
+    this.#onCommit();
+    return this.take();
+  }
+
   /** Call when another connection, or VACUUM, may have changed the schema version. */
   recheckSchema(): void {
     this.#mayBeStale = true;

@@ -18,7 +18,7 @@ export function onConnection(
   mayStayOpen: boolean,
 ): ConnectionWork {
   const { statements, transaction, rows, format } = work;
-  const { describes, isInside, isScript, rights, session } = work;
+  const { describes, isInside, isScript, isPages, rights, session } = work;
   return {
     statements,
     transaction,
@@ -27,6 +27,7 @@ export function onConnection(
     describes,
     isInside,
     isScript,
+    isPages,
     rights,
     session,
     mode,

@@ -15,6 +15,8 @@ import { PAGE_BYTES } from './base-file.ts';
 
 const FORMATS_AT = 18;
 const COUNTER_AT = 24;
+const PAGE_COUNT_AT = 28;
+const SCHEMA_VERSION_AT = 40;
 const VALID_FOR_AT = 92;
 const WAL_FORMATS = 0x0202;
 const PLAIN_FORMATS = 0x0101;
@@ -65,6 +67,32 @@ export function fromDisk(page: Uint8Array, first: FirstPage): boolean {
   return isStamped;
 }
 
+/** Copies the change counter and the version-valid-for number from one page 1 to another. */
+export function copyCounters(from: Uint8Array, to: Uint8Array): void {
+  for (const at of [COUNTER_AT, VALID_FOR_AT]) to.set(from.subarray(at, at + 4), at);
+}
+
+/** Sets the change counter and the version-valid-for number of page 1. */
+export function setCounters(page: Uint8Array, counter: number): void {
+  for (const at of [COUNTER_AT, VALID_FOR_AT]) viewOf(page).setUint32(at, counter);
+}
+
+/** Returns the change counter of page 1. */
+export function counterIn(page: Uint8Array): number {
+  return viewOf(page).getUint32(COUNTER_AT);
+}
+
+/** Adds `offset` to the schema version in page 1, modulo 2^32. */
+export function addToSchemaVersion(page: Uint8Array, offset: number): void {
+  const view = viewOf(page);
+  view.setUint32(SCHEMA_VERSION_AT, view.getUint32(SCHEMA_VERSION_AT) + offset);
+}
+
+/** Returns the size of the database that page 1 states. */
+export function pageCountIn(page: Uint8Array): number {
+  return viewOf(page).getUint32(PAGE_COUNT_AT);
+}
+
 /** Returns the only page of a database without tables. */
 export function emptyFirstPage(): Uint8Array {
   const page = Buffer.alloc(PAGE_BYTES);
@@ -72,7 +100,7 @@ export function emptyFirstPage(): Uint8Array {
   page.writeUInt16BE(PAGE_BYTES, 16);
   // The payload fractions, the page count, the schema format, and UTF-8.
   page.set([64, 32, 32], 21);
-  page.writeUInt32BE(1, 28);
+  page.writeUInt32BE(1, PAGE_COUNT_AT);
   page.writeUInt32BE(4, 44);
   page.writeUInt32BE(1, 56);
   // The schema table is a leaf without cells.

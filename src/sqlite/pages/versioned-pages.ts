@@ -31,12 +31,18 @@ export class PinnedPages implements BaseFile {
   readonly #versions: VersionedPages;
   readonly #pin: PinnedVersion;
   readonly #cancellation: Cancellation;
+  readonly #onFailure: (error: unknown) => void;
 
   /**
    * If a snapshot replaces the database, these pages become invalid. The caller must then signal
-   * that through `cancellation`.
+   * that through `cancellation`. `onFailure` gets each error that `read` throws.
    */
-  constructor(versions: VersionedPages, cancellation: Cancellation) {
+  constructor(
+    versions: VersionedPages,
+    cancellation: Cancellation,
+    onFailure: (error: unknown) => void = () => {},
+  ) {
+    this.#onFailure = onFailure;
     this.#versions = versions;
     this.#pin = versions.pin();
     this.#cancellation = cancellation;
@@ -52,7 +58,12 @@ export class PinnedPages implements BaseFile {
 
   read(page: number, into: Uint8Array, at: number): void {
     this.check();
-    this.#versions.readPage(page, this.version, into, at);
+    try {
+      this.#versions.readPage(page, this.version, into, at);
+    } catch (error) {
+      this.#onFailure(error);
+      throw error;
+    }
   }
 
   /** @throws {QuorliteError} `not-ready` if a snapshot has replaced the database */
@@ -60,7 +71,7 @@ export class PinnedPages implements BaseFile {
     if (this.#cancellation.cancelled) {
       throw new QuorliteError(
         'not-ready',
-        'Cannot save the database: a snapshot replaced its contents while it was being saved',
+        'Cannot read the database: a snapshot replaced its contents while they were being read',
       );
     }
   }

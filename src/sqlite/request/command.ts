@@ -41,6 +41,8 @@ export interface Work {
   readonly isInside?: boolean | undefined;
   /** If true, the request carries a part of a script; see script-part.ts. */
   readonly isScript?: boolean | undefined;
+  /** If true, the request carries pages, and no SQL; see page-change.ts. */
+  readonly isPages?: boolean | undefined;
   /** The format of the results (client protocol and output options), packed into a number. */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */

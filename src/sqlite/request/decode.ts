@@ -34,6 +34,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
     ...(flags & FLAG.controls ? { isInside: (flags & FLAG.inside) !== 0 } : undefined),
   };
   if ((flags & FLAG.script) !== 0) return { ...work, isScript: true };
+  if ((flags & FLAG.pages) !== 0) return { ...work, isPages: true };
   return (flags & FLAG.describes) === 0 ? work : { ...work, describes: true };
 }
 

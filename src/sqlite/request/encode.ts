@@ -31,9 +31,11 @@ export function encodeWork(work: Work): Uint8Array {
   const more = (describes ? FLAG.describes : 0) | (session === undefined ? 0 : FLAG.session);
   const { isInside } = work;
   const controls = isInside === undefined ? 0 : FLAG.controls | (isInside ? FLAG.inside : 0);
+  const script = work.isScript === true ? FLAG.script : 0;
+  const pages = work.isPages === true ? FLAG.pages : 0;
   shared
     .u32(format)
-    .u8(flags | more | controls | (work.isScript === true ? FLAG.script : 0))
+    .u8(flags | more | controls | script | pages)
     .raw(state);
   writeStatements(shared, statements);
   if (version >= WORK_VERSION_CONDITIONS) {

@@ -7,7 +7,8 @@
  *       u8   flags                1 run as one transaction, 2 return rows,
  *                                 4 describe the statements without running them (since version 2),
  *                                 8 a session follows, 16 a read may begin and end a transaction,
- *                                 32 it starts inside one, 64 a part of a script (script-part.ts)
+ *                                 32 it starts inside one, 64 a part of a script (script-part.ts),
+ *                                 128 a change of pages (page-change.ts)
  *       the state of the session  see session-state.ts
  *     varint number of SQL texts, each: varint length, UTF-8 bytes
  *     varint number of statements, each:
@@ -46,6 +47,7 @@ export const FLAG = {
   controls: 16,
   inside: 32,
   script: 64,
+  pages: 128,
 } as const;
 
 /** The type tag that begins each encoded condition. */

@@ -6,6 +6,7 @@ import path from 'node:path';
 
 import { NodeDisk } from '../../../base/disk/node-disk.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { nodeSqlite } from '../../../base/system/originals.ts';
 import { checkNoJournal, putInPlace } from '../../../base/system/save-file.ts';
 import { type Choice, chooseByName, momentIn, periodsOf } from '../../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../../cluster/archive/holders.ts';
@@ -129,7 +130,7 @@ async function problemsOf(
 }
 
 function checkFile(file: string): string[] {
-  const database = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(file);
+  const database = new (nodeSqlite().DatabaseSync)(file);
   try {
     // Constraints may call the functions of the cluster, which are not here.
     database.exec('PRAGMA ignore_check_constraints = ON');

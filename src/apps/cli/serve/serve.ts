@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { flushCompileCache } from 'node:module';
 import { pathToFileURL } from 'node:url';
 
@@ -63,25 +64,31 @@ export async function serve(options: ServeOptions): Promise<number> {
 }
 
 /**
+ * What runs beside a node. It must end when `signal` is aborted, whose reason is the name of the
+ * signal that this process has got, if any. The node then stops. It returns the exit code.
+ */
+export type Companion = (node: AssembledNode, signal: AbortSignal) => Promise<number>;
+
+/**
  * Starts a node, calls `onStarted`, and resolves with the exit code when the node has stopped. With
  * `leavesOnStop`, a node that was removed in its absence starts again as a new node.
  */
 export async function runNode(
   settings: NodeSettings,
   onStarted: (node: AssembledNode) => void,
+  companion: Companion | null = null,
 ): Promise<number> {
   exitWithParent();
   limitNewSpace();
   limitOldSpace();
   watchMemory();
-  const asked = stopOnSignals().then(() => 'asked' as const);
+  const asked = stopOnSignals();
   for (;;) {
-    const node = await startNode(settings, onStarted);
-    const reason = await Promise.race([asked, node.stopped]);
-    if (reason === 'asked') {
-      await node.stop();
-      return 0;
-    }
+    // The standard output belongs to the companion.
+    const node = await startNode(settings, companion === null ? console.log : console.error);
+    onStarted(node);
+    const reason = await accompany(node, companion ?? waitForSignal, asked);
+    if (typeof reason === 'number') return reason;
     if (!(reason instanceof RemovedError))
       return giveUp(reason === null ? 'the node stopped' : describeFailure(reason));
     if (!settings.leavesOnStop) return giveUp(describeFailure(reason), REMOVED);
@@ -92,6 +99,30 @@ export async function runNode(
   }
 }
 
+/** Resolves with the exit code of `companion`, or with why the node has stopped first. */
+async function accompany(
+  node: AssembledNode,
+  companion: Companion,
+  asked: AbortSignal,
+): Promise<number | Error | null> {
+  const stopped = new AbortController();
+  void node.stopped.then(() => stopped.abort());
+  try {
+    const code = await companion(node, AbortSignal.any([asked, stopped.signal]));
+    if (stopped.signal.aborted && !asked.aborted) return await node.stopped;
+    await node.stop();
+    return code;
+  } catch (error) {
+    await node.stop();
+    throw error;
+  }
+}
+
+async function waitForSignal(_node: AssembledNode, signal: AbortSignal): Promise<number> {
+  if (!signal.aborted) await once(signal, 'abort');
+  return 0;
+}
+
 function giveUp(why: string, code = STOPPED_ITSELF): number {
   console.error(`quorlite: Cannot continue: ${why}`);
   return code;
@@ -99,15 +130,14 @@ function giveUp(why: string, code = STOPPED_ITSELF): number {
 
 async function startNode(
   settings: NodeSettings,
-  onStarted: (node: AssembledNode) => void,
+  print: (line: string) => void,
 ): Promise<AssembledNode> {
   const node = await assembleNode(settings);
-  console.log(
+  print(
     `quorlite ${node.id} ${node.httpUrl === null ? 'runs' : `serves ${node.httpUrl}`} ` +
       `(peers on ${node.peerAddress}, data in ${settings.directory})`,
   );
   process.send?.({ kind: 'listening' });
-  onStarted(node);
   // Save Node.js's compile cache now. It is normally saved on exit, which SIGKILL would prevent.
   flushCompileCache();
   return node;
@@ -206,18 +236,16 @@ function killItself(): void {
   process.kill(process.pid, 'SIGKILL');
 }
 
-/** Resolves at the first SIGTERM or SIGINT; the second one ends the process at once. */
-async function stopOnSignals(): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  let asked = false;
-  const onSignal = (): void => {
-    if (asked) killItself();
-    asked = true;
-    resolve();
+/** Returns a signal that the first SIGTERM or SIGINT aborts; the second kills the process. */
+function stopOnSignals(): AbortSignal {
+  const asked = new AbortController();
+  const onSignal = (name: NodeJS.Signals): void => {
+    if (asked.signal.aborted) killItself();
+    asked.abort(name);
   };
   process.on('SIGTERM', onSignal);
   process.on('SIGINT', onSignal);
-  await promise;
+  return asked.signal;
 }
 
 /**

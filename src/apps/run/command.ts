@@ -1,0 +1,108 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { constants } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+
+/**
+ * Reads the id of a process group from this process. When the pipe closes without a second line,
+ * this process has died, so the watchdog kills that group and removes the directory in $0.
+ */
+const WATCHDOG = 'read -r group && { read -r _ || { kill -9 "-$group"; rm -rf "$0"; }; }';
+
+/** How long the command's other processes may take to end after the first has. */
+const STRAGGLERS_MS = 2000;
+const LOOK_MS = 20;
+
+/** A shell reports a process that a signal has ended with this plus the signal's number. */
+const SIGNALLED = 128;
+
+/** How to start a command. */
+export interface CommandLine {
+  readonly words: readonly string[];
+  readonly environment: NodeJS.ProcessEnv;
+  /** A directory that must not outlive this process. */
+  readonly scratch: string;
+}
+
+/** A command that runs in a process group of its own, and never outlives this process. */
+export class Command {
+  /** Resolves with the exit code of the first process, when all of the group have ended. */
+  readonly exited: Promise<number>;
+  readonly #child: ChildProcess;
+  /** When the group is killed, on the monotonic clock. */
+  #killAt = Infinity;
+
+  /** @throws {QuorliteError} `configuration` if there is no such program */
+  static async start({ words, environment, scratch }: CommandLine): Promise<Command> {
+    const [program = '', ...rest] = words;
+    const watchdog = await started(
+      spawn('/bin/sh', ['-c', WATCHDOG, scratch], {
+        detached: true,
+        stdio: ['pipe', 'ignore', 'ignore'],
+        env: { PATH: '/usr/bin:/bin' },
+      }),
+    );
+    const pipe = (watchdog.stdin as Socket).on('error', () => {});
+    const child = spawn(program, rest, { detached: true, stdio: 'inherit', env: environment });
+    if (child.pid === undefined) pipe.end();
+    else pipe.write(`${child.pid}\n`);
+    const command = new Command(await started(child));
+    void command.exited.then(() => pipe.end('\n'));
+    return command;
+  }
+
+  constructor(child: ChildProcess) {
+    this.#child = child;
+    this.exited = this.#wait();
+  }
+
+  /** Sends a signal to the first process. */
+  signal(name: NodeJS.Signals): void {
+    this.#child.kill(name);
+  }
+
+  /** Sends a signal to the first process, and kills the group after `graceMs`. */
+  stop(name: NodeJS.Signals, graceMs: number): void {
+    this.signal(name);
+    this.#killAt = Math.min(this.#killAt, performance.now() + graceMs);
+    const timer = globalThis.setTimeout(() => this.#signalGroup('SIGKILL'), graceMs);
+    void this.exited.then(() => clearTimeout(timer));
+  }
+
+  async #wait(): Promise<number> {
+    const [code, signal] = (await once(this.#child, 'exit')) as [number | null, NodeJS.Signals];
+    // A shell that the command has started with may have passed no signal on.
+    const killAt = this.#killAt < Infinity ? this.#killAt : performance.now() + STRAGGLERS_MS;
+    let hasOthers = this.#signalGroup('SIGTERM');
+    while (hasOthers && performance.now() < killAt) {
+      await setTimeout(LOOK_MS);
+      hasOthers = this.#signalGroup(0);
+    }
+    if (hasOthers) this.#signalGroup('SIGKILL');
+    return code ?? SIGNALLED + constants.signals[signal];
+  }
+
+  /** Returns whether the group still has a process. */
+  #signalGroup(name: NodeJS.Signals | 0): boolean {
+    try {
+      return process.kill(-(this.#child.pid as number), name);
+    } catch {
+      return false;
+    }
+  }
+}
+
+async function started(child: ChildProcess): Promise<ChildProcess> {
+  try {
+    await once(child, 'spawn');
+    return child;
+  } catch (error) {
+    throw new QuorliteError(
+      'configuration',
+      `Cannot start ${child.spawnfile}: ${messageOf(error)}`,
+    );
+  }
+}

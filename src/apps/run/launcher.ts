@@ -1,0 +1,77 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { packageFile, programFile } from '../../base/system/package-files.ts';
+import type { Copy } from '../../cluster/application/supervisor.ts';
+import type { Term } from '../../cluster/application/term.ts';
+import { type Link, LINK_VARIABLE } from '../../server/driver/protocol.ts';
+import { DriverServer } from '../../server/driver/server.ts';
+import { Command } from './command.ts';
+import { type DatabaseSources, databasesOf } from './databases.ts';
+
+/** What is started, and with which files. */
+export interface Launch extends DatabaseSources {
+  readonly words: readonly string[];
+  /** Patterns of the absolute paths that stay ordinary files. */
+  readonly excluded: readonly string[];
+  /** Aborted when the node is to stop. If its reason is SIGINT, the copy gets that signal. */
+  readonly signal: AbortSignal;
+}
+
+/** Starts copies of a Node application with the drivers in place of its own. */
+export class Launcher {
+  readonly #launch: Launch;
+  #running: Command | null = null;
+
+  constructor(launch: Launch) {
+    this.#launch = launch;
+  }
+
+  /** Passes a signal on to the copy, if one runs. */
+  signal(name: NodeJS.Signals): void {
+    this.#running?.signal(name);
+  }
+
+  /** Each copy has a socket of its own, so a process that has escaped reaches no later term. */
+  async start(term: Term): Promise<Copy> {
+    const { files, local, words, excluded, signal } = this.#launch;
+    await files.prepare(local);
+    const scratch = mkdtempSync(path.join(tmpdir(), 'quorlite-'));
+    const link = { socket: `${scratch}/node`, outdated: `${scratch}/outdated`, local: excluded };
+    let isMisled = false;
+    const restart = async (): Promise<void> => {
+      isMisled = true;
+      command.stop('SIGKILL', 0);
+      await command.exited;
+    };
+    const server = await DriverServer.listen(link, databasesOf(this.#launch, term, restart));
+    const cleanUp = (): void => {
+      this.#running = null;
+      // A call may wait for the cluster for long, and nobody is left to get its reply.
+      void server.close();
+      rmSync(scratch, { recursive: true, force: true });
+    };
+    const environment = environmentOf(link);
+    const command = await Command.start({ words, environment, scratch }).catch((error: unknown) => {
+      cleanUp();
+      throw error;
+    });
+    this.#running = command;
+    return {
+      exited: command.exited.finally(cleanUp).then((code) => (isMisled ? null : code)),
+      stop: (graceMs) => command.stop(signal.reason === 'SIGINT' ? 'SIGINT' : 'SIGTERM', graceMs),
+    };
+  }
+}
+
+function environmentOf(link: Link): NodeJS.ProcessEnv {
+  const preload = JSON.stringify(fileURLToPath(packageFile('bin/preload.cjs')));
+  return {
+    ...process.env,
+    [LINK_VARIABLE]: JSON.stringify(link),
+    QUORLITE_HOOK: fileURLToPath(programFile('run/hook')),
+    NODE_OPTIONS: `--require ${preload} ${process.env['NODE_OPTIONS'] ?? ''}`.trim(),
+  };
+}

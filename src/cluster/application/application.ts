@@ -1,0 +1,73 @@
+import type { ClusterParts } from '../catalog/cluster-parts.ts';
+import { STEP_MS } from '../catalog/parts.ts';
+import type { DatabaseRegistry } from '../catalog/registry.ts';
+import { ApplicationFiles, type LocalFiles } from './files.ts';
+import { type Supervision, Supervisor } from './supervisor.ts';
+import { Term } from './term.ts';
+import { Watch } from './watch.ts';
+
+/** The parts of a cluster's member. */
+interface Entered {
+  readonly parts: ClusterParts;
+  readonly watch: Watch;
+  readonly files: ApplicationFiles;
+}
+
+/**
+ * A node's share in running an application on the cluster. Every node has one, because any may lead
+ * the catalog, and is asked for the application's files.
+ */
+export class Application {
+  readonly #local: LocalFiles | null;
+  readonly #entered = Promise.withResolvers<Entered>();
+  readonly #stopping = new AbortController();
+  #parts: ClusterParts | null = null;
+  #supervisor: Supervisor | null = null;
+
+  /** `local` is null if the node runs no application. */
+  constructor(local: LocalFiles | null) {
+    this.#local = local;
+  }
+
+  /** Whether a load balancer should send the application's requests to this machine. */
+  get isActive(): boolean {
+    return this.#supervisor?.isActive === true;
+  }
+
+  /** The section of `/status`, or null if the cluster has never had an active copy. */
+  get status(): Readonly<Record<string, unknown>> | null {
+    const active = this.#parts?.agent.catalog.active;
+    return active === undefined || active.term === 0 ? null : { ...active, active: this.isActive };
+  }
+
+  /** Called once the node is a member. */
+  enter(parts: ClusterParts, databases: DatabaseRegistry): void {
+    const watch = new Watch(parts, this.#stopping.signal);
+    this.#parts = parts;
+    const files = new ApplicationFiles({ ...parts, databases }, this.#local);
+    this.#entered.resolve({ parts, watch, files });
+    void watch.run();
+  }
+
+  /**
+   * Resolves once the node is a member and knows the current catalog. `term` is for a copy that
+   * runs beside others.
+   */
+  async share(): Promise<{ readonly files: ApplicationFiles; readonly term: Term }> {
+    const { parts, files } = await this.#entered.promise;
+    const { agent } = parts;
+    while (!agent.isCurrent && !agent.isStopped) await agent.until(() => agent.isCurrent, STEP_MS);
+    return { files, term: new Term(parts, 0) };
+  }
+
+  /** See `Supervisor.run`. Call it once the node is a member. */
+  async supervise(supervision: Supervision, signal: AbortSignal): Promise<number> {
+    const { parts, watch } = await this.#entered.promise;
+    this.#supervisor = new Supervisor(parts, watch, supervision);
+    return await this.#supervisor.run(signal);
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+  }
+}

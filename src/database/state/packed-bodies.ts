@@ -1,0 +1,47 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { memoryShare } from '../../base/system/memory.ts';
+import { type PackedBody, packBody } from './entry.ts';
+
+/** A node takes writes only while its disk has room for this much. */
+const RESERVED_BYTES = 16_777_216;
+
+/** The compressed page changes of one long write, each for one log entry. */
+export class PackedBodies {
+  readonly all: PackedBody[] = [];
+  readonly #freeBytes: number;
+  #bytes = 0;
+  #diskBytes = 0;
+
+  /** `freeBytes` is the free disk space before the write. */
+  constructor(freeBytes: number) {
+    this.#freeBytes = freeBytes;
+  }
+
+  /**
+   * Adds `body`, which the caller must not use afterwards.
+   *
+   * @throws {QuorliteError} `too-large` if the entries take too much memory; `disk-full`
+   *   if the journal could not take them, which would stop the node
+   */
+  add(body: Uint8Array<ArrayBuffer>): void {
+    const packed = packBody(body);
+    // The disk must hold the entries and the changed pages at the same time.
+    this.#diskBytes += packed.bytes.length + body.length;
+    if (this.#diskBytes > Math.max(this.#freeBytes, RESERVED_BYTES)) {
+      const free = `${this.#freeBytes} bytes are free`;
+      const text = `no space left on device for a change this large (${free})`;
+      throw new QuorliteError('disk-full', `${text}; free some space, or split the request`);
+    }
+    // Free the uncompressed buffer now. The garbage collector does not know how large it is, so it
+    // might keep it for a long time.
+    if (packed.bytes !== body) body.buffer.transfer(0);
+    this.#bytes += packed.bytes.length;
+    // Every node holds the entries in memory until it has applied them.
+    const bytesMax = memoryShare('logOfRequest');
+    if (this.#bytes > bytesMax) {
+      const text = `the request would create more than ${bytesMax} bytes of log entries`;
+      throw new QuorliteError('too-large', `${text}; split it into smaller requests`);
+    }
+    this.all.push(packed);
+  }
+}

@@ -1,0 +1,175 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { BodyWriter } from '../../sqlite/pages/body.ts';
+import { copyCounters, pageCountIn } from '../../sqlite/pages/first-page.ts';
+import {
+  encodePageOutcome,
+  type PagePart,
+  type PageRequest,
+  pagesOfWork,
+} from '../../sqlite/request/page-change.ts';
+import { type PackedBody, packBody } from './entry.ts';
+import type { Header } from './header.ts';
+import type { Written } from './long-work.ts';
+import { PackedBodies } from './packed-bodies.ts';
+import { bytesAllowed } from './size-limit.ts';
+import {
+  Transaction,
+  type TransactionParts,
+  type TransactionRequest,
+  type WriteContext,
+} from './transaction.ts';
+
+/** What a `PageTransaction` needs of its database. */
+export interface PageTransactionParts extends TransactionParts {
+  /** `tip` is the index of the database's newest entry, which may not be committed. */
+  readonly now: () => {
+    readonly header: Header | null;
+    readonly tip: Index;
+    readonly applied: Index;
+  };
+}
+
+/** A transaction of SQL or of pages. */
+export type AnyTransaction = Pick<Transaction, 'run' | 'abandon'>;
+
+/** Returns the kind of transaction that `first` begins. */
+export function begin(first: TransactionRequest, parts: PageTransactionParts): AnyTransaction {
+  return first.work.isPages === true ? new PageTransaction(parts) : new Transaction(parts);
+}
+
+/** The pages that `BodyWriter` compares. Slot 0 has zeros. */
+const SLOT = { zeros: 0, old: 1, new: 2 } as const;
+
+const NUMBER_BYTES = 4;
+
+let scratch: { readonly bytes: Buffer; readonly memory: SharedArrayBuffer } | undefined;
+
+/**
+ * The leader's side of a transaction whose client runs SQLite itself; see page-change.ts. It holds
+ * the write lock, and turns the client's pages into log entries. Any other request rolls it back.
+ */
+class PageTransaction {
+  readonly #parts: PageTransactionParts;
+  readonly #bodies: PackedBodies;
+  readonly #rows: PackedBody[] = [];
+  #isLocked = false;
+  /** The highest page that has arrived. */
+  #page = 0;
+  /** The size of the database after the commit. */
+  #pageCount: number;
+
+  constructor(parts: PageTransactionParts) {
+    this.#parts = parts;
+    this.#bodies = new PackedBodies(parts.freeBytes?.() ?? Infinity);
+    this.#pageCount = parts.versions.pageCount;
+  }
+
+  /** Runs the next request, and calls `done` at once. */
+  run(
+    { work }: TransactionRequest,
+    _context: WriteContext,
+    done: (written: Written) => void,
+  ): void {
+    let written: Written;
+    try {
+      written = this.#take(pagesOfWork(work));
+    } catch (cause) {
+      const error = QuorliteError.from(cause, 'disk');
+      this.#parts.onFailure(error);
+      written = writtenOf(error, 'none');
+    }
+    done(written);
+  }
+
+  /** Nothing has changed before the commit, so there is nothing to undo. */
+  abandon(): void {}
+
+  #take(request: PageRequest | null): Written {
+    if (request === null) return writtenOf(0, 'none');
+    if (request.kind === 'lock') return this.#lock(request.writer);
+    check(this.#isLocked, 'the write lock was not taken');
+    this.#addRows(request);
+    this.#addPages(request.pages);
+    return request.isLast ? this.#commit() : writtenOf(0, 'open');
+  }
+
+  /** The header cannot change while the lock is held, so this check covers the commit. */
+  #lock(writer: number): Written {
+    const { header, tip } = this.#parts.now();
+    if (writer !== 0 && writer !== header?.writer)
+      throw new QuorliteError('forbidden', 'another copy of the application is active now');
+    this.#isLocked = true;
+    return writtenOf(Math.min(this.#parts.versions.lastWrite, tip), 'open');
+  }
+
+  #addRows({ rows }: PagePart): void {
+    if (!this.#parts.limits().changes) return;
+    if (rows === null) {
+      const text = 'the database records changed rows, but this transaction has not recorded them';
+      throw new QuorliteError('invalid-request', text);
+    }
+    if (rows.length > 0) this.#rows.push(packBody(new Uint8Array(rows)));
+  }
+
+  #addPages(pages: Uint8Array): void {
+    const { versions } = this.#parts;
+    scratch ??= makeScratch();
+    const { bytes, memory } = scratch;
+    const given = Buffer.from(pages.buffer, pages.byteOffset, pages.length);
+    const body = new BodyWriter(memory);
+    check(given.length % (NUMBER_BYTES + PAGE_BYTES) === 0, 'a page is incomplete');
+    for (let at = 0; at < given.length; at += NUMBER_BYTES + PAGE_BYTES) {
+      const page = given.readUInt32LE(at);
+      const isNew = page > versions.pageCount;
+      const isNext = !isNew || page === Math.max(this.#page, versions.pageCount) + 1;
+      check(page > this.#page && isNext, `page ${page} follows page ${this.#page}`);
+      const start = at + NUMBER_BYTES;
+      given.copy(bytes, SLOT.new * PAGE_BYTES, start, start + PAGE_BYTES);
+      if (!isNew) versions.readPage(page, Infinity, bytes, SLOT.old * PAGE_BYTES);
+      if (page === 1) this.#takeFirstPage(bytes, isNew);
+      check(page <= this.#pageCount, `page ${page} is beyond the end of the database`);
+      body.add(page, isNew ? SLOT.zeros : SLOT.old, SLOT.new);
+      this.#page = page;
+    }
+    if (body.length > 0) this.#bodies.add(body.take());
+  }
+
+  /** The client's change counter is its own, so the stored one stays. */
+  #takeFirstPage(slots: Buffer, isNew: boolean): void {
+    const page = slots.subarray(SLOT.new * PAGE_BYTES);
+    if (!isNew) copyCounters(slots.subarray(SLOT.old * PAGE_BYTES), page);
+    const pageCount = pageCountIn(page);
+    const bytesMax = bytesAllowed(this.#parts.limits().maxBytes);
+    if (pageCount > this.#pageCount && pageCount * PAGE_BYTES > bytesMax)
+      throw new QuorliteError(
+        'too-large',
+        `the database would exceed its limit of ${bytesMax} bytes`,
+      );
+    this.#pageCount = pageCount;
+  }
+
+  #commit(): Written {
+    const { versions, limits, now } = this.#parts;
+    const isWhole = this.#pageCount <= Math.max(this.#page, versions.pageCount);
+    check(isWhole, `the pages after page ${this.#page} are missing`);
+    const bodies = this.#bodies.all;
+    const rows = limits().changes ? this.#rows : null;
+    return { ...writtenOf(now().applied + bodies.length, 'none'), bodies, rows };
+  }
+}
+
+function writtenOf(outcome: Index | QuorliteError, transaction: 'open' | 'none'): Written {
+  const results = encodePageOutcome(outcome);
+  return { results, settings: null, bodies: [], rows: null, rest: null, transaction };
+}
+
+function check(holds: boolean, problem: string): void {
+  if (!holds) throw new QuorliteError('invalid-request', `Malformed change of pages: ${problem}`);
+}
+
+function makeScratch(): NonNullable<typeof scratch> {
+  const memory = new SharedArrayBuffer(Object.keys(SLOT).length * PAGE_BYTES);
+  return { memory, bytes: Buffer.from(memory) };
+}

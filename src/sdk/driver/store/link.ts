@@ -1,0 +1,68 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import { checkPackageFiles, programFile } from '../../../base/system/package-files.ts';
+import { type Link, LINK_VARIABLE } from '../../../server/driver/protocol.ts';
+
+/** What the thread that runs a node is started with. It answers with an error's text, or null. */
+export interface NodeThreadData {
+  readonly link: Link;
+  readonly port: MessagePort;
+  /** Set to 1 after the answer. */
+  readonly answered: Int32Array;
+}
+
+type MessagePort = MessageChannel['port1'];
+
+/** A node reads its journal before it answers. */
+const START_MS = 120_000;
+
+/** Returns the link that `quorlite run`, or an earlier `findLink`, has left. */
+export function givenLink(): Link | null {
+  const given = process.env[LINK_VARIABLE] ?? '';
+  return given === '' ? null : (JSON.parse(given) as Link);
+}
+
+/**
+ * Returns the link to this machine's node. Outside `quorlite run`, it first starts a node on
+ * another thread, which later threads and child processes use too.
+ *
+ * @throws {QuorliteError} `configuration` if that node cannot start
+ */
+export function findLink(): Link {
+  const link = givenLink() ?? startNode();
+  process.env[LINK_VARIABLE] = JSON.stringify(link);
+  return link;
+}
+
+/** Whether the user has excluded the absolute path `file` from replication. */
+export function isLocal({ local }: Link, file: string): boolean {
+  return local.some((pattern) => pattern === file || path.matchesGlob(file, pattern));
+}
+
+function startNode(): Link {
+  checkPackageFiles('open the database');
+  const directory = mkdtempSync(path.join(tmpdir(), 'quorlite-'));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+  const link = { socket: `${directory}/node`, outdated: `${directory}/outdated`, local: [] };
+  const { port1, port2: port } = new MessageChannel();
+  const answered = new Int32Array(new SharedArrayBuffer(4));
+  const workerData: NodeThreadData = { link, port, answered };
+  const options = { workerData, transferList: [port], execArgv: [] };
+  const worker = new Worker(programFile('workers/node'), options);
+  // Its socket closes with it, so the next call of a driver fails.
+  worker.on('error', (error) => process.emitWarning(`The thread of quorlite has ended: ${error}`));
+  worker.unref();
+  Atomics.wait(answered, 0, 0, START_MS);
+  const answer = receiveMessageOnPort(port1);
+  port1.close();
+  if (answer?.message === null) return link;
+  void worker.terminate();
+  throw new QuorliteError(
+    'configuration',
+    (answer?.message as string | undefined) ?? 'the node has not started',
+  );
+}

@@ -1,0 +1,212 @@
+/**
+ * A replicated database as a file of SQLite. SQLite's shared lock takes a snapshot, its reserved
+ * lock takes the database's write lock, and its commit returns when a majority has the pages.
+ *
+ * SQLite keeps its cache for as long as the change counter in page 1 stays the same, and its
+ * statements for as long as the schema version does. It gets a counter of this connection's own,
+ * and a version with an offset that grows whenever another database takes this one's place.
+ */
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { View } from '../../../server/driver/protocol.ts';
+import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
+import {
+  addToSchemaVersion,
+  counterIn,
+  emptyFirstPage,
+  pageCountIn,
+  setCounters,
+  toPlain,
+} from '../../../sqlite/pages/first-page.ts';
+import { type Heap, LOCK, type VirtualFile } from '../../../sqlite/wasm/files.ts';
+import { ChangedPages } from './changed-pages.ts';
+import type { RemotePages } from './remote-pages.ts';
+
+/** The connection that has opened a file. */
+export interface FileOwner {
+  readonly timeoutMs: number;
+  /** Why a lock or a commit was refused, or `stale` if a new snapshot would help. */
+  refusal: QuorliteError | 'stale' | null;
+  /** Returns the changed rows of the transaction that `file` commits, or null if not recorded. */
+  takeRows(file: ReplicatedFile): readonly Uint8Array[] | null;
+  pragma(
+    file: ReplicatedFile,
+    name: string,
+    value: string | null,
+  ): ReturnType<VirtualFile['pragma']>;
+  onClose(file: ReplicatedFile): void;
+}
+
+/** No database changes its schema this often between two of its states. */
+const SCHEMA_OFFSET = 0x10_0000;
+
+/** One connection's file. */
+export class ReplicatedFile implements VirtualFile {
+  readonly pages: RemotePages;
+  recordsRows = false;
+  /** Counts the snapshots with writes of others. */
+  changes = 0;
+  /** Why the transaction cannot commit any more, or null. */
+  doom: QuorliteError | null = null;
+  readonly #heap: Heap;
+  readonly #owner: FileOwner;
+  readonly #changed = new ChangedPages();
+  /** Page 1 of the snapshot, as SQLite gets it. An empty database has one, to fix its page size. */
+  readonly #first = Buffer.from(emptyFirstPage());
+  readonly #page = Buffer.alloc(PAGE_BYTES);
+  #level: number = LOCK.none;
+  #schemaOffset = 0;
+  /** The pages in the snapshot, and in the file with its changes. */
+  #stored = 0;
+  #pageCount = 1;
+  /** Whether `#changed` is committed, but the snapshot is older. It lasts while SQLite reads. */
+  #isBehind = false;
+
+  constructor(heap: Heap, pages: RemotePages, owner: FileOwner) {
+    this.#heap = heap;
+    this.pages = pages;
+    this.#owner = owner;
+  }
+
+  get isLocked(): boolean {
+    return this.#level !== LOCK.none;
+  }
+
+  /** Takes a new snapshot. Call it only outside a transaction. @throws {QuorliteError} */
+  refresh(): void {
+    const view = this.pages.begin(this.#owner.timeoutMs);
+    if (view.content !== 'same') this.#takeFirstPage(view);
+    this.#adopt(view);
+  }
+
+  /** Takes the write lock before SQLite asks for it. @throws {QuorliteError} */
+  reserve(): void {
+    if (!this.pages.isReusable) this.refresh();
+    if (!this.pages.lock(this.#owner.timeoutMs)) this.refresh();
+  }
+
+  /** Releases the write lock, unless SQLite uses it. */
+  unreserve(): void {
+    if (this.#level < LOCK.reserved) this.pages.unlock();
+  }
+
+  lock(level: number): boolean {
+    try {
+      if (this.#level === LOCK.none && !this.pages.isReusable) this.refresh();
+      const isNew = level >= LOCK.reserved && this.#level < LOCK.reserved;
+      if (isNew && (this.#isBehind || !this.pages.lock(this.#owner.timeoutMs))) {
+        this.#owner.refusal = 'stale';
+        return false;
+      }
+    } catch (error) {
+      this.#owner.refusal = QuorliteError.from(error, 'disk');
+      return false;
+    }
+    this.#level = level;
+    this.pages.isInUse = true;
+    return true;
+  }
+
+  unlock(level: number): void {
+    if (this.#level >= LOCK.reserved) this.pages.unlock();
+    this.#level = level;
+    this.pages.isInUse = level !== LOCK.none;
+    this.doom = null;
+    if (this.#isBehind && level !== LOCK.none) return;
+    this.#isBehind = false;
+    this.#changed.clear();
+    this.#pageCount = Math.max(1, this.#stored);
+  }
+
+  read(to: number, length: number, offset: number): number {
+    const page = Math.floor(offset / PAGE_BYTES) + 1;
+    if (page > this.#pageCount) return 0;
+    const start = offset % PAGE_BYTES;
+    const into = this.#heap.bytes.subarray(to, to + length);
+    if (this.#changed.read(page, start, into)) return length;
+    if (page === 1) this.#first.copy(into, 0, start);
+    else if (page > this.#stored) into.fill(0);
+    else into.set(this.pages.read(page).subarray(start, start + length));
+    return length;
+  }
+
+  write(from: number, length: number, offset: number): void {
+    if (length !== PAGE_BYTES || offset % PAGE_BYTES !== 0)
+      throw new QuorliteError('invalid-request', `the pages must have ${PAGE_BYTES} bytes`);
+    const page = offset / PAGE_BYTES + 1;
+    this.#changed.write(page, this.#heap.bytes.subarray(from, from + length));
+    this.#pageCount = Math.max(this.#pageCount, page);
+  }
+
+  truncate(size: number): void {
+    this.#pageCount = size / PAGE_BYTES;
+    this.#changed.truncate(this.#pageCount);
+  }
+
+  size(): number {
+    return this.#pageCount * PAGE_BYTES;
+  }
+
+  /** A commit has raised the change counter. A rollback has restored it, or never written it. */
+  written(): boolean {
+    const isWritten = this.#changed.read(1, 0, this.#page);
+    if (!isWritten || counterIn(this.#page) === counterIn(this.#first)) return true;
+    try {
+      if (this.doom === null) this.#commit(Buffer.from(this.#page));
+    } catch (error) {
+      this.pages.unlock();
+      this.doom = QuorliteError.from(error, 'disk');
+    }
+    this.#owner.refusal = this.doom;
+    return this.doom === null;
+  }
+
+  pragma(name: string, value: string | null): ReturnType<VirtualFile['pragma']> {
+    return this.#owner.pragma(this, name, value);
+  }
+
+  close(): void {
+    this.#changed.clear();
+    this.pages.close();
+    this.#owner.onClose(this);
+  }
+
+  sync(): void {}
+  committed(): void {}
+
+  #commit(first: Buffer): void {
+    const pageCount = pageCountIn(first);
+    const pages = [...this.#changed.numbers].filter((page) => page <= this.#stored);
+    // SQLite need not write a page that one transaction both adds and frees.
+    for (let page = this.#stored + 1; page <= pageCount; page++) pages.push(page);
+    const contentOf = (page: number): Uint8Array => {
+      if (!this.#changed.read(page, 0, this.#page)) this.#page.fill(0);
+      if (page === 1) addToSchemaVersion(this.#page, -this.#schemaOffset);
+      return this.#page;
+    };
+    const kept = pages.filter((page) => page <= pageCount).sort((a, b) => a - b);
+    const commit = { pages: kept, contentOf, rows: this.#owner.takeRows(this) };
+    const view = this.pages.commit(commit, this.#owner.timeoutMs);
+    this.#first.set(first);
+    this.#isBehind = view === null;
+    if (view === null) return;
+    this.#changed.clear();
+    this.#adopt(view);
+  }
+
+  #adopt({ pageCount, recordsRows }: View): void {
+    this.#stored = pageCount;
+    this.#pageCount = Math.max(1, pageCount);
+    this.recordsRows = recordsRows;
+  }
+
+  #takeFirstPage({ content, firstPage }: View): void {
+    const counter = (counterIn(this.#first) + 1) >>> 0;
+    if (content === 'replaced') this.#schemaOffset += SCHEMA_OFFSET;
+    this.#first.set(firstPage.length === 0 ? emptyFirstPage() : firstPage);
+    toPlain(this.#first, false);
+    setCounters(this.#first, counter);
+    addToSchemaVersion(this.#first, this.#schemaOffset);
+    this.changes++;
+  }
+}

@@ -1,0 +1,141 @@
+import type { Socket } from 'node:net';
+
+import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
+import { encodeError } from '../../base/pure/error-table.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { VERSION } from '../../base/pure/version.ts';
+import type { PageConnection, PageView } from '../../database/pages/page-connection.ts';
+import type { Handles } from './handles.ts';
+import { CALL, MESSAGE_BYTES_MAX, PAGES_MAX, writeView, WRITTEN } from './protocol.ts';
+
+/** The databases of one copy of an application. */
+export interface DriverDatabases {
+  /** Makes sure that the database of the absolute `path` exists, and returns its name. */
+  find(path: string, mayCreate: boolean): Promise<string>;
+  connect(name: string, onOutdated: () => void): PageConnection;
+}
+
+const LENGTH_BYTES = 4;
+
+/** One thread of an application, with its connections. */
+export class DriverClient {
+  /** Resolves when the socket has closed, and all its connections too. Never rejects. */
+  readonly ended: Promise<void>;
+  readonly #databases: DriverDatabases;
+  readonly #handles: Handles;
+  readonly #opened = new Map<number, PageConnection>();
+
+  constructor(socket: Socket, databases: DriverDatabases, handles: Handles) {
+    this.#databases = databases;
+    this.#handles = handles;
+    // A broken socket means that the thread has ended.
+    this.ended = this.#serve(socket)
+      .catch(() => {})
+      .then(() => {
+        socket.destroy();
+        for (const handle of this.#opened.keys()) this.#close(handle);
+      });
+  }
+
+  async #serve(socket: Socket): Promise<void> {
+    for await (const message of messagesOf(socket)) {
+      const call = new ByteReader(message);
+      const kind = call.u8();
+      const handle = call.varint();
+      if (kind === CALL.unlock) this.#get(handle).unlock();
+      else if (kind === CALL.release) this.#get(handle).release();
+      else if (kind === CALL.close) this.#close(handle);
+      else socket.write(await this.#reply(kind, handle, call));
+    }
+  }
+
+  async #reply(kind: number, handle: number, call: ByteReader): Promise<Uint8Array> {
+    const reply = new ByteWriter(64).u32(0).u8(1);
+    try {
+      await this.#answer({ kind, handle }, call, reply);
+    } catch (error) {
+      reply.cut(LENGTH_BYTES);
+      reply.u8(0).text(encodeError(QuorliteError.from(error, 'disk')));
+    }
+    const bytes = reply.view();
+    new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, bytes.length - LENGTH_BYTES, true);
+    return bytes;
+  }
+
+  async #answer(
+    { kind, handle }: { readonly kind: number; readonly handle: number },
+    call: ByteReader,
+    reply: ByteWriter,
+  ): Promise<void> {
+    if (kind === CALL.open) return await this.#open(call, reply);
+    const connection = this.#get(handle);
+    if (kind === CALL.begin) this.#show(handle, await connection.begin(call.varint()), reply);
+    else if (kind === CALL.lock) reply.u8(Number(await connection.lock(call.varint())));
+    else if (kind === CALL.write) await this.#write(handle, call, reply);
+    else reply.raw(connection.read(call.varint(), Math.min(call.varint(), PAGES_MAX)));
+  }
+
+  async #open(call: ByteReader, reply: ByteWriter): Promise<void> {
+    const release = call.text();
+    if (release !== VERSION) {
+      const text = `the application imports quorlite ${release}, and its node runs ${VERSION}`;
+      throw new QuorliteError('wrong-version', text);
+    }
+    const name = await this.#databases.find(call.text(), call.u8() === 1);
+    const handle = this.#handles.take();
+    const onOutdated = (): void => this.#handles.setOutdated(handle, true);
+    this.#opened.set(handle, this.#databases.connect(name, onOutdated));
+    reply.varint(handle).text(name);
+  }
+
+  async #write(handle: number, call: ByteReader, reply: ByteWriter): Promise<void> {
+    const timeoutMs = call.varint();
+    const isLast = call.u8() === 1;
+    const isRecorded = call.u8() === 1;
+    const rows = call.blob();
+    const part = { isLast, rows: isRecorded ? rows : null, pages: call.raw(call.left) };
+    const outcome = await this.#get(handle).write(part, timeoutMs);
+    if (outcome.kind !== 'committed' || outcome.view === null) reply.u8(WRITTEN[outcome.kind]);
+    else this.#show(handle, outcome.view, reply.u8(WRITTEN.viewed));
+  }
+
+  #show(handle: number, view: PageView, reply: ByteWriter): void {
+    const connection = this.#get(handle);
+    const hasPage = view.content !== 'same' && view.pageCount > 0;
+    writeView(reply, { ...view, firstPage: hasPage ? connection.read(1, 1) : NO_BYTES });
+    this.#handles.setOutdated(handle, connection.isOutdated);
+  }
+
+  #close(handle: number): void {
+    this.#get(handle).release();
+    this.#opened.delete(handle);
+    this.#handles.free(handle);
+  }
+
+  #get(handle: number): PageConnection {
+    const opened = this.#opened.get(handle);
+    if (opened === undefined) throw new QuorliteError('invalid-request', 'Malformed call');
+    return opened;
+  }
+}
+
+async function* messagesOf(socket: Socket): AsyncGenerator<Buffer> {
+  let chunks: Buffer[] = [];
+  let length = 0;
+  let needed = LENGTH_BYTES;
+  for await (const chunk of socket as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length < needed) continue;
+    let rest = chunks.length === 1 ? chunk : Buffer.concat(chunks);
+    for (;;) {
+      needed = LENGTH_BYTES + (rest.length < LENGTH_BYTES ? 0 : rest.readUInt32LE());
+      if (needed > MESSAGE_BYTES_MAX) return;
+      if (rest.length < needed) break;
+      yield rest.subarray(LENGTH_BYTES, needed);
+      rest = rest.subarray(needed);
+    }
+    chunks = rest.length === 0 ? [] : [rest];
+    length = rest.length;
+  }
+}

@@ -1,0 +1,119 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { findFreePorts } from '../../../src/apps/cli/ports.ts';
+import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
+import { connect } from '../../../src/sdk/remote/connect.ts';
+import { ELECTION_ARGS, until } from '../nodes.ts';
+import { Program } from '../program.ts';
+
+/** An application that runs the function in each request, and knows nothing of quorlite. */
+const APPLICATION = `
+const Database = require('better-sqlite3');
+const fs = require('node:fs');
+const scope = { Database, fs, require, state: { hadFile: fs.existsSync('app.db') } };
+Object.defineProperty(scope, 'db', { get: () => (scope.state.db ??= new Database('app.db')) });
+const server = require('node:http').createServer(async (request, response) => {
+  const { code, argument } = JSON.parse(await require('node:stream/consumers').text(request));
+  try {
+    const value = await eval(code)(scope, argument);
+    response.end(JSON.stringify({ value }));
+  } catch ({ message, code }) {
+    response.end(JSON.stringify({ error: { message, code } }));
+  }
+});
+server.listen(Number(process.env.PORT), '127.0.0.1');
+`;
+
+/** Machines on loopback, each with a directory, a node and the application. */
+export class Machines implements AsyncDisposable {
+  readonly root: string = mkdtempSync(join(tmpdir(), 'quorlite-run-'));
+  readonly programs: (Program | null)[] = [];
+  readonly #ports: readonly number[];
+  readonly #count: number;
+
+  constructor(count: number, ports: readonly number[]) {
+    this.#count = count;
+    this.#ports = ports;
+    for (let at = 0; at < count; at++) {
+      mkdirSync(this.path(at));
+      writeFileSync(this.path(at, 'app.cjs'), APPLICATION);
+    }
+  }
+
+  static async make(count: number): Promise<Machines> {
+    return new Machines(count, await findFreePorts(3 * count));
+  }
+
+  path(at: number, ...names: string[]): string {
+    return join(this.root, `m${at}`, ...names);
+  }
+
+  url(at: number): string {
+    return `http://127.0.0.1:${this.#ports[3 * at]}`;
+  }
+
+  client(at = 0): Quorlite {
+    return connect({ nodes: [this.url(at)] });
+  }
+
+  /** Starts `quorlite run` with `flags`. `command` is the application unless given. */
+  start(
+    at: number,
+    flags: readonly string[] = [],
+    command: readonly string[] = [process.execPath, 'app.cjs'],
+  ): Program {
+    const peer = (one: number) => `127.0.0.1:${this.#ports[3 * one + 1]}`;
+    const peers = Array.from({ length: this.#count }, (_, one) => peer(one)).join();
+    const cluster =
+      this.#count === 1 ? [] : ['--join', peers, '--bootstrap-expect', `${this.#count}`];
+    const own = ['--id', `m${at}`, '--http', this.url(at).slice(7), '--peer', peer(at)];
+    const env = { ...process.env, PORT: String(this.#ports[3 * at + 2]) };
+    const words = ['run', ...own, ...cluster, ...ELECTION_ARGS, ...flags, '--', ...command];
+    const program = new Program(words, '', { cwd: this.path(at), env });
+    this.programs[at] = program;
+    return program;
+  }
+
+  startAll(flags: readonly string[] = []): void {
+    for (let at = 0; at < this.#count; at++) this.start(at, flags);
+  }
+
+  async kill(at: number): Promise<void> {
+    await this.programs[at]?.[Symbol.asyncDispose]();
+    this.programs[at] = null;
+  }
+
+  /** Runs `code` in a machine's application. It gets `{ db, Database, fs, require, state }`. */
+  async call<T>(at: number, code: (...given: never[]) => T, argument: unknown = null): Promise<T> {
+    const body = JSON.stringify({ code: String(code), argument });
+    const url = `http://127.0.0.1:${this.#ports[3 * at + 2]}`;
+    const response = await fetch(url, { method: 'POST', body, headers: { connection: 'close' } });
+    const { value, error } = (await response.json()) as { value: T; error?: Error };
+    if (error !== undefined) throw Object.assign(new Error(error.message), error);
+    return value;
+  }
+
+  /** The process id of the application on a machine, or null if it does not answer. */
+  pid(at: number): Promise<number | null> {
+    return this.call(at, () => process.pid).catch(() => null);
+  }
+
+  /** Waits for a machine, other than `not`, whose route says that it is active. */
+  active(not = -1): Promise<number> {
+    return until('an active copy', async () => {
+      for (const [at, program] of this.programs.entries()) {
+        if (!program || at === not) continue;
+        const response = await fetch(`${this.url(at)}/active`).catch(() => null);
+        if (response?.status === 200 && (await this.pid(at)) !== null) return at;
+      }
+      return null;
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.programs.map((_, at) => this.kill(at)));
+    rmSync(this.root, { recursive: true, force: true });
+  }
+}
