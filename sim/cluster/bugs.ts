@@ -1,5 +1,6 @@
 /** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
 
+import { APPLICATION_BUGS } from './application-bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 
@@ -35,6 +36,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   ...HISTORY_BUGS,
   ...ERA_BUGS,
+  ...APPLICATION_BUGS,
   'reconciler: every node judges the maker': [
     [
       RECONCILER,

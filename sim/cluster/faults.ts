@@ -7,6 +7,8 @@ import type { Fault } from './plan.ts';
 const MACHINES_MAX = 7;
 /** How often a run crashes a node in the phase that its plan aims at. */
 const AIMED_MAX = 2;
+/** How many of the application's transactions meet a fault of their own machine. */
+const LOCKED_PERCENT = 4;
 const DAMAGES: readonly Damage[] = ['bit-flip', 'lost', 'misdirected'];
 const ADDED_ROLES: readonly Role[] = ['voter', 'voter', 'replica', 'standby'];
 
@@ -37,6 +39,14 @@ export class Faults {
       const kind = draw.pick(['kill', 'power', 'blackout'] as const);
       const [node, other] = [draw.below(60), draw.below(60)];
       this.#schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
+    };
+    const aims = world.drawFor('locks');
+    world.onLocked = (number) => {
+      const node = cluster.members.findIndex((machine) => machine.number === number);
+      if (world.plan.isCalm || node < 0 || !aims.percent(LOCKED_PERCENT)) return;
+      const kind = aims.pick(['isolate', 'isolate', 'cut', 'pause', 'kill'] as const);
+      const forMs = aims.pick([1000, 3000, 8000]);
+      this.#schedule({ atMs: aims.pick([0, 1, 2]), kind, forMs, node, other: aims.below(60) });
     };
     world.onRuined = () => {
       for (const machine of cluster.machines) if (machine.isCorrupt) this.#dismiss(machine);

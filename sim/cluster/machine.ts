@@ -4,6 +4,7 @@ import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
+import type { LocalFiles } from '../../src/cluster/application/files.ts';
 import { BROKEN_WRITER } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
 import { type AssembledNode, assembleNode, type NodePorts } from '../../src/node/assemble.ts';
@@ -16,6 +17,7 @@ import { MachineClock } from '../common/clock.ts';
 import { MachineDisk } from '../common/disk.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import { STREAM } from '../common/random.ts';
+import { filesOf } from './application-image.ts';
 import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
 import { hasReplicas } from './replicas.ts';
@@ -71,6 +73,7 @@ export class Machine {
   readonly role: Role;
   readonly disk: MachineDisk;
   readonly clock: MachineClock;
+  readonly applicationFiles: LocalFiles;
   /** Whether an operator has asked to remove the node. It may then exit as `not-member`. */
   isDismissed = false;
   /** Whether a fault of the disk was injected. The node may then exit with a disk error. */
@@ -94,6 +97,8 @@ export class Machine {
     [this.id, this.number, this.role] = [`n${number}`, number, role];
     this.restores = options.restores;
     this.clock = new MachineClock(1000 * number);
+    // The first machine is never removed.
+    this.applicationFiles = filesOf(number === 1);
     const timing = randomness.stream(STREAM.diskTime, number);
     const faultRandom = randomness.stream(STREAM.diskCrash, number);
     this.disk = new MachineDisk({ events, timing, faultRandom });
@@ -227,6 +232,7 @@ export class Machine {
       journal: { segmentBytes: 65_536, sync },
       // A node that was away must often take a snapshot of the database that replicas follow.
       ...(hasReplicas(this.#world.plan) ? { trailingBytes: 512 } : {}),
+      applicationFiles: this.applicationFiles,
       logger: this.#logger(),
       http: null,
       auth: null,

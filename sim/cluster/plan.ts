@@ -66,6 +66,8 @@ export interface Plan {
   readonly thinkMs: number;
   /** Whether some databases use chain replication. */
   readonly hasChains: boolean;
+  /** Whether `one` copy of an application runs, or `all`. Null if there is no application. */
+  readonly application: 'one' | 'all' | null;
   /** Whether the cluster writes an archive. */
   readonly hasArchive: boolean;
   /** Whether the nodes have so little space for history that they delete some. */
@@ -114,6 +116,7 @@ export function drawPlan(seed: number): Plan {
     workMs,
     thinkMs: draw.pick([500, 1500, 4000]),
     hasChains: !isCalm && !roles.includes('witness') && draw.percent(30),
+    application: ([null, 'one', 'one', null, 'all'] as const)[seed % 5] ?? null,
     hasArchive: seed % 3 === 2,
     hasLittleHistory: seed % 7 === 6,
     giveUpPercent: isCalm ? 0 : ([0, 5, 20, 60][seed % 4] as number),
@@ -163,6 +166,7 @@ function drawEras(seed: number, draw: Draw): Plan {
     workMs,
     thinkMs: 200,
     hasChains: false,
+    application: null,
     hasArchive,
     hasLittleHistory: false,
     giveUpPercent: draw.pick([0, 20]),

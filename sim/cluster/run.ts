@@ -2,6 +2,7 @@
 
 import { shortenBudgets } from '../common/budgets.ts';
 import { banNondeterminism } from '../common/globals.ts';
+import { Application } from './application.ts';
 import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';
@@ -98,6 +99,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
     ...['session1', 'session2'].map((client) => new Session(cluster, client)),
     new Ledger(cluster),
     new Connection(cluster),
+    ...(world.plan.application === null ? [] : [new Application(cluster)]),
     new Migrations(cluster),
     new UserChanges(cluster),
     new Past(cluster, states),

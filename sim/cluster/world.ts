@@ -15,6 +15,7 @@ import type { Plan } from './plan.ts';
 /** The promises that a run checks. docs/TESTING.md describes them. */
 export type Invariant =
   | 'answers'
+  | 'application'
   | 'archive'
   | 'available'
   | 'calm'
@@ -83,6 +84,8 @@ export class World {
   onOperation: () => void = () => {};
   /** Called when an operation enters a phase. */
   onPhase: (phase: string) => void = () => {};
+  /** Called when a copy of the application has the write lock, with the number of its machine. */
+  onLocked: (machine: number) => void = () => {};
   /** Called when a node with a damaged file cannot start, and asks to be removed. */
   onRuined: () => void = () => {};
   readonly #print: ((line: string) => void) | null;

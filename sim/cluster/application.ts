@@ -1,0 +1,149 @@
+import { messageOf } from '../../src/base/pure/errors.ts';
+import type { Supervision } from '../../src/cluster/application/supervisor.ts';
+import type { AssembledNode } from '../../src/node/assemble.ts';
+import type { Draw } from '../common/random.ts';
+import { APPLICATION_DATABASES, SimulatedCopy } from './application-copy.ts';
+import { MOVED_IN } from './application-image.ts';
+import { ApplicationModel } from './application-model.ts';
+import type { Cluster } from './cluster.ts';
+import type { Machine, Running } from './machine.ts';
+import type { Workload } from './workload.ts';
+
+const CLIENT = 'outsider';
+
+/** How long after the faults one copy must be active. A crashed one may pause for this long. */
+const SOON_MS = 15_000;
+
+/** An application under `quorlite run` on every machine, and a client that writes beside it. */
+export class Application implements Workload {
+  readonly #cluster: Cluster;
+  readonly #draw: Draw;
+  readonly #model = new ApplicationModel();
+  readonly #copies: SimulatedCopy[] = [];
+  /** The processes that supervise, each with what asks it to hand over. */
+  readonly #supervising = new Map<AssembledNode, AbortController>();
+  readonly #runsEverywhere: boolean;
+  #isOver = false;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#draw = cluster.world.drawFor(CLIENT);
+    this.#runsEverywhere = cluster.world.plan.application === 'all';
+  }
+
+  async run(): Promise<void> {
+    const { world } = this.#cluster;
+    void this.#superviseAll();
+    while (world.isWorking) {
+      await world.sleep(this.#draw.exponential(world.plan.thinkMs) % 5000);
+      await this.#writeBeside();
+      if (!this.#draw.percent(5) || !world.isWorking) continue;
+      const copy = this.#copies.findLast(({ isRunning }) => isRunning);
+      if (copy !== undefined) this.#handOver(copy.parts);
+    }
+    world.violate('application', await world.eventually(SOON_MS, () => this.#wrongCopies()));
+  }
+
+  async check(): Promise<void> {
+    const { world } = this.#cluster;
+    world.violate('application', await world.eventually(SOON_MS, () => this.#wrongCopies()));
+    for (const database of APPLICATION_DATABASES) {
+      world.violate('application', await world.eventually(SOON_MS, () => this.#use(database)));
+      await this.#judge(database);
+    }
+    this.#isOver = true;
+  }
+
+  get #hosts(): readonly Machine[] {
+    return this.#cluster.members.filter(({ role }) => role !== 'witness');
+  }
+
+  async #superviseAll(): Promise<void> {
+    for (const { world } = this.#cluster; !this.#isOver; await world.sleep(100))
+      for (const machine of this.#hosts) {
+        const node = machine.running?.node;
+        if (node !== undefined && !this.#supervising.has(node)) void this.#supervise(machine, node);
+      }
+  }
+
+  async #supervise(machine: Machine, node: AssembledNode): Promise<void> {
+    const { world } = this.#cluster;
+    const stopping = new AbortController();
+    const draw = world.drawFor(`copies ${machine.id} ${this.#supervising.size}`);
+    this.#supervising.set(node, stopping);
+    const supervision: Supervision = {
+      runsEverywhere: this.#runsEverywhere,
+      cutOffMs: 10_000,
+      stopMs: 500,
+      restarts: Infinity,
+      start: (term) => {
+        world.note(machine.id, `starts copy ${term.number}`);
+        world.count('application started');
+        const copy = new SimulatedCopy({ world, machine, node, draw, model: this.#model }, term);
+        this.#copies.push(copy);
+        return Promise.resolve(copy);
+      },
+    };
+    const outcome = await machine.ask(() =>
+      node.application.supervise(supervision, stopping.signal),
+    );
+    if (outcome.kind === 'error') world.violate('application', messageOf(outcome.error));
+    if (stopping.signal.aborted) this.#supervising.delete(node);
+  }
+
+  #handOver({ machine, node }: SimulatedCopy['parts']): void {
+    void machine.ask(() => Promise.resolve(this.#supervising.get(node)?.abort()));
+  }
+
+  async #writeBeside(): Promise<void> {
+    const database = this.#draw.pick(APPLICATION_DATABASES);
+    const row = this.#model.begin(database, 0);
+    const { kind } = await this.#cluster.ask(this.#cluster.any(this.#draw), {
+      client: CLIENT,
+      what: `insert row ${row} into ${database}`,
+      run: ({ db }) => db.database(database).execute(`INSERT INTO writes VALUES (${row}, '')`),
+    });
+    this.#model.end(row, kind);
+  }
+
+  /** One copy must run, or one on each machine, and only their nodes may be active. */
+  #wrongCopies(): string | null {
+    const hosts = this.#hosts;
+    const running = this.#copies
+      .filter(({ isRunning }) => isRunning)
+      .map(({ parts }) => parts.machine);
+    const active = hosts.filter((one) => one.running?.node.application.isActive === true);
+    const wanted = this.#runsEverywhere ? hosts.length : 1;
+    const isRight = running.length === wanted && active.length === wanted;
+    if (isRight && running.every((machine) => active.includes(machine))) return null;
+    const [copies, nodes] = [running, active].map((some) => some.map(({ id }) => id).join());
+    return `copies run on [${copies}], and [${nodes}] are active`;
+  }
+
+  /** The active copy must be able to commit, and its node must lead. */
+  async #use(database: string): Promise<string | null> {
+    const copy = this.#copies.findLast(({ isRunning }) => isRunning);
+    if (copy === undefined) return 'no copy runs';
+    const { machine } = copy.parts;
+    const outcome = await machine.ask(async ({ node }) => {
+      const failure = await copy.append(database);
+      if (failure !== null || this.#runsEverywhere || machine.role !== 'voter') return failure;
+      const leader = (await node.databases.find(database)).leader()?.id;
+      return leader === machine.id ? null : `${leader} leads ${database}, and not ${machine.id}`;
+    });
+    return outcome.kind === 'done' ? outcome.value : `the copy is ${outcome.kind}`;
+  }
+
+  async #judge(database: string): Promise<void> {
+    const cluster = this.#cluster;
+    const run = async ({ db }: Running): Promise<void> => {
+      const own = db.database(database);
+      if (database === MOVED_IN.database) await own.query(`SELECT * FROM ${MOVED_IN.table}`);
+      const found = await own.query<{ row: number }>('SELECT row FROM writes ORDER BY rowid');
+      const rows = found.map(({ row }) => row);
+      cluster.world.violate('application', this.#model.judge(database, rows));
+    };
+    const request = { client: CLIENT, what: `read ${database}`, run };
+    cluster.world.violate('application', await cluster.insist(cluster.any(this.#draw), request));
+  }
+}
