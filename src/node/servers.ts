@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+
 import { HTTP_PROTOCOLS, TlsAcceptor } from '../base/net/tls-acceptor.ts';
 import { CredentialStore } from '../base/net/tls-credentials.ts';
 import { clientUrl, parseAddress, secureClientAddress } from '../base/pure/address.ts';
@@ -17,9 +19,7 @@ import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
-import type { NodeSettings } from './node-settings.ts';
-import { connectionsPossible } from './open-files.ts';
-import type { GrpcSettings } from './server-settings.ts';
+import type { GrpcSettings, NodeSettings } from './node-settings.ts';
 
 /** The running servers that a node's clients connect to. HTTP and gRPC are both optional. */
 export interface Servers {
@@ -146,4 +146,27 @@ function optionsOf(
       bodyBytesTotalMax: Math.max(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax, bodyBytesMax),
     },
   };
+}
+
+/** File descriptors reserved for database files, peer connections and Node.js itself. */
+const RESERVED_DESCRIPTORS = 256;
+
+/**
+ * Returns how many client connections fit in the file descriptor limit. Running out of descriptors
+ * would make the journal fail and stop the node.
+ */
+function connectionsPossible(): number {
+  try {
+    return connectionsWithin(readFileSync('/proc/self/limits', 'utf8'));
+  } catch {
+    // Only Linux has this file. Elsewhere the limit is not known.
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** Computes the client connection limit from the content of `/proc/self/limits`. */
+export function connectionsWithin(limits: string): number {
+  const soft = /^Max open files +(\d+)/m.exec(limits)?.[1];
+  if (soft === undefined) return Number.POSITIVE_INFINITY;
+  return Math.max(1, Number(soft) - RESERVED_DESCRIPTORS);
 }

@@ -10,10 +10,14 @@
  * cross-site.
  */
 
+import { AssertionError } from '../base/pure/assert.ts';
 import { QuorliteError } from '../base/pure/errors.ts';
+import type { Logger } from '../base/pure/logger.ts';
+import type { DatabaseRegistry } from '../cluster/catalog/registry.ts';
 import { type Access, AccessError } from '../cluster/users/access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from '../cluster/users/permission.ts';
 import type { Users } from '../cluster/users/users.ts';
+import type { Database } from '../database/requests/database.ts';
 
 /** The request headers that identify where a request comes from. */
 export interface Sender {
@@ -138,4 +142,38 @@ function remedyOf({ isAnonymous }: Access, missing: Permission, mayBeRead: boole
   const login = '. No credentials were sent: log in, for example with --user';
   if (missing !== 'ready') return login;
   return `${login}, or let everybody ask: quorlite user add '*' --allow ready`;
+}
+
+/** Logs an unexpected error. A failed assertion also terminates the process. */
+export function reportInternal(logger: Logger, cause: unknown): void {
+  logger.error?.('A request failed with an internal error', { error: cause });
+  if (!(cause instanceof AssertionError)) return;
+  // After a failed assertion, the state of this process may be corrupt, so terminate it.
+  process.nextTick(() => {
+    throw cause;
+  });
+}
+
+/** Database names in error messages are truncated to this length. */
+const NAME_LENGTH_MAX = 128;
+
+/**
+ * Looks up the database `name` for a client with the given `access`.
+ *
+ * @throws {QuorliteError} `unknown-database`; the message lists other databases only if the client
+ *   has the `status` permission
+ */
+export async function findDatabase(
+  databases: DatabaseRegistry,
+  name: string,
+  access: Access,
+): Promise<Database> {
+  try {
+    return await databases.find(name);
+  } catch (cause) {
+    const isUnknown = cause instanceof QuorliteError && cause.code === 'unknown-database';
+    if (!isUnknown || access.permits('status', name)) throw cause;
+    const text = `there is no database ${JSON.stringify(name.slice(0, NAME_LENGTH_MAX))}`;
+    throw new QuorliteError('unknown-database', text, { cause });
+  }
 }

@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 
+import type { WebSocket } from 'ws';
 import type * as Ws from 'ws';
 
 /**
@@ -9,4 +10,24 @@ import type * as Ws from 'ws';
 export function socketServer(options: Ws.ServerOptions): Ws.WebSocketServer {
   const { WebSocketServer } = createRequire(import.meta.url)('ws') as typeof Ws;
   return new WebSocketServer(options);
+}
+
+/**
+ * Answers a WebSocket client's pings, with at most one pong queued at a time. The automatic pongs
+ * of `ws` pile up without limit if the client does not read, so the server must set `autoPong` to
+ * false. RFC 6455, section 5.5.3, allows answering only the latest of several pings.
+ */
+export function answerPings(client: WebSocket): void {
+  let isSending = false;
+  let unanswered: Buffer | null = null;
+  const onPing = (data: Buffer): void => {
+    unanswered = isSending ? data : null;
+    if (isSending) return;
+    isSending = true;
+    client.pong(data, false, () => {
+      isSending = false;
+      if (unanswered !== null) onPing(unanswered);
+    });
+  };
+  client.on('ping', onPing);
 }

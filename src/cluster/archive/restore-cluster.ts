@@ -9,7 +9,7 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { LATEST, type Moment, momentText } from '../../database/history/moment.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
-import { moved } from '../../database/state/moved.ts';
+import { moved } from '../../database/state/failure.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';

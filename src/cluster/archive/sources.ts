@@ -11,7 +11,7 @@ import { LATEST } from '../../database/history/moment.ts';
 import type { Source } from '../../database/history/past.ts';
 import type { HistoryStore } from '../../database/history/store.ts';
 import { digestOf } from '../../database/state/entry.ts';
-import { moved } from '../../database/state/moved.ts';
+import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';

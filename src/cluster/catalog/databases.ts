@@ -9,7 +9,7 @@ import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import { moved } from '../../database/state/moved.ts';
+import { moved } from '../../database/state/failure.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import {
   checkSettings,

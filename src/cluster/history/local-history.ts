@@ -13,7 +13,7 @@ import {
   startsOf,
 } from '../../database/history/past.ts';
 import type { Rebuilt } from '../../database/history/replay.ts';
-import { moved } from '../../database/state/moved.ts';
+import { moved } from '../../database/state/failure.ts';
 import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';

@@ -13,7 +13,7 @@ import {
   timeText,
 } from '../../database/history/moment.ts';
 import { noData } from '../../database/requests/no-data.ts';
-import { moved } from '../../database/state/moved.ts';
+import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { LoadParts } from '../catalog/loads.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';

@@ -10,7 +10,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { outsideChain } from '../requests/no-data.ts';
 import type { Respond, Rpc } from '../requests/rpc.ts';
 import { unpackBody } from '../state/entry.ts';
-import { moved } from '../state/moved.ts';
+import { moved } from '../state/failure.ts';
 import { type CursorRequest, gap } from './cursor.ts';
 import type { HistoryPart } from './history-files.ts';
 import type { KeptChanges } from './kept-changes.ts';

@@ -21,7 +21,7 @@ import type { StateMark } from '../../sqlite/pages/state-record.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import { importFile } from '../state/import.ts';
 import { stateOf } from '../state/metadata.ts';
-import { bytesAllowed, DATABASE_BYTES_MAX } from '../state/size-limit.ts';
+import { bytesAllowed, DATABASE_BYTES_MAX } from '../state/settings.ts';
 import type { FileJob, FileWork } from './file-job.ts';
 import { partsOf } from './script-parts.ts';
 

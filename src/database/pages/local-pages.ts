@@ -7,7 +7,7 @@ import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { type DatabaseEngine, outsideChain } from '../requests/no-data.ts';
 import { stopping } from '../requests/outcome-errors.ts';
-import { moved } from '../state/moved.ts';
+import { moved } from '../state/failure.ts';
 
 /** The dependencies of `LocalPages`. */
 export interface LocalPagesOptions {

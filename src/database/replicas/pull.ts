@@ -1,7 +1,7 @@
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
-import { moved } from '../state/moved.ts';
+import { moved } from '../state/failure.ts';
 import type { PageSource, PageUpdate } from './page-source.ts';
 
 /** A replica's request for the pages that it lacks. */

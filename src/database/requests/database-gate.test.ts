@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
 import { ManualClock } from '../../base/pure/manual-clock.ts';
-import { moved } from '../state/moved.ts';
+import { moved } from '../state/failure.ts';
 import { DatabaseGate, type Names } from './database-gate.ts';
 
 test('DatabaseGate retries at a sealed database soon at first, and then less often', async () => {

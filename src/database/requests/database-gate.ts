@@ -9,7 +9,7 @@ import type { ChangesRequest } from '../changes/changes.ts';
 import { type ChangesPart, gap } from '../changes/cursor.ts';
 import type { PageUpdate } from '../replicas/page-source.ts';
 import type { PullRequest } from '../replicas/pull.ts';
-import { moved } from '../state/moved.ts';
+import { moved } from '../state/failure.ts';
 import { isUnused } from '../state/piece-channel.ts';
 import type { Database } from './database.ts';
 import type { HeldDatabase } from './held-database.ts';

@@ -10,7 +10,7 @@ import { encodeHeader, type Header, readHeader } from '../state/header.ts';
 import type { DatabaseEngine } from './no-data.ts';
 import { errorOf, unknownOutcome } from './outcome-errors.ts';
 import type { Respond, Rpc } from './rpc.ts';
-import { tryAgain } from './try-again.ts';
+import { tryAgain } from './waiting.ts';
 
 /** The dependencies of `Headers`. */
 export interface HeadersOptions {

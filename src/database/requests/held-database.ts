@@ -1,6 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
-import { moved } from '../state/moved.ts';
+import { moved } from '../state/failure.ts';
 import type { ReplicatedDatabase } from './replicated-database.ts';
 import type { DatabaseStatus } from './request.ts';
 

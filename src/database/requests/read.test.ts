@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import type { ReadLevel } from '../../base/pure/read-level.ts';
-import { AppliedWaits } from '../../replication/replica/applied-waits.ts';
+import { AppliedWaits } from '../../replication/replica/applier.ts';
 import type { ReadOutcome } from '../../replication/replica/outcome.ts';
 import type { Pending } from '../../replication/replica/proposals.ts';
 import type { Replica } from '../../replication/replica/replica.ts';

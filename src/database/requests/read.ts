@@ -14,7 +14,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import { OPEN_MARK } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
-import { moved } from '../state/moved.ts';
+import { moved } from '../state/failure.ts';
 import type { KeptState } from '../state/queries.ts';
 import {
   ANSWER_MS,
@@ -35,8 +35,7 @@ import {
 import { errorOf, isLeaderChanging, stopping } from './outcome-errors.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import type { Respond, Rpc } from './rpc.ts';
-import { tryAgain } from './try-again.ts';
-import { rejectIfOverloaded } from './waiting.ts';
+import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
 
 /**

@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { Readable } from 'node:stream';
+
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { decodeError } from '../../base/pure/error-table.ts';
@@ -22,9 +25,10 @@ import type { HistoryPart } from '../changes/history-files.ts';
 import type { LocalPages } from '../pages/local-pages.ts';
 import type { PageUpdate } from '../replicas/page-source.ts';
 import type { PullRequest } from '../replicas/pull.ts';
-import { moved } from '../state/moved.ts';
-import { ROLLBACK } from '../state/rollback.ts';
-import { type BackUp, beginBackup } from './backup.ts';
+import { moved } from '../state/failure.ts';
+import { ROLLBACK } from '../state/long-work.ts';
+import type { DatabaseMachine } from '../state/machine.ts';
+import { makeChannel, receivePieces } from '../state/piece-channel.ts';
 import type { Database } from './database.ts';
 import type { Headers } from './headers.ts';
 import { type DatabaseEngine, noData, outsideChain } from './no-data.ts';
@@ -375,4 +379,25 @@ export class ReplicatedDatabase implements Database {
       });
     });
   }
+}
+
+/** Starts a backup of the locally committed data on a worker thread. */
+export type BackUp = DatabaseMachine['backup'];
+
+/**
+ * Starts a backup, and resolves once its first chunk is ready. Later errors are emitted by the
+ * returned stream.
+ */
+async function beginBackup(
+  backUp: BackUp,
+  { content, caller }: BackupRequest,
+): Promise<Omit<Backup, 'servedBy'>> {
+  const channel = makeChannel();
+  const last = Promise.withResolvers<Uint8Array>();
+  const { index, end } = backUp({ content, channel }, last);
+  caller?.onDisconnect(end);
+  const pieces = Readable.from(receivePieces(channel, last.promise));
+  pieces.once('close', end);
+  await once(pieces, 'readable');
+  return { index, pieces };
 }

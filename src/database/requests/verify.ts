@@ -13,7 +13,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { errorOf, stopping } from './outcome-errors.ts';
 import type { NodeChecksum } from './request.ts';
 import type { Respond, Rpc } from './rpc.ts';
-import { tryAgain } from './try-again.ts';
+import { tryAgain } from './waiting.ts';
 
 /** How long to wait for a disconnected node to reconnect. */
 const RECONNECT_MS = 2000;

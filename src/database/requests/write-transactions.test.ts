@@ -5,7 +5,7 @@ import { encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Message } from '../../replication/raft/message.ts';
 import { TestGroup, type TestNode } from '../../replication/replica/group.suite.ts';
-import { keyWasUsed } from '../state/replies.ts';
+import { keyWasUsed } from '../state/kept-replies.ts';
 import { NODE } from './parts.suite.ts';
 import { type OutgoingWrite, WriteService } from './write.ts';
 

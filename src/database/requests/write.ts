@@ -13,8 +13,8 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { onlyControl } from '../../sqlite/text/control.ts';
+import { ROLLBACK } from '../state/long-work.ts';
 import type { DatabaseMachine } from '../state/machine.ts';
-import { ROLLBACK } from '../state/rollback.ts';
 import {
   ANSWER_MS,
   decodeForwardedReply,
@@ -32,8 +32,7 @@ import {
 } from './open-transactions.ts';
 import { errorOf, isLeaderChanging, notLeader, unknownOutcome } from './outcome-errors.ts';
 import type { Respond, Rpc } from './rpc.ts';
-import { tryAgain } from './try-again.ts';
-import { rejectIfOverloaded } from './waiting.ts';
+import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 
 /** A write to be executed on the leader. */
 export interface OutgoingWrite {

@@ -12,7 +12,6 @@ import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import { failureOf } from './failure.ts';
 import { HeldStates } from './held-states.ts';
 import type { LongBackup, LongWork } from './long-work.ts';
-import { PendingCallbacks } from './pending-callbacks.ts';
 
 /** A backup in progress. */
 export interface BegunBackup {
@@ -157,5 +156,29 @@ export class Copies {
   /** Answers the callers that still wait. Call it after the database file is closed. */
   close(): void {
     this.#callbacks.close();
+  }
+}
+
+/** Ensures that each registered callback is called exactly once, at the latest by `close`. */
+class PendingCallbacks {
+  readonly #answers = new Set<() => void>();
+
+  /**
+   * Registers the callback `done`, and returns a wrapper that calls it at most once. If `close`
+   * runs before the wrapper is called, `close` calls `done` with the result of `otherwise()`.
+   */
+  add<T>(done: (outcome: T) => void, otherwise: () => T): (outcome: T) => void {
+    const tell = (outcome: T): void => {
+      if (this.#answers.delete(answer)) done(outcome);
+    };
+    const answer = (): void => {
+      tell(otherwise());
+    };
+    this.#answers.add(answer);
+    return tell;
+  }
+
+  close(): void {
+    for (const answer of this.#answers) answer();
   }
 }

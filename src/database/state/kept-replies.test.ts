@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ByteReader, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { ALONE, type RequestKey } from '../../sqlite/request/request-key.ts';
 import { LONG, madeGroup, type TestGroup, workOf } from './group.suite.ts';
-import { keep, KeptReplies } from './kept-replies.ts';
+import { keep, KeptReplies, Replies } from './kept-replies.ts';
 
 function keyOf(number: number, more: Partial<RequestKey> = {}): RequestKey {
   return { client: 'c', number, received: 0, since: 0, digest: '', ...more };
@@ -147,4 +147,16 @@ test('statements before BEGIN are not repeated when the request is retried', () 
   group.elect(group.node(1));
   const again = group.start(work, terms);
   assert(again.kind === 'refused' && again.error.code === 'already-done');
+});
+
+test('the reply to a write is not committed with an earlier entry that has no replies', () => {
+  const replies = new Replies(new KeptReplies());
+  const key = { client: 'c', number: 1, received: 0, since: 0, digest: '' };
+  const earlier = replies.take();
+  replies.add(key, Uint8Array.of(1));
+  replies.commit(1, earlier);
+  // Simulate a leader change before the write commits. The write's reply must be forgotten, so that
+  // a retry executes the write again.
+  replies.drop();
+  assert.equal(replies.find(key), null);
 });

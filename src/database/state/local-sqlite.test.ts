@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { memoryShare } from '../../base/system/memory.ts';
 import type { TestStatement } from '../../sqlite/execute/client.suite.ts';
 import { clock, madeGroup, type TestGroup } from './group.suite.ts';
+import { Overruns } from './local-sqlite.ts';
 
 /** Creates a group whose leader has an empty cache and a disk on which each read takes `readMs`. */
 function slowGroup(t: TestContext, readMs: number): TestGroup {
@@ -90,4 +91,25 @@ test('the page caches of 24 connections fit into the heap that they share', () =
       Number(size) < 0 && -Number(size) * 1024 * 24 < memoryShare('mainHeap'),
       String(size),
     );
+});
+
+/** Runs a text once for each of `outcomes`, and returns how often it was tried. */
+function tries(overruns: Overruns, outcomes: readonly boolean[]): number {
+  return outcomes.filter((isOverrun) => {
+    const isTried = overruns.isWorthTrying('SELECT ?');
+    if (isTried) overruns.note('SELECT ?', isOverrun);
+    return isTried;
+  }).length;
+}
+
+test('Overruns seldom tries a text that is always long, and notices when it becomes short', () => {
+  const overruns = new Overruns();
+  assert.equal(tries(overruns, Array<boolean>(160).fill(true)), 12);
+  assert(overruns.isWorthTrying('SELECT 1'));
+  assert.equal(tries(overruns, Array<boolean>(100).fill(false)), 100);
+});
+
+test('Overruns always tries a text that is only sometimes long', () => {
+  const outcomes = Array.from({ length: 90 }, (_, at) => at % 3 > 0);
+  assert.equal(tries(new Overruns(), outcomes), 90);
 });

@@ -28,8 +28,7 @@ import type { EarlierRequest, LongBackup, LongRead, LongWrite, Written } from '.
 import { PackedBodies } from './packed-bodies.ts';
 import { sendPiece } from './piece-channel.ts';
 import type { RunnerThread, ThreadUser } from './runner-thread.ts';
-import { packSettings } from './settings.ts';
-import { sizeLimit } from './size-limit.ts';
+import { packSettings, sizeLimit } from './settings.ts';
 import { TemporaryFile } from './temporary-file.ts';
 
 /**

@@ -3,9 +3,10 @@ import type { TransactionState } from '../../replication/replica/machine.ts';
 import type { Unfinished, ConnectionWork } from '../../sqlite/execute/work.ts';
 import type { State } from '../../sqlite/pages/readers.ts';
 import type { BackupContent } from '../../sqlite/request/backup.ts';
+import type { Work } from '../../sqlite/request/command.ts';
 import { withSession } from '../../sqlite/request/session-state.ts';
 import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
-import { formatFromNumber } from '../../sqlite/result/format.ts';
+import { formatFromNumber, formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
 import { mayEnd, startsWith } from '../../sqlite/text/control.ts';
 import type { PackedBody } from './entry.ts';
 
@@ -139,3 +140,11 @@ export function mayCommitParts({
 }: Pick<ConnectionWork, 'statements' | 'transaction'>): boolean {
   return !transaction && (statements.length > 1 || /;\s*\S/.test(statements[0]?.sql ?? ''));
 }
+
+/** The request that is executed to roll back a transaction whose client has abandoned it. */
+export const ROLLBACK: Work = {
+  statements: [{ sql: 'ROLLBACK', positional: [], named: [] }],
+  transaction: false,
+  rows: false,
+  format: formatToNumber(PLAIN_FORMAT),
+};

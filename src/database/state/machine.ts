@@ -26,8 +26,9 @@ import type { Recorder } from '../history/recorder.ts';
 import { PageSource } from '../replicas/page-source.ts';
 import { type BegunBackup, Copies } from './copies.ts';
 import { NO_REPLIES, type PackedBody, packBody, partsOf, unpackBody } from './entry.ts';
-import { failureOf } from './failure.ts';
+import { failureOf, moved } from './failure.ts';
 import { type Header, headerAfter } from './header.ts';
+import { keyWasUsed, Replies } from './kept-replies.ts';
 import { LocalSqlite } from './local-sqlite.ts';
 import {
   leavesOpen,
@@ -38,10 +39,8 @@ import {
 } from './long-work.ts';
 import type { DatabaseMachineOptions, ExecutionOptions } from './machine-options.ts';
 import { factsOf, stateOf } from './metadata.ts';
-import { moved } from './moved.ts';
 import { type AnyTransaction, begin, type PageTransactionParts } from './page-transaction.ts';
 import { Queries, type Query } from './queries.ts';
-import { keyWasUsed, Replies } from './replies.ts';
 import { type Fields, Sequence, type State } from './sequence.ts';
 import { closedBy, packSettings, withCloser } from './settings.ts';
 import type { SqliteFacts } from './shared-sqlite.ts';

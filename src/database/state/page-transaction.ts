@@ -13,7 +13,7 @@ import { type PackedBody, packBody } from './entry.ts';
 import type { Header } from './header.ts';
 import type { Written } from './long-work.ts';
 import { PackedBodies } from './packed-bodies.ts';
-import { bytesAllowed } from './size-limit.ts';
+import { bytesAllowed } from './settings.ts';
 import {
   Transaction,
   type TransactionParts,

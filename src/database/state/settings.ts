@@ -1,5 +1,7 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Settings } from '../../sqlite/execute/work.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { PAGES_MAX } from '../../sqlite/pages/page-index.ts';
 
 const FOREIGN_KEYS = 1;
 const RECURSIVE_TRIGGERS = 2;
@@ -69,4 +71,17 @@ export function hasCloser(byte: number): boolean {
 /** Reverses `settingsByte`. `closer` is the id that is stored with the byte, or 0. */
 export function settingsFrom(byte: number, closer: GroupId): number {
   return withCloser(byte % CLOSED_BY, closer) + (byte & BYTE.keysOff ? KEYS_OFF : 0);
+}
+
+/** The size of the largest database, 64 GiB. The page index has no room for more pages. */
+export const DATABASE_BYTES_MAX: number = PAGES_MAX * PAGE_BYTES;
+
+/** Returns the size limit of a database whose setting is `maxBytes`; 0 means the largest size. */
+export function bytesAllowed(maxBytes: number): number {
+  return maxBytes === 0 ? DATABASE_BYTES_MAX : Math.min(maxBytes, DATABASE_BYTES_MAX);
+}
+
+/** Returns the PRAGMA that limits a database to `bytesAllowed(maxBytes)`. */
+export function sizeLimit(maxBytes: number): string {
+  return `PRAGMA max_page_count = ${Math.floor(bytesAllowed(maxBytes) / PAGE_BYTES)};`;
 }

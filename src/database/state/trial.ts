@@ -4,9 +4,9 @@ import { PageReader } from '../../sqlite/pages/page-reader.ts';
 import { READER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import { LazyRunner } from './lazy-runner.ts';
-import { ROLLBACK } from './rollback.ts';
+import { ROLLBACK } from './long-work.ts';
+import { sizeLimit } from './settings.ts';
 import { cacheLimit, type SharedSqlite } from './shared-sqlite.ts';
-import { sizeLimit } from './size-limit.ts';
 
 const END: ConnectionWork = { ...ROLLBACK, mode: 'write' };
 

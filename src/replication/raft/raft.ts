@@ -14,23 +14,24 @@ import { takeEffects } from './drain.ts';
 import type { Effects, Role, SnapshotMark } from './effects.ts';
 import { countOwnVote } from './election.ts';
 import type { Entry, Index, Term } from './entry.ts';
-import { leaseValid } from './lease.ts';
 import type { Message } from './message.ts';
-import { completeOptions } from './options.ts';
-import type { RaftOptions } from './options.ts';
-import { propose, proposeConfig, refusal } from './proposals.ts';
-import type { ConfigProposal, Proposal, RefusalReason } from './proposals.ts';
-import { registerRead } from './reads.ts';
+import { completeOptions, type RaftOptions } from './options.ts';
+import {
+  type ConfigProposal,
+  type Proposal,
+  propose,
+  proposeConfig,
+  refusal,
+  type RefusalReason,
+} from './proposals.ts';
+import { leaseValid, registerRead } from './reads.ts';
 import { finishRecovery } from './recovery.ts';
 import { compact, receiveSnapshot, snapshotStatus } from './snapshot.ts';
-import { State } from './state.ts';
-import type { Fitness, Restored } from './state.ts';
-import { roleOf, statusOf } from './status.ts';
-import type { PeerStatus, RaftStatus } from './status.ts';
+import { type Fitness, type Restored, State } from './state.ts';
+import { type PeerStatus, type RaftStatus, roleOf, statusOf } from './status.ts';
 import { step } from './step.ts';
 import { deadline, tick } from './timing.ts';
-import { transferLeadership } from './transfer.ts';
-import type { TransferOutcome } from './transfer.ts';
+import { transferLeadership, type TransferOutcome } from './transfer.ts';
 
 /**
  * The Raft core for one group on one node: a synchronous state machine with pre-vote, check-quorum,

@@ -1,9 +1,10 @@
+import { Session } from 'node:inspector/promises';
+import { setTimeout } from 'node:timers/promises';
 import { getHeapSnapshot } from 'node:v8';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Handler, Route, Target } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import { takeCpuProfile } from '../metrics/cpu-profile.ts';
 
 const INDEX = `Profiles, for the developer tools of Chrome:
 
@@ -66,4 +67,19 @@ function secondsIn({ query }: Target): number {
   if (seconds > 0 && seconds <= SECONDS_MAX) return seconds;
   const text = `Cannot take a profile: "seconds" must be more than 0 and at most ${SECONDS_MAX}`;
   throw new QuorliteError('invalid-request', text);
+}
+
+/** Profiles this process for `ms` or until `signal` aborts, and returns `.cpuprofile` JSON. */
+async function takeCpuProfile(ms: number, signal: AbortSignal): Promise<string> {
+  const session = new Session();
+  session.connect();
+  try {
+    await session.post('Profiler.enable');
+    await session.post('Profiler.start');
+    await setTimeout(ms, undefined, { signal }).catch(() => {});
+    const { profile } = await session.post('Profiler.stop');
+    return JSON.stringify(profile);
+  } finally {
+    session.disconnect();
+  }
 }

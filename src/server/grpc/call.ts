@@ -10,8 +10,7 @@ import { NO_BOUNDS, type ReadRequest } from '../../database/requests/request.ts'
 import type { Statement } from '../../sqlite/request/command.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
 import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
-import { findDatabase } from '../find-database.ts';
-import { checkPermissions, type Gate, type Sender } from '../gate.ts';
+import { checkPermissions, findDatabase, type Gate, type Sender } from '../gate.ts';
 import type { Stream, StreamOptions } from '../hrana/stream.ts';
 import { MAIN } from '../http/exchange.ts';
 import { TIMEOUT_MS, TIMEOUT_MS_MAX } from '../http/parameters.ts';

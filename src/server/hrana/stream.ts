@@ -23,8 +23,6 @@ import { requestKey } from '../idempotency.ts';
 import type { InFlight } from '../in-flight.ts';
 import type { Batch } from './batch.ts';
 import { HranaError } from './error.ts';
-import { beginsReadOnly, toSqlite } from './transactions.ts';
-import { withoutRows } from './without-rows.ts';
 
 /** The dependencies and initial state of a stream. */
 export interface StreamOptions {
@@ -283,4 +281,33 @@ function workOf(
 function formatOf({ kind }: RunOptions): ResultFormat {
   const hrana = kind === 'cursor' ? 'hrana-cursor' : 'hrana';
   return { ...PLAIN_FORMAT, protocol: kind === 'typed' ? kind : hrana };
+}
+
+/** libSQL's variants of BEGIN, which SQLite does not have. */
+
+const READ_ONLY_BEGIN = /^\s*begin\s+(?:transaction\s+)?readonly\s*(?:;\s*)?$/i;
+const CONCURRENT_BEGIN = /^(\s*begin\s+)concurrent\b/i;
+
+/** Detects `BEGIN TRANSACTION READONLY`. */
+export function beginsReadOnly({ sql }: Statement): boolean {
+  return READ_ONLY_BEGIN.test(sql);
+}
+
+/** Rewrites a BEGIN for SQLite. `CONCURRENT` becomes `IMMEDIATE`: quorlite has a single writer. */
+export function toSqlite(statement: Statement): Statement {
+  if (beginsReadOnly(statement)) return { ...statement, sql: 'BEGIN' };
+  const sql = statement.sql.replace(CONCURRENT_BEGIN, '$1immediate');
+  return sql === statement.sql ? statement : { ...statement, sql };
+}
+
+const ROWS = ',"rows":[';
+
+/** Returns a result of the plain format without its rows. */
+function withoutRows(result: HranaResult): HranaResult {
+  if (result.kind !== 'result') return result;
+  const json = Buffer.from(result.json.buffer, result.json.byteOffset, result.json.length);
+  // A JSON string escapes its quotes, so neither text can be part of a name or a value.
+  const [from, to] = [json.indexOf(ROWS) + ROWS.length, json.lastIndexOf('],"affected_row_count"')];
+  if (from === to) return result;
+  return { kind: 'result', json: Buffer.concat([json.subarray(0, from), json.subarray(to)]) };
 }

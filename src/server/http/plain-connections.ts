@@ -8,8 +8,7 @@
 import type { Socket } from 'node:net';
 
 import { shareReads } from '../../base/net/shared-reads.ts';
-import { PlainConnection, type PlainConnectionsOptions } from './plain-connection.ts';
-import { RequestBatch } from './request-batch.ts';
+import { PlainConnection, type PlainConnectionsOptions, RequestBatch } from './plain-connection.ts';
 
 /** How often connections are checked for idle and request timeouts. */
 const CHECK_INTERVAL_MS = 1_000;

@@ -7,12 +7,14 @@ import { recordingLogger } from '../../base/pure/logger.suite.ts';
 import { parseUser } from '../../cluster/users/user.ts';
 import { Users } from '../../cluster/users/users.ts';
 import type { WriteRequest } from '../../database/requests/request.ts';
-import type { WriteQueueOptions } from '../../sqlite/request/write-queue-options.ts';
-import { DEFAULT_WRITE_QUEUE } from '../../sqlite/request/write-queue-options.ts';
+import {
+  DEFAULT_WRITE_QUEUE,
+  type WriteQueueOptions,
+} from '../../sqlite/request/write-queue-options.ts';
 import { FakeDatabase, replyOf } from '../http/fake-database.suite.ts';
 import { post, setUp } from '../http/server.suite.ts';
 import { plainStatement } from './statements.ts';
-import { WriteQueue } from './write-queue.ts';
+import { errorsIn, WriteQueue } from './write-queue.ts';
 
 const OK = '{"last_insert_id":1}';
 
@@ -217,4 +219,14 @@ test('a queued PRAGMA or temporary table does not affect other requests', async 
     await queue.add(plainStatement(sql), 60_000, new WaitingCaller());
   await queue.close(60_000);
   assert.deepEqual(batches, expected);
+});
+
+test('errorsIn() finds errors among successful and skipped statements', () => {
+  const errors = (text: string): readonly (string | null)[] => errorsIn(Buffer.from(text));
+  assert.deepEqual(errors('{"rows_affected":1},{}'), []);
+  assert.deepEqual(errors('{},{"error":"no such table: t"},null'), [
+    null,
+    'no such table: t',
+    null,
+  ]);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { RequestBatch } from './request-batch.ts';
+import { RequestBatch } from './plain-connection.ts';
 
 test('RequestBatch handles the requests of a turn in order, in batches', async () => {
   const batch = new RequestBatch();

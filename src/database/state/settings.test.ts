@@ -10,7 +10,7 @@ import { PAGES_MAX } from '../../sqlite/pages/page-index.ts';
 import { WRITER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import { PageVersions } from '../../sqlite/pages/versions.ts';
 import { madeGroup } from './group.suite.ts';
-import { sizeLimit } from './size-limit.ts';
+import { sizeLimit } from './settings.ts';
 
 /** The first page of a database that has `pageCount` pages and no tables. */
 function firstPage(pageCount: number): Buffer {

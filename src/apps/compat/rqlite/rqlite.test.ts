@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { addressOf } from './address.ts';
+import { addressOf } from './rqlite.ts';
 
 const NOTHING = { scheme: null, host: null, port: null };
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { connectionsWithin } from './open-files.ts';
+import { connectionsWithin } from './servers.ts';
 
 test('connectionsWithin() reserves descriptors for files and peers', () => {
   const limits = (soft: string): string =>

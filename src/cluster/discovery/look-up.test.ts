@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { fullNames } from './full-names.ts';
+import { fullNames } from './look-up.ts';
 
 const POD = `search shop.svc.cluster.local svc.cluster.local
 nameserver 10.96.0.10

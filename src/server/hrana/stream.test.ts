@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { cpuMsOf } from '../../base/pure/cpu-time.suite.ts';
 import type { Condition, Statement } from '../../sqlite/request/command.ts';
 import { insideOf, mayBegin } from '../../sqlite/text/control.ts';
-import { beginsReadOnly, toSqlite } from './transactions.ts';
+import { beginsReadOnly, toSqlite } from './stream.ts';
 
 function statement(sql: string, condition?: Condition): Statement {
   const plain = { sql, positional: [], named: [] };
