@@ -1,17 +1,24 @@
 // The import rules of src/. docs/ARCHITECTURE.md says what each area is for.
 
-/** The folders of src/. An area may import only itself and the areas before it. */
-export const AREAS: readonly string[] = [
-  'base',
-  'replication',
-  'sqlite',
-  'database',
-  'cluster',
-  'server',
-  'sdk',
-  'node',
-  'apps',
-];
+/**
+ * The areas of src/, and the folders of each. Code may import only its own folder, and the folders
+ * and areas before it. `.` stands for the files of the area itself, and folders that are joined by
+ * `+` may import each other.
+ */
+export const FOLDERS: Readonly<Record<string, string>> = {
+  base: 'pure disk+system net',
+  replication: 'raft chain journal peer replica host standalone',
+  sqlite: 'result request text rows wasm+vector+functions pages execute+load',
+  database: 'state changes history replicas machine requests+pages session load workers .',
+  cluster: 'discovery catalog+history+clock+users+sinks+backups+archive application',
+  server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
+  sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
+  node: 'upgrade . deprecated',
+  apps: 'import key-value resqlite sidecar cli+run+shell+demo+compat',
+};
+
+/** The names of the areas, in their order. */
+export const AREAS: readonly string[] = Object.keys(FOLDERS);
 
 /** The folders that are pure and synchronous. They may import only each other. */
 export const PURE: readonly string[] = [

@@ -21,8 +21,8 @@ test('checkImports() rejects an import of a later area, also of types and in tes
     'src/database/x.ts:2: database may not import cluster: declare what it needs as an ' +
       'interface in database',
   ]);
-  assert.equal(findings('src/sdk/x.ts', "import type { T } from '../node/t.ts';").length, 1);
-  assert.equal(findings('src/sdk/x.ts', "let t: import('../node/t.ts').T;").length, 1);
+  assert.equal(findings('src/sdk/api/x.ts', "import type { T } from '../../node/t.ts';").length, 1);
+  assert.equal(findings('src/sdk/api/x.ts', "let t: import('../../node/t.ts').T;").length, 1);
   assert.equal(findings('src/node/x.ts', "import '../index.ts';").length, 1);
   assert.equal(findings('src/index.ts', "import './apps/a.ts';").length, 1);
   assert.equal(findings('src/base/x.test.ts', "import '../sqlite/a.ts';").length, 1);
@@ -30,7 +30,7 @@ test('checkImports() rejects an import of a later area, also of types and in tes
 
 test('checkImports() rejects imports of files outside src/', () => {
   for (const target of ['../../sim/disk.ts', '../../test/a.ts', '../../scripts/root.ts']) {
-    assert.match(findings('src/apps/x.ts', `import '${target}';`).join(), /must not import/);
+    assert.match(findings('src/apps/cli/x.ts', `import '../${target}';`).join(), /must not import/);
   }
 });
 
@@ -45,4 +45,12 @@ test('checkImports() lets a pure folder import only pure folders, except in its 
 test('checkImports() refuses a file outside the areas', () => {
   assert.match(findings('src/utils/x.ts', '').join(), /src\/utils\/x.ts is in no area/);
   assert.match(findings('src/helpers.ts', '').join(), /src\/helpers.ts is in no area/);
+});
+
+test('checkImports() keeps the order of the folders in an area, except in tests', () => {
+  const text = "import '../journal/a.ts';";
+  assert.match(findings('src/replication/raft/x.ts', text).join(), /raft may not import journal/);
+  assert.deepEqual(findings('src/replication/raft/x.test.ts', text), []);
+  assert.deepEqual(findings('src/sqlite/execute/x.ts', "import '../load/a.ts';"), []);
+  assert.match(findings('src/sqlite/other/x.ts', '').join(), /give the folder other its place/);
 });

@@ -1,4 +1,4 @@
-import { AREAS, PURE } from '../areas.ts';
+import { AREAS, FOLDERS, PURE } from '../areas.ts';
 import {
   type Finding,
   type Repository,
@@ -17,6 +17,10 @@ function checkFile({ path, imports }: SourceFile): Finding[] {
     const message = `${path} is in no area: move it to one of ${AREAS.join(', ')}`;
     return [{ file: path, line: 1, message }];
   }
+  if (areaOf(path) in FOLDERS && placeOf(path) < 0 && !isTest(path)) {
+    const message = `give the folder ${folderOf(path)} its place in scripts/areas.ts`;
+    return [{ file: path, line: 1, message }];
+  }
   return imports.flatMap(({ specifier, line }) => {
     const message = problemOf(path, specifier);
     return message === null ? [] : [{ file: path, line, message }];
@@ -31,6 +35,9 @@ function problemOf(path: string, specifier: string): string | null {
     const [own, other] = [areaOf(path), areaOf(target)];
     return `${own} may not import ${other}: declare what it needs as an interface in ${own}`;
   }
+  const isInArea = target !== null && areaOf(target) === areaOf(path);
+  if (isInArea && !isTest(path) && placeOf(target) > placeOf(path))
+    return `${folderOf(path)} may not import ${folderOf(target)}, which comes later in its area`;
   if (isPure(path) && !isTest(path) && (target === null || !isPure(target)))
     return `this folder is pure and may not import '${specifier}': pass it in as an argument`;
   return null;
@@ -38,6 +45,17 @@ function problemOf(path: string, specifier: string): string | null {
 
 function areaOf(path: string): string {
   return path.split('/')[1] ?? '';
+}
+
+function folderOf(path: string): string {
+  const [, , folder = '', file] = path.split('/');
+  return file === undefined ? '.' : folder;
+}
+
+/** Returns the position of a file's folder in its area, or -1. */
+function placeOf(path: string): number {
+  const places = FOLDERS[areaOf(path)]?.split(' ') ?? [];
+  return places.findIndex((place) => place.split('+').includes(folderOf(path)));
 }
 
 /** Returns the position of a file's area, or -1. The package's entry point comes after `node`. */

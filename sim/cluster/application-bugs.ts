@@ -9,7 +9,7 @@ const TERM = 'cluster/application/term.ts';
 /** The edits of each bug, by its name. */
 export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'application: the leader ignores the term': [
-    ['database/state/page-transaction.ts', 'writer !== 0 &&', 'writer < 0 &&'],
+    ['database/machine/page-transaction.ts', 'writer !== 0 &&', 'writer < 0 &&'],
   ],
   'application: fences only the database in use': [[TERM, 'this.#fenced.size === 0', 'false']],
   'application: reads before it has caught up': [

@@ -11,14 +11,14 @@ const ACTIONS = 'cluster/catalog/next-actions.ts';
 const AGENT = 'cluster/catalog/agent.ts';
 const DATABASES = 'cluster/catalog/databases.ts';
 const GATE = 'database/requests/database-gate.ts';
-const MACHINE = 'database/state/machine.ts';
+const MACHINE = 'database/machine/machine.ts';
 const PAGES = 'database/replicas/page-source.ts';
 const POSITIONS = 'server/replicas/positions.ts';
 const RECONCILER = 'cluster/catalog/reconciler.ts';
 const RECORDER = 'sqlite/execute/change-recorder.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
 const SESSION = 'database/session/session.ts';
-const SHORT = 'database/state/transaction.ts';
+const SHORT = 'database/machine/transaction.ts';
 const STATE = 'sqlite/execute/connection-state.ts';
 const SQL = 'cluster/catalog/transitions.ts';
 

@@ -14,7 +14,7 @@ import { backupOf } from '../../src/sdk/api/backup.ts';
 import type { TransactionChanges } from '../../src/sdk/api/changes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { StatementError } from '../../src/sdk/api/statement-error.ts';
-import { requestKey } from '../../src/server/idempotency.ts';
+import { requestKey } from '../../src/server/common/idempotency.ts';
 import { temporaryDirectory } from '../common/temporary-directory.ts';
 import { COPIED_SCRIPT_BYTES } from './ports.ts';
 

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
-import { Changes } from '../../database/changes/changes.ts';
 import { LocalPages } from '../../database/pages/local-pages.ts';
 import { pull } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
+import { Changes } from '../../database/requests/changes.ts';
 import { Headers } from '../../database/requests/headers.ts';
 import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-data.ts';
 import { ReadService } from '../../database/requests/read.ts';

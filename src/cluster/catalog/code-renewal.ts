@@ -6,10 +6,10 @@
 
 import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { SQLITE_SOUNDEX } from '../../database/requests/abilities.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
-import type { DatabaseMachine } from '../../database/state/machine.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { RENEW_CODES } from '../../sqlite/execute/stored-codes.ts';
 import { tablesWithOldCodes, UNMARKED } from '../../sqlite/functions/soundex.ts';

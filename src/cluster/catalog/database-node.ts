@@ -9,6 +9,7 @@ import { SystemClock } from '../../base/system/system.ts';
 import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
+import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
 import { abilitiesOf } from '../../database/requests/abilities.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
@@ -19,7 +20,6 @@ import { type NodeReport, reportOf, type ReportParts } from '../../database/requ
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { newMark } from '../../database/state/import.ts';
-import type { DatabaseMachine } from '../../database/state/machine.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import type { WorkerPool } from '../../database/workers/pool.ts';
 import { fileWorkOf } from '../../database/workers/work.ts';

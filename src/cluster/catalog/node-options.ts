@@ -1,8 +1,8 @@
 import type { PeerTls } from '../../base/net/tls-peers.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import type { ShowChanges } from '../../database/changes/changes.ts';
 import type { SqlPort } from '../../database/open.ts';
+import type { ShowChanges } from '../../database/requests/changes.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { TransactionLimits } from '../../database/requests/open-transactions.ts';
 import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';

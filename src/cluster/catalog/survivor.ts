@@ -10,6 +10,7 @@ import { VERSION } from '../../base/pure/version.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
 import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
+import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import {
   openDatabase,
   type OpenDatabaseOptions,
@@ -18,7 +19,6 @@ import {
   THREADED_SQL,
 } from '../../database/open.ts';
 import { encodeEntry, NO_BODY, NO_REPLIES } from '../../database/state/entry.ts';
-import type { DatabaseMachine } from '../../database/state/machine.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { applyLog, type StoredNode } from '../../replication/host/read-catalog.ts';

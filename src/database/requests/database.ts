@@ -1,10 +1,10 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
-import type { ChangesRequest } from '../changes/changes.ts';
 import type { ChangesPart } from '../changes/cursor.ts';
 import type { PageUpdate } from '../replicas/page-source.ts';
 import type { PullRequest } from '../replicas/pull.ts';
+import type { ChangesRequest } from './changes.ts';
 import type {
   Backup,
   BackupRequest,

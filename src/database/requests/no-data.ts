@@ -1,7 +1,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
-import type { DatabaseMachine } from '../state/machine.ts';
+import type { DatabaseMachine } from '../machine/machine.ts';
 import type { NodeView } from './request.ts';
 
 /** The state machine operations that a replicated database uses. */

@@ -14,8 +14,8 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import { OPEN_MARK } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
+import type { KeptState } from '../machine/queries.ts';
 import { moved } from '../state/failure.ts';
-import type { KeptState } from '../state/queries.ts';
 import {
   ANSWER_MS,
   decodeForwardedRead,

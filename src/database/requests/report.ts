@@ -4,7 +4,7 @@ import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { Role } from '../../replication/raft/effects.ts';
 import type { Measures } from '../../replication/replica/measures.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
-import type { DatabaseMachine } from '../state/machine.ts';
+import type { DatabaseMachine } from '../machine/machine.ts';
 
 /** Maximum number of databases listed in a metrics report. This keeps the report small. */
 export const REPORTED_MAX = 100;

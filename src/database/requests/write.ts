@@ -13,8 +13,8 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { onlyControl } from '../../sqlite/text/control.ts';
+import type { DatabaseMachine } from '../machine/machine.ts';
 import { ROLLBACK } from '../state/long-work.ts';
-import type { DatabaseMachine } from '../state/machine.ts';
 import {
   ANSWER_MS,
   decodeForwardedReply,

@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { DIRECTORY, temporaryDirectory } from '../../sqlite/pages/state.suite.ts';
-import { clock, LONG, madeGroup, type TestGroup, TestNode, workOf } from './group.suite.ts';
+import {
+  clock,
+  LONG,
+  madeGroup,
+  type TestGroup,
+  TestNode,
+  workOf,
+} from '../machine/group.suite.ts';
 
 /** Creates a replica group, writes the leader's database to disk, and corrupts `pages` there. */
 function damagedGroup(...pages: readonly number[]): TestGroup {

@@ -7,8 +7,8 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { apply } from '../../sqlite/execute/follow.suite.ts';
 import { ChangesReader } from '../../sqlite/rows/reader.ts';
 import { openEmpty, select } from '../../sqlite/wasm/database.suite.ts';
+import { TestGroup, type TestNode } from '../machine/group.suite.ts';
 import { unpackBody } from './entry.ts';
-import { TestGroup, type TestNode } from './group.suite.ts';
 
 const CREATE = [
   'CREATE TABLE t (a INTEGER PRIMARY KEY, b)',

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { ByteReader, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { ALONE, type RequestKey } from '../../sqlite/request/request-key.ts';
-import { LONG, madeGroup, type TestGroup, workOf } from './group.suite.ts';
+import { LONG, madeGroup, type TestGroup, workOf } from '../machine/group.suite.ts';
 import { keep, KeptReplies, Replies } from './kept-replies.ts';
 
 function keyOf(number: number, more: Partial<RequestKey> = {}): RequestKey {

@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test';
 
 import { memoryShare } from '../../base/system/memory.ts';
 import type { TestStatement } from '../../sqlite/execute/client.suite.ts';
-import { clock, madeGroup, type TestGroup } from './group.suite.ts';
+import { clock, madeGroup, type TestGroup } from '../machine/group.suite.ts';
 import { Overruns } from './local-sqlite.ts';
 
 /** Creates a group whose leader has an empty cache and a disk on which each read takes `readMs`. */

@@ -3,8 +3,15 @@ import fs from 'node:fs';
 import { test } from 'node:test';
 
 import { ChangesReader } from '../../sqlite/rows/reader.ts';
+import {
+  clock,
+  LONG,
+  madeGroup,
+  runnerThread,
+  type TestGroup,
+  workOf,
+} from '../machine/group.suite.ts';
 import { unpackBody } from './entry.ts';
-import { clock, LONG, madeGroup, runnerThread, type TestGroup, workOf } from './group.suite.ts';
 
 /** Creates a group with a table of several megabytes. */
 function largeGroup(): TestGroup {

@@ -9,7 +9,7 @@ import { ask, makeSqlite } from '../../sqlite/pages/connect.suite.ts';
 import { PAGES_MAX } from '../../sqlite/pages/page-index.ts';
 import { WRITER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import { PageVersions } from '../../sqlite/pages/versions.ts';
-import { madeGroup } from './group.suite.ts';
+import { madeGroup } from '../machine/group.suite.ts';
 import { sizeLimit } from './settings.ts';
 
 /** The first page of a database that has `pageCount` pages and no tables. */

@@ -6,8 +6,8 @@ import type { Finished } from '../../replication/replica/machine.ts';
 import { declareFunctions } from '../../sqlite/functions/declare.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
 import { temporaryDirectory } from '../../sqlite/pages/state.suite.ts';
+import { clock, TestNode, type TestNodeOptions, workOf } from '../machine/group.suite.ts';
 import { poolOf, THREADED_SQL } from '../open.ts';
-import { clock, TestNode, type TestNodeOptions, workOf } from '../state/group.suite.ts';
 import { longWorkOf } from './work.ts';
 
 const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)';

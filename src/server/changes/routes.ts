@@ -6,7 +6,7 @@ import { ChangeCursor } from '../../database/changes/cursor.ts';
 import { transactionJson } from '../../database/changes/json.ts';
 import type { LiveChange } from '../../database/changes/live.ts';
 import { encodeRecords } from '../../database/changes/record.ts';
-import type { Gate } from '../gate.ts';
+import type { Gate } from '../common/gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import { type Answers, EVENT_STREAM, RETRY_EVENT } from '../http/response.ts';
 import { FIRST_MS, liveJson, LiveResult } from './live.ts';

@@ -6,13 +6,13 @@ import type { WebSocket } from 'ws';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import { transactionJson } from '../../database/changes/json.ts';
-import { findDatabase, type Gate } from '../gate.ts';
+import { findDatabase, type Gate } from '../common/gate.ts';
+import { answerPings, socketServer } from '../common/socket-server.ts';
 import { endWith } from '../http/client-error.ts';
 import { refuse } from '../http/error.ts';
 import { MAIN, namespaceIn, parseTarget, senderOf } from '../http/exchange.ts';
 import { parseParameters } from '../http/parameters.ts';
 import { namespaceOf } from '../http/router.ts';
-import { answerPings, socketServer } from '../socket-server.ts';
 import { FIRST_MS, liveJson, LiveResult } from './live.ts';
 import { checkReadsAll, KEEP_ALIVE_MS, Subscriber } from './subscriber.ts';
 

@@ -10,11 +10,11 @@ import { NO_BOUNDS, type ReadRequest } from '../../database/requests/request.ts'
 import type { Statement } from '../../sqlite/request/command.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
 import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
-import { checkPermissions, findDatabase, type Gate, type Sender } from '../gate.ts';
+import { checkPermissions, findDatabase, type Gate, type Sender } from '../common/gate.ts';
+import type { InFlight } from '../common/in-flight.ts';
 import type { Stream, StreamOptions } from '../hrana/stream.ts';
 import { MAIN } from '../http/exchange.ts';
 import { TIMEOUT_MS, TIMEOUT_MS_MAX } from '../http/parameters.ts';
-import type { InFlight } from '../in-flight.ts';
 
 /** The dependencies shared by a node's gRPC services. */
 export interface ServiceParts {

@@ -8,7 +8,7 @@
 import { ByteWriter, SMALL_END } from '../../base/pure/bytes.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { TypedResult } from '../../sqlite/result/typed-reader.ts';
-import { tagOf, writeSint64 } from '../protobuf.ts';
+import { tagOf, writeSint64 } from '../common/protobuf.ts';
 import type { Done } from './messages.ts';
 
 /** The tags of the fields in `proto/quorlite/v1/sql.proto`. */

@@ -9,7 +9,7 @@ import type { Statement } from '../../sqlite/request/command.ts';
 import { SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
 import { PieceReader } from '../../sqlite/result/typed-reader.ts';
 import { checkReadsAll, Subscriber } from '../changes/subscriber.ts';
-import { checkPermissions } from '../gate.ts';
+import { checkPermissions } from '../common/gate.ts';
 import { Stream, type StreamOptions } from '../hrana/stream.ts';
 import { openCall, readOf, runOn, type ServiceParts, whenEnded } from './call.ts';
 import { encodeResults, encodeRows } from './encode.ts';

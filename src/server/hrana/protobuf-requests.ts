@@ -6,7 +6,7 @@
 import { ByteReader } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { CONDITION_DEPTH_MAX } from '../../sqlite/request/limits.ts';
-import { readSint64, readVarint64, skipValue, WIRE } from '../protobuf.ts';
+import { readSint64, readVarint64, skipValue, WIRE } from '../common/protobuf.ts';
 import { malformed } from './error.ts';
 import type { JsonObject } from './json.ts';
 

@@ -8,12 +8,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { type ErrorCode, libsqlCodeOf, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { memoryShare } from '../../base/system/memory.ts';
+import type { InFlight } from '../common/in-flight.ts';
 import { refuse } from '../http/error.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import type { InFlight } from '../in-flight.ts';
-import { isPush } from '../replicas/push-steps.ts';
-import { pushSession, runPush } from '../replicas/push.ts';
 import {
   type Answer,
   answer,
@@ -28,6 +26,8 @@ import { carriedBy, headOf } from './baton.ts';
 import { bytesOf, type Encoding, JSON_ENCODING, protobufOf } from './encodings.ts';
 import { HranaError } from './error.ts';
 import { arrayOf, type JsonObject, objectOf, parseObject } from './json.ts';
+import { isPush } from './push-steps.ts';
+import { pushSession, runPush } from './push.ts';
 import { readsOf, Stream } from './stream.ts';
 
 /** Dependencies of the Hrana routes. */

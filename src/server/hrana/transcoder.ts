@@ -8,7 +8,7 @@
 
 import { assert } from '../../base/pure/assert.ts';
 import { MARK } from '../../sqlite/result/json-bytes.ts';
-import { tagOf, type WIRE, writeSint64, writeVarint64 } from '../protobuf.ts';
+import { tagOf, type WIRE, writeSint64, writeVarint64 } from '../common/protobuf.ts';
 import type { Field, ResponseMessage } from './protobuf-responses.ts';
 
 /** Yields whenever other work should get a turn. */

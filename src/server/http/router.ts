@@ -3,7 +3,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
-import { checkPermissions, findDatabase, type Gate, reportInternal } from '../gate.ts';
+import { checkPermissions, findDatabase, type Gate, reportInternal } from '../common/gate.ts';
 import { type Durations, outcomeOf, type RequestMeasures } from '../metrics/requests.ts';
 import type { AnswerPort } from './answer-port.ts';
 import { refuse } from './error.ts';

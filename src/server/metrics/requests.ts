@@ -1,5 +1,4 @@
 import { Histogram } from '../../base/pure/histogram.ts';
-import type { AnswerPort } from '../http/answer-port.ts';
 
 /** The outcome of a request: success, client error (4xx) or server error. */
 export type Outcome = 'ok' | 'refused' | 'failed';
@@ -56,7 +55,10 @@ export class RequestMeasures {
 export function outcomeOf({
   statusCode: status,
   isError = false,
-}: Pick<AnswerPort, 'statusCode' | 'isError'>): Outcome {
+}: {
+  readonly statusCode: number;
+  readonly isError?: boolean;
+}): Outcome {
   if (!isError) return 'ok';
   return status >= 400 && status < 500 ? 'refused' : 'failed';
 }

@@ -9,11 +9,11 @@ import { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { PageUpdate } from '../../database/replicas/page-source.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { tagOf } from '../common/protobuf.ts';
 import { HranaError } from '../hrana/error.ts';
 import { decodeRequest, type RequestMessage } from '../hrana/protobuf-requests.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
-import { tagOf } from '../protobuf.ts';
 import { countOf, type PageLayout, sendPages } from './send-pages.ts';
 
 /** Dependencies of the route. */

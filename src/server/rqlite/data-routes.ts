@@ -6,6 +6,7 @@ import { withTimeout } from '../../base/system/waiting.ts';
 import type { NodeView, Reply } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { replyFailure } from '../../sqlite/result/failure.ts';
+import type { InFlight } from '../common/in-flight.ts';
 import { UNCOUNTED_BYTES } from '../http/body-budget.ts';
 import { refuse } from '../http/error.ts';
 import {
@@ -19,7 +20,6 @@ import {
 } from '../http/exchange.ts';
 import { levelOf } from '../http/parameters.ts';
 import { type Answers, escapedJson } from '../http/response.ts';
-import type { InFlight } from '../in-flight.ts';
 import { type DataKind, statementsOf, toRead, toWrite } from './request.ts';
 import type { WriteQueues } from './write-queues.ts';
 

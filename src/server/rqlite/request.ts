@@ -3,9 +3,9 @@ import type { ReadRequest, WriteRequest } from '../../database/requests/request.
 import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { formatToNumber } from '../../sqlite/result/format.ts';
+import { requestKey } from '../common/idempotency.ts';
 import type { Admitted } from '../http/exchange.ts';
 import type { Parameters } from '../http/parameters.ts';
-import { requestKey } from '../idempotency.ts';
 import { parseStatements, plainStatement } from './statements.ts';
 
 /** The endpoint of a SQL request: `/db/execute`, `/db/query` or `/db/request`. */

@@ -15,7 +15,7 @@ import type { WriteQueueOptions } from '../../sqlite/request/write-queue-options
 import { replyFailure } from '../../sqlite/result/failure.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
 import { mayBegin, mayEnd } from '../../sqlite/text/control.ts';
-import { requestKey } from '../idempotency.ts';
+import { requestKey } from '../common/idempotency.ts';
 
 /** Queue statistics for `/status`. */
 export interface WriteQueueStatus {

@@ -9,11 +9,11 @@ import {
   type PageRequest,
   pagesOfWork,
 } from '../../sqlite/request/page-change.ts';
-import { type PackedBody, packBody } from './entry.ts';
-import type { Header } from './header.ts';
-import type { Written } from './long-work.ts';
-import { PackedBodies } from './packed-bodies.ts';
-import { bytesAllowed } from './settings.ts';
+import { type PackedBody, packBody } from '../state/entry.ts';
+import type { Header } from '../state/header.ts';
+import type { Written } from '../state/long-work.ts';
+import { PackedBodies } from '../state/packed-bodies.ts';
+import { bytesAllowed } from '../state/settings.ts';
 import {
   Transaction,
   type TransactionParts,

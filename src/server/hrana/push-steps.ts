@@ -5,10 +5,10 @@
  */
 
 import type { Statement } from '../../sqlite/request/command.ts';
-import { readBatch } from '../hrana/batch.ts';
-import { malformed } from '../hrana/error.ts';
-import { parseObject } from '../hrana/json.ts';
-import { StoredTexts } from '../hrana/stored-texts.ts';
+import { readBatch } from './batch.ts';
+import { malformed } from './error.ts';
+import { parseObject } from './json.ts';
+import { StoredTexts } from './stored-texts.ts';
 
 /** Steps are parsed, and executed, in pieces of about this size. */
 export const PIECE_BYTES = 1_048_576;

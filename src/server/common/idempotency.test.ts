@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Work } from '../sqlite/request/command.ts';
+import type { Work } from '../../sqlite/request/command.ts';
 import { requestKey } from './idempotency.ts';
 
 const WORK: Work = { statements: [], transaction: false, rows: false, format: 1 };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { QuorliteError } from '../base/pure/errors.ts';
-import { parseUser } from '../cluster/users/user.ts';
-import { Users } from '../cluster/users/users.ts';
+import type { QuorliteError } from '../../base/pure/errors.ts';
+import { parseUser } from '../../cluster/users/user.ts';
+import { Users } from '../../cluster/users/users.ts';
 import { checkPermissions, Gate, type GateOptions } from './gate.ts';
 
 const NOBODY = { host: '', origin: null, site: null, authorization: null };

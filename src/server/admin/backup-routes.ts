@@ -2,8 +2,8 @@ import { Readable } from 'node:stream';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import { positionId } from '../../base/pure/stream-position.ts';
-import { type ClusterRoutesOptions, redirects } from '../admin/cluster-routes.ts';
 import type { Handler, Route } from '../http/exchange.ts';
+import { type ClusterRoutesOptions, redirects } from './cluster-routes.ts';
 
 /** `GET /db/backup` */
 export function backupRoutes(

@@ -24,27 +24,27 @@ import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { KeptChanges } from '../changes/kept-changes.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { PageSource } from '../replicas/page-source.ts';
-import { type BegunBackup, Copies } from './copies.ts';
-import { NO_REPLIES, type PackedBody, packBody, partsOf, unpackBody } from './entry.ts';
-import { failureOf, moved } from './failure.ts';
-import { type Header, headerAfter } from './header.ts';
-import { keyWasUsed, Replies } from './kept-replies.ts';
-import { LocalSqlite } from './local-sqlite.ts';
+import { NO_REPLIES, type PackedBody, packBody, partsOf, unpackBody } from '../state/entry.ts';
+import { failureOf, moved } from '../state/failure.ts';
+import { type Header, headerAfter } from '../state/header.ts';
+import { keyWasUsed, Replies } from '../state/kept-replies.ts';
+import { LocalSqlite } from '../state/local-sqlite.ts';
 import {
   leavesOpen,
   type LongBackup,
   type LongWork,
   mayCommitParts,
   type Written,
-} from './long-work.ts';
-import type { DatabaseMachineOptions, ExecutionOptions } from './machine-options.ts';
-import { factsOf, stateOf } from './metadata.ts';
+} from '../state/long-work.ts';
+import { factsOf, stateOf } from '../state/metadata.ts';
+import { type Fields, Sequence, type State } from '../state/sequence.ts';
+import { closedBy, packSettings, withCloser } from '../state/settings.ts';
+import type { SqliteFacts } from '../state/shared-sqlite.ts';
+import { TimeLimitedBase } from '../state/time-limited-base.ts';
+import { type BegunBackup, Copies } from './copies.ts';
+import type { DatabaseMachineOptions, ExecutionOptions } from './options.ts';
 import { type AnyTransaction, begin, type PageTransactionParts } from './page-transaction.ts';
 import { Queries, type Query } from './queries.ts';
-import { type Fields, Sequence, type State } from './sequence.ts';
-import { closedBy, packSettings, withCloser } from './settings.ts';
-import type { SqliteFacts } from './shared-sqlite.ts';
-import { TimeLimitedBase } from './time-limited-base.ts';
 import type { TransactionRequest } from './transaction.ts';
 
 /**

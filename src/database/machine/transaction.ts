@@ -17,7 +17,7 @@ import type { Pin } from '../../sqlite/pages/pins.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { encodeWork } from '../../sqlite/request/encode.ts';
-import type { LocalSqlite } from './local-sqlite.ts';
+import type { LocalSqlite } from '../state/local-sqlite.ts';
 import {
   type EarlierRequest,
   failedWrite,
@@ -25,8 +25,8 @@ import {
   type LongWork,
   type LongWrite,
   type Written,
-} from './long-work.ts';
-import { packSettings } from './settings.ts';
+} from '../state/long-work.ts';
+import { packSettings } from '../state/settings.ts';
 
 /**
  * A transaction moves after this many requests, or this long in SQLite. That limits the work that

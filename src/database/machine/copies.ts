@@ -9,9 +9,9 @@ import { plainState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
 import { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
-import { failureOf } from './failure.ts';
+import { failureOf } from '../state/failure.ts';
+import type { LongBackup, LongWork } from '../state/long-work.ts';
 import { HeldStates } from './held-states.ts';
-import type { LongBackup, LongWork } from './long-work.ts';
 
 /** A backup in progress. */
 export interface BegunBackup {

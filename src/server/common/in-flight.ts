@@ -1,5 +1,5 @@
-import { QuorliteError } from '../base/pure/errors.ts';
-import { checkMemory } from '../base/system/memory-watch.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { checkMemory } from '../../base/system/memory-watch.ts';
 
 /** Counts and limits the pending database requests of all protocols. */
 export class InFlight {

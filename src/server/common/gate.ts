@@ -10,14 +10,14 @@
  * cross-site.
  */
 
-import { AssertionError } from '../base/pure/assert.ts';
-import { QuorliteError } from '../base/pure/errors.ts';
-import type { Logger } from '../base/pure/logger.ts';
-import type { DatabaseRegistry } from '../cluster/catalog/registry.ts';
-import { type Access, AccessError } from '../cluster/users/access.ts';
-import { DATABASE_PERMISSIONS, type Permission } from '../cluster/users/permission.ts';
-import type { Users } from '../cluster/users/users.ts';
-import type { Database } from '../database/requests/database.ts';
+import { AssertionError } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import { type Access, AccessError } from '../../cluster/users/access.ts';
+import { DATABASE_PERMISSIONS, type Permission } from '../../cluster/users/permission.ts';
+import type { Users } from '../../cluster/users/users.ts';
+import type { Database } from '../../database/requests/database.ts';
 
 /** The request headers that identify where a request comes from. */
 export interface Sender {

@@ -8,11 +8,11 @@ import { memoryShare } from '../../base/system/memory.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { LIBSQL_SESSION, type SessionState } from '../../sqlite/request/session-state.ts';
 import type { HranaResult } from '../../sqlite/result/hrana-results.ts';
-import { errorJson, type Json } from '../hrana/answer.ts';
-import { HranaError } from '../hrana/error.ts';
-import type { Stream } from '../hrana/stream.ts';
+import { errorJson, type Json } from './answer.ts';
+import { HranaError } from './error.ts';
 import { PIECE_BYTES, piecesOf } from './push-steps.ts';
 import { FIND_DELETE_TRIGGER, isDelete, withReplace } from './replaced-rows.ts';
+import type { Stream } from './stream.ts';
 
 /** Another replica may have added the column, and SQLite has no IF NOT EXISTS for that. */
 const ADD_COLUMN = /^\s*ALTER\s+TABLE\b.*\bADD\b/is;

@@ -4,10 +4,10 @@ import { onConnection, type Unfinished } from '../../sqlite/execute/work.ts';
 import { type KeptState, plainState } from '../../sqlite/pages/readers.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
-import { failureOf } from './failure.ts';
-import type { LocalSqlite } from './local-sqlite.ts';
-import type { LongWork } from './long-work.ts';
-import { giveChannel } from './piece-channel.ts';
+import { failureOf } from '../state/failure.ts';
+import type { LocalSqlite } from '../state/local-sqlite.ts';
+import type { LongWork } from '../state/long-work.ts';
+import { giveChannel } from '../state/piece-channel.ts';
 
 export type { KeptState } from '../../sqlite/pages/readers.ts';
 

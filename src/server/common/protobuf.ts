@@ -1,6 +1,6 @@
 /** The primitives of protobuf (https://protobuf.dev/programming-guides/encoding/). */
 
-import type { ByteReader } from '../base/pure/bytes.ts';
+import type { ByteReader } from '../../base/pure/bytes.ts';
 
 /** The wire types. */
 export const WIRE = { varint: 0, fixed64: 1, delimited: 2, fixed32: 5 } as const;

@@ -21,13 +21,13 @@ import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import { type DatabaseLimits, DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { loadModule } from '../../sqlite/wasm/module.ts';
-import { failureOf } from './failure.ts';
-import { LongRunner } from './long-runner.ts';
-import type { LongRead, LongWork, LongWrite, Written } from './long-work.ts';
-import type { ExecutionOptions } from './machine-options.ts';
+import { failureOf } from '../state/failure.ts';
+import { LongRunner } from '../state/long-runner.ts';
+import type { LongRead, LongWork, LongWrite, Written } from '../state/long-work.ts';
+import { RunnerThread } from '../state/runner-thread.ts';
+import { SharedSqlite } from '../state/shared-sqlite.ts';
 import { DatabaseMachine } from './machine.ts';
-import { RunnerThread } from './runner-thread.ts';
-import { SharedSqlite } from './shared-sqlite.ts';
+import type { ExecutionOptions } from './options.ts';
 
 export { clock } from '../../sqlite/pages/state.suite.ts';
 

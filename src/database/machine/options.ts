@@ -6,8 +6,8 @@ import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import type { Recorder } from '../history/recorder.ts';
-import type { LongWork } from './long-work.ts';
-import type { SharedSqlite } from './shared-sqlite.ts';
+import type { LongWork } from '../state/long-work.ts';
+import type { SharedSqlite } from '../state/shared-sqlite.ts';
 
 /** Options of `DatabaseMachine`. */
 export interface DatabaseMachineOptions {

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 
-import { QuorliteError } from '../base/pure/errors.ts';
-import type { Work } from '../sqlite/request/command.ts';
-import { encodeWork } from '../sqlite/request/encode.ts';
-import { ALONE, CLIENT_LENGTH_MAX, type RequestKey } from '../sqlite/request/request-key.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Work } from '../../sqlite/request/command.ts';
+import { encodeWork } from '../../sqlite/request/encode.ts';
+import { ALONE, CLIENT_LENGTH_MAX, type RequestKey } from '../../sqlite/request/request-key.ts';
 
 /**
  * Matches the idempotency keys that quorlite's client library generates:

@@ -7,14 +7,14 @@ import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { outsideChain } from '../requests/no-data.ts';
-import type { Respond, Rpc } from '../requests/rpc.ts';
+import { type CursorRequest, gap } from '../changes/cursor.ts';
+import type { HistoryPart } from '../changes/history-files.ts';
+import type { KeptChanges } from '../changes/kept-changes.ts';
+import { encodeRecords, readRecords } from '../changes/record.ts';
 import { unpackBody } from '../state/entry.ts';
 import { moved } from '../state/failure.ts';
-import { type CursorRequest, gap } from './cursor.ts';
-import type { HistoryPart } from './history-files.ts';
-import type { KeptChanges } from './kept-changes.ts';
-import { encodeRecords, readRecords } from './record.ts';
+import { outsideChain } from './no-data.ts';
+import type { Respond, Rpc } from './rpc.ts';
 
 /** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
 const ASK_MS = 5000;
