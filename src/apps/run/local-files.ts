@@ -6,11 +6,9 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { readKeepingLocks } from '../../base/system/read-keeping-locks.ts';
 import type { LocalFiles } from '../../cluster/application/files.ts';
+import { isMarker, markerOf } from '../../server/driver/marker.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
-
-/** A marker is no SQLite file, so a program that bypasses the drivers cannot write to it. */
-const MARKER = 'quorlite keeps the data of this file';
 
 /** The names of more files are not noted, and a node that is down may then have any of them. */
 const NEIGHBORS_MAX = 10_000;
@@ -47,9 +45,8 @@ export class DiskFiles implements LocalFiles {
     const stamp = parts.map(({ size, mtimeMs }) => `${size} ${mtimeMs}`).join(' ');
     let kind = this.#kinds.get(file);
     if (kind?.stamp !== stamp) {
-      const head = found.isFile() ? await headOf(absolute, found.size) : Buffer.alloc(0);
-      kind = { stamp, isMarker: head.toString('latin1').startsWith(MARKER) };
-      if (!kind.isMarker && !isDatabase(head))
+      kind = { stamp, isMarker: isMarker(absolute) };
+      if (!kind.isMarker && !(found.isFile() && isDatabase(await headOf(absolute))))
         throw new QuorliteError('invalid-request', `${absolute} is not a SQLite database`);
       this.#kinds.set(file, kind);
     }
@@ -85,12 +82,9 @@ export class DiskFiles implements LocalFiles {
   mark(file: string, database: string): void {
     const absolute = this.#resolve(file);
     if ((fs.statSync(absolute, { throwIfNoEntry: false })?.size ?? 0) > 0) return;
-    const text =
-      `${MARKER} in the database ${database}.\n` +
-      `To get it as a SQLite file, run: quorlite backup --db ${database} FILE\n`;
     try {
       fs.mkdirSync(path.dirname(absolute), { recursive: true });
-      fs.writeFileSync(absolute, text);
+      fs.writeFileSync(absolute, markerOf(database));
     } catch (error) {
       const fields = { path: absolute, reason: messageOf(error) };
       this.#logger.warn?.('The application will not find a file for its database', fields);
@@ -110,9 +104,7 @@ function withoutLinks(file: string, directory: string): string {
   return real.startsWith(directory + path.sep) ? real : file;
 }
 
-async function headOf(file: string, size: number): Promise<Buffer> {
-  // No connection can have a lock on what is too small for a database.
-  if (size < PAGE_BYTES_MIN) return fs.readFileSync(file);
+async function headOf(file: string): Promise<Buffer> {
   for await (const piece of readKeepingLocks(file)) return Buffer.from(piece);
   return Buffer.alloc(0);
 }

@@ -63,7 +63,7 @@ class Copy implements Resource {
     this.#link = link;
     this.#path = path;
     this.#keepsFile = existsSync(path);
-    this.#target = Store.local(path);
+    this.#target = Store.target(path);
     try {
       this.#backup = new Backup(
         { ...link.connection.handle, schema: source },

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { isMarker } from '../../../server/driver/marker.ts';
 import { expectCodes } from '../../../sqlite/execute/stored-codes.ts';
 import type { Connection, Prepared } from '../../../sqlite/wasm/connection.ts';
 import { RESULT, SqliteError } from '../../../sqlite/wasm/errors.ts';
@@ -55,10 +56,10 @@ export class Store {
     }
   }
 
-  /** Opens or creates the ordinary file `path`, as the target of a backup. */
-  static local(path: string): Store {
+  /** Opens the target of a backup: an ordinary file, unless `path` stands for a database. */
+  static target(path: string): Store {
     const options = { readOnly: false, mustExist: false, takesUri: true, timeoutMs: 0 };
-    return new Store(path, options, true);
+    return new Store(path, options, !isMarker(path));
   }
 
   prepare(sql: string, from: number): Prepared {
