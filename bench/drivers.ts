@@ -1,5 +1,6 @@
 // node bench/drivers.ts speed|takeover|blocked: measures an application under `quorlite run` on
-// three nodes. `speed` compares with better-sqlite3, from `npm ci --prefix test/compat`.
+// three nodes. `speed` compares with better-sqlite3, which needs
+// `npm ci --ignore-scripts --prefix test/services/drivers`.
 
 import { symlinkSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -39,7 +40,7 @@ else {
 }
 
 async function speed(machines: Machines): Promise<void> {
-  const modules = fileURLToPath(new URL('../test/compat/node_modules', import.meta.url));
+  const modules = fileURLToPath(new URL('../test/services/drivers/node_modules', import.meta.url));
   symlinkSync(modules, `${machines.root}/node_modules`);
   machines.startAll(FLAGS);
   const active = await machines.active();

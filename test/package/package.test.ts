@@ -68,6 +68,21 @@ test('The installed command and library run', async () => {
   assert.equal(await run(application, process.execPath, ['opens.js', 'data']), '500000\n');
 });
 
+test('Both drivers work under the installed command, and as imports', async () => {
+  const counts = (better: string, node: string): string => `import Database from '${better}';
+    import { DatabaseSync } from '${node}';
+    new Database('app.db').exec('CREATE TABLE IF NOT EXISTS t(a); INSERT INTO t VALUES (uuid7())');
+    console.log('rows', new DatabaseSync('app.db').prepare('SELECT count(*) n FROM t').get().n);`;
+  writeFileSync(join(application, 'unchanged.js'), counts('better-sqlite3', 'node:sqlite'));
+  const own = counts('quorlite/better-sqlite3', 'quorlite/node-sqlite');
+  writeFileSync(join(application, 'imports.js'), own);
+  const variables = ['QUORLITE_DATA=run', 'QUORLITE_PEER=127.0.0.1:0', process.execPath];
+  const command = ['node_modules/.bin/quorlite', 'run', '--http', '127.0.0.1:0', '--'];
+  const unchanged = [...command, process.execPath, 'unchanged.js'];
+  assert.match(await run(application, 'env', [...variables, ...unchanged]), /rows 1/);
+  assert.match(await run(application, 'env', [...variables, 'imports.js']), /rows 2/);
+});
+
 for (const lib of ['es2024', 'es2024,dom']) {
   test(`The types compile with the libraries ${lib}, and load no internal layer`, async () => {
     const program = ENTRIES.map((name, at) => `export * as entry${at} from '${name}';`);

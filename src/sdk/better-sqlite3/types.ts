@@ -1,4 +1,4 @@
-/** The interface of `better-sqlite3`, assignable to and from that of `@types/better-sqlite3`. */
+/** The interface of `better-sqlite3`, which is assignable to that of `@types/better-sqlite3`. */
 
 /** What SQL passes to a callback. With `unknown`, `(a, b) => a + b` would not compile. */
 // oxlint-disable-next-line typescript/no-explicit-any -- see above
@@ -69,13 +69,18 @@ export type Statement<Values extends Bindings = unknown[], Row = unknown> = Valu
   ? PreparedStatement<Values, Row>
   : PreparedStatement<[Values], Row>;
 
+/** Unlike `Parameters`, it lets a connection be passed where the original's type is expected. */
+type ValuesOf<Body extends AnyFunction> = Body extends (...values: infer Values) => unknown
+  ? Values
+  : never;
+
 /** Calls `Body` in a transaction, or in a savepoint if one is open. */
 export interface Transaction<Body extends AnyFunction = AnyFunction> {
-  (...values: Parameters<Body>): ReturnType<Body>;
-  default(...values: Parameters<Body>): ReturnType<Body>;
-  deferred(...values: Parameters<Body>): ReturnType<Body>;
-  immediate(...values: Parameters<Body>): ReturnType<Body>;
-  exclusive(...values: Parameters<Body>): ReturnType<Body>;
+  (...values: ValuesOf<Body>): ReturnType<Body>;
+  default(...values: ValuesOf<Body>): ReturnType<Body>;
+  deferred(...values: ValuesOf<Body>): ReturnType<Body>;
+  immediate(...values: ValuesOf<Body>): ReturnType<Body>;
+  exclusive(...values: ValuesOf<Body>): ReturnType<Body>;
 }
 
 /** The options of `Database.pragma`. */
@@ -161,7 +166,7 @@ export interface SqliteError extends Error {
 }
 
 /** The class of `SqliteError`. */
-export interface SqliteErrorConstructor {
+export interface SqliteErrorConstructor extends Omit<ErrorConstructor, 'prototype'> {
   new (message: string, code: string): SqliteError;
   prototype: SqliteError;
 }
