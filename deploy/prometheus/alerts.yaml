@@ -92,7 +92,7 @@ groups:
           summary: 'The archive lacks recent writes, or no node writes it'
           runbook: docs/runbook/QuorliteArchiveBehind.md
       - alert: QuorliteArchiveGap
-        expr: sum(increase(quorlite_archive_gaps_total[1h])) > 0
+        expr: sum(increase(quorlite_archive_gaps_total[1h])) > 0 or sum(increase(quorlite_archive_losses_total[1h])) > 0
         labels: { severity: warning }
         annotations:
           summary: 'The archive has a period that cannot be restored'

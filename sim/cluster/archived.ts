@@ -12,13 +12,14 @@ import { settingsAnew } from '../../src/cluster/history/publish.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
 import type { Audit } from './audit.ts';
 import type { Cluster } from './cluster.ts';
+import { illnessOf, NOTICE_MS } from './health.ts';
 import { Machine, type Running } from './machine.ts';
 import { recover } from './recover.ts';
 import { append } from './rows.ts';
 import type { States } from './states.ts';
 
-/** The archive may need this long after the faults. */
-const CATCH_UP_MS = 30_000;
+/** The archive may need this long after the faults, also to give up a request that hangs. */
+const CATCH_UP_MS = 90_000;
 
 /** The longest retention, the age at which a base is renewed, and some time to delete. */
 const EXPIRY_MS = 70_000;
@@ -38,7 +39,9 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
     world.violate('available', await cluster.insist(machine, write));
     const lacking = () => lackOf(cluster, machine, states).catch(messageOf);
     world.violate('archive', await world.eventually(CATCH_UP_MS, lacking));
+    if (bucket.lost.size > 0) await world.sleep(NOTICE_MS);
     await audit.check();
+    world.violate('archive', await world.eventually(CATCH_UP_MS, () => illnessOf(cluster)));
   };
   const end = async (keepsGroups: boolean): Promise<void> =>
     states.end((await bucket.read()).manifest.cluster ?? '', keepsGroups);
@@ -46,9 +49,9 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   if (bucket.settings.archiveRetentionMs !== undefined)
     world.violate('archive', await world.eventually(EXPIRY_MS, () => leftOver(cluster)));
   else {
-    const before = bucket.requests;
+    const before = bucket.uploads;
     await world.sleep(5000);
-    if (bucket.requests > before) world.violate('archive', 'an idle cluster sends requests');
+    if (bucket.uploads > before) world.violate('archive', 'an idle cluster uploads objects');
   }
   if (draw.percent(40) && !world.plan.hasChains) {
     await end(true);
@@ -97,7 +100,7 @@ async function leftOver({ bucket }: Cluster): Promise<string | null> {
   const stray = bucket.names.find((name) =>
     name.startsWith('base/')
       ? !bases.some((base) => name.startsWith(base))
-      : !name.startsWith('keys/') && numberOf(name) < summarized,
+      : /^(log|index)\//.test(name) && numberOf(name) < summarized,
   );
   return stray === undefined ? null : `it still has ${stray}`;
 }

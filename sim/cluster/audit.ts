@@ -4,13 +4,14 @@ import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import { chooseAll, momentIn, spanAt } from '../../src/cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../src/cluster/archive/holders.ts';
-import { clusterOf, groupOf } from '../../src/cluster/archive/manifest.ts';
+import { clusterOf, groupOf, type Manifest } from '../../src/cluster/archive/manifest.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
 import { rebuildFrom } from '../../src/cluster/archive/restore.ts';
 import { LATEST, momentText } from '../../src/database/history/moment.ts';
 import { PageFile } from '../../src/database/history/page-file.ts';
 import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
+import { Health } from './health.ts';
 import { momentsOf, type States, sumOf } from './states.ts';
 import type { Workload } from './workload.ts';
 
@@ -19,56 +20,94 @@ const PAUSE_MS = 3000;
 /** A writer may need this long to notice that it has lost touch with a database or the catalog. */
 const UNNOTICED_MS = 25_000;
 
+/** What the archive had at one time, as of its log object `number`. */
+interface Look {
+  readonly atMs: number;
+  readonly number: number;
+  readonly groups: readonly Keyed[];
+}
+
 /** Checks that the archive is intact at any time, gives right states, and keeps what it has had. */
 export class Audit implements Workload {
   readonly #cluster: Cluster;
   readonly #states: States;
   readonly #draw: Draw;
-  /** The groups as of the previous look. */
-  #before: readonly Keyed[] = [];
+  readonly #health: Health;
+  readonly #looks: Look[] = [];
   /** In how many looks in a row the writer has reported no lag. */
   #calmLooks = 0;
 
   constructor(cluster: Cluster, states: States) {
     [this.#cluster, this.#states, this.#draw] = [cluster, states, cluster.world.drawFor('audit')];
+    this.#health = new Health(cluster);
   }
 
   async run(): Promise<void> {
     const { world, bucket } = this.#cluster;
+    const losing = bucket.loseObjects();
     while (world.isWorking && world.plan.hasArchive) {
       await world.sleep(PAUSE_MS);
-      if (!bucket.isEmpty) await this.#look(2);
+      await this.#look(2);
     }
+    await losing;
   }
 
   async check(): Promise<void> {
-    if (!this.#cluster.bucket.isEmpty) await this.#look(12);
+    if (this.#cluster.world.plan.hasArchive) await this.#look(12);
   }
 
   async #look(count: number): Promise<void> {
     const { world, bucket } = this.#cluster;
-    try {
+    world.violate('archive', await this.#health.check());
+    if (bucket.isEmpty) return;
+    await this.#unlessLost(async () => {
       const reader = await bucket.read();
       const groups = groupsIn(reader.manifest);
-      world.violate('archive', reader.damage ?? reader.warnings[0] ?? null);
+      for (const damage of [...reader.warnings, reader.damage])
+        if (damage !== null && !bucket.explains(damage)) world.violate('archive', damage);
       for (const group of groups) this.#checkEnds(group);
-      for (const group of this.#before) this.#checkKept(group, groups);
-      const known = new Set(this.#before.flatMap(({ spans }) => spans.map(({ id }) => id)));
-      this.#before = groups;
+      const earlier = this.#lookToKeep(reader.manifest);
+      for (const group of earlier?.groups ?? []) this.#checkKept(group, groups);
+      const before = this.#looks.at(-1)?.groups ?? [];
+      const known = new Set(before.flatMap(({ spans }) => spans.map(({ id }) => id)));
+      this.#looks.push({ atMs: world.now, number: reader.manifest.number, groups });
       // A new base takes over the entries that arrived during its upload.
       for (const archived of groups)
-        for (const span of archived.spans.slice(1).filter(({ id, log }) => log && !known.has(id))) {
-          using pages = new PageFile(new MemoryDisk(), '/pages');
-          await rebuildFrom(reader, { archived, span, moment: LATEST }, pages);
-          world.count('archive bases renewed');
-        }
+        for (const span of archived.spans.slice(1).filter(({ id, log }) => log && !known.has(id)))
+          await this.#unlessLost(async () => {
+            using pages = new PageFile(new MemoryDisk(), '/pages');
+            await rebuildFrom(reader, { archived, span, moment: LATEST }, pages);
+            world.count('archive bases renewed');
+          });
       for (const group of this.#draw.shuffle(groups).slice(0, count))
-        await this.#compare(reader, group);
+        await this.#unlessLost(() => this.#compare(reader, group));
       this.#checkAll(reader, groups);
-      this.#checkLag(groups);
-    } catch (error) {
-      world.violate('archive', messageOf(error));
-    }
+      // A writer knows of a loss only after its next check, which `Health` judges.
+      if (reader.damage === null && this.#health.isLossOverdue) this.#checkLag(groups);
+    });
+  }
+
+  /** Runs a check. Its reading may fail only for an object that the bucket has lost. */
+  async #unlessLost(check: () => Promise<void>): Promise<void> {
+    const { world, bucket } = this.#cluster;
+    await check().catch((error: unknown) => {
+      if (!bucket.explains(messageOf(error))) world.violate('archive', messageOf(error));
+    });
+  }
+
+  /**
+   * Returns the newest look whose content the archive must still have. It may have dropped the last
+   * objects of a deposed writer, and whatever follows a lost part of its log.
+   */
+  #lookToKeep({ skipped = [] }: Manifest): Look | undefined {
+    const { world, bucket } = this.#cluster;
+    const lossAt = bucket.lastLossAt((name) => !name.startsWith('base/'));
+    const look = this.#looks.findLast(
+      ({ number, atMs }) =>
+        atMs > lossAt && !skipped.some(({ after, through }) => after < number && number < through),
+    );
+    world.count(look === undefined ? 'archive looks without an earlier' : 'archive looks compared');
+    return look;
   }
 
   #checkEnds({ key, spans, ending, endedMs }: Keyed): void {
@@ -79,7 +118,12 @@ export class Audit implements Workload {
     if (ending !== null && endedMs === null) world.violate('archive', `${key} has ended too early`);
     if (ending === 'whole' && own?.sum !== sum && !this.#states.isPast(key))
       world.violate('archive', `${key} is said to be whole, but lacks entry ${index}`);
-    const hasHole = spans.some(({ point }, at) => point.index > (spans[at - 1]?.end.index ?? NaN));
+    const hasHole = spans.some(({ point }, at) => {
+      const before = spans[at - 1];
+      return before !== undefined && before.isDamaged !== true && point.index > before.end.index;
+    });
+    if (spans.some(({ isDamaged }) => isDamaged) && bucket.lost.size === 0)
+      world.violate('archive', `${key} is said to be damaged, but no object was lost`);
     if (hasHole && bucket.gaps === 0) world.violate('archive', `nobody reported the gap of ${key}`);
   }
 
@@ -163,17 +207,14 @@ export class Audit implements Workload {
 
   /** The writer must know how far the archive is behind. */
   #checkLag(groups: readonly Keyed[]): void {
-    const { world, machines } = this.#cluster;
-    const lags = machines.flatMap(({ running, lifetime }) => {
-      const status =
-        (lifetime?.time ?? 0) > world.now ? null : this.#cluster.bucket.statusOf(lifetime);
-      return running !== null && status?.isWriter === true ? status : [];
-    });
+    const { world, bucket } = this.#cluster;
+    const lags = bucket.writers;
     const [writer] = lags;
     // A new writer needs a moment to find out, so only the second look counts.
     const isCalm = writer?.lagMs === 0 && lags.length === 1;
     this.#calmLooks = isCalm ? this.#calmLooks + 1 : 0;
     if (this.#calmLooks < 2) return;
+    world.count('archive lags judged');
     for (const { key, spans, ending } of groups) {
       const next = this.#statesOf(key).find(({ index }) => index > (spans.at(-1)?.end.index ?? 0));
       const ageMs = world.now - (next?.seenMs ?? Infinity);

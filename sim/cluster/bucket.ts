@@ -1,34 +1,52 @@
 import zlib from 'node:zlib';
 
+import { equalBytes } from '../../src/base/pure/bytes.ts';
 import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
 import type { Reader } from '../../src/cluster/archive/reader.ts';
 import { openArchive } from '../../src/cluster/archive/restore.ts';
 import { ArchiveService, type ArchiveSettings } from '../../src/cluster/archive/service.ts';
-import type { Store } from '../../src/cluster/archive/store.ts';
+import type { ArchiveStore } from '../../src/cluster/archive/store.ts';
+import type { Creation } from '../../src/cluster/objects/object-store.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import type { Draw } from '../common/random.ts';
 import type { World } from './world.ts';
 
 const DEPOSED_MS = 7000;
 
+/** One in this many requests is never answered. */
+const HANG_ODDS = 500;
+
+/** The mean time between two losses of objects. */
+const LOSS_MS = 15_000;
+
+/** The pause between two checks of the archive by its writer. */
+export const CHECK_MS = 4000;
+
+/** How many names a page of a listing has. */
+const PAGE_NAMES = 50;
+
 const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
 
 /**
  * The store of a run's archive. While faults last, it is down at times, and a request may fail
- * before or after its effect, or take seconds. A failed upload may also arrive seconds later. Each
- * process has the two keys in an order of its own, so a new writer may change the key.
+ * before or after its effect, take seconds, or never be answered. A failed upload may also arrive
+ * much later. The plan says whether the store also loses objects, lists them in any order, or lacks
+ * conditional uploads. Each process has the two keys in an order of its own, so a new writer may
+ * change the key.
  */
 export class Bucket {
   /** The archive options of the nodes. Some runs have no archive. */
   readonly settings: ArchiveSettings;
-  /** How many requests the nodes have sent. */
-  requests = 0;
+  /** How many objects the nodes have uploaded. */
+  uploads = 0;
   /** How many gaps they have reported. */
   gaps = 0;
+  /** When each object was lost that ever was. */
+  readonly lost: Map<string, number> = new Map();
   readonly #world: World;
   readonly #draw: Draw;
   readonly #objects = new Map<string, Uint8Array>();
-  readonly #services = new Map<Lifetime | null, ArchiveService>();
+  readonly #services = new Map<Lifetime, ArchiveService>();
   readonly #slowPercent: number;
   readonly #workingPercent: number;
   #downUntil = 0;
@@ -43,11 +61,36 @@ export class Bucket {
     this.settings = world.plan.hasArchive ? { archive: 'sim:', archiveKey, ...retention } : {};
   }
 
+  /** Loses objects from time to time, if the plan says so, until the faults end. */
+  async loseObjects(): Promise<void> {
+    const world = this.#world;
+    const draw = world.drawFor('losses');
+    while (world.plan.hasArchive && world.plan.bucket.losesObjects) {
+      const lossAt = world.now + draw.exponential(LOSS_MS);
+      while (world.isWorking && world.now < lossAt) await world.sleep(500);
+      if (!world.isWorking) return;
+      const folder = draw.pick(['', '', 'base/', 'base/', 'log/', 'index/', 'keys/']);
+      const names = this.names.filter((name) => name.startsWith(folder));
+      const count = draw.between(1, 4);
+      const some = [
+        names.slice(0, count),
+        names.slice(-count),
+        draw.shuffle(names).slice(0, count),
+      ];
+      for (const name of draw.pick([names, ...some])) {
+        world.note('bucket', `loses ${name}`);
+        world.count(`archive objects lost in ${name.slice(0, name.indexOf('/'))}`);
+        this.#objects.delete(name);
+        this.lost.set(name, world.now);
+      }
+    }
+  }
+
   /** Returns the archive service of a process. */
   serviceFor(lifetime: Lifetime, settings: ArchiveSettings): ArchiveService {
     const compress = (bytes: Uint8Array) => Promise.resolve(zlib.zstdCompressSync(bytes));
     const archiveKey = settings.archiveKey && this.#draw.shuffle(KEYS).join();
-    const ports = { openStore: () => this.#storeFor(lifetime), compress };
+    const ports = { openStore: () => this.#storeFor(lifetime), compress, checkMs: CHECK_MS };
     const service = new ArchiveService({ ...settings, archiveKey: archiveKey ?? null }, ports);
     this.#services.set(lifetime, service);
     return service;
@@ -62,9 +105,32 @@ export class Bucket {
     return [...this.#objects.keys()];
   }
 
-  /** Returns what a process says about the archive. */
-  statusOf(lifetime: Lifetime | null): ArchiveStatus | null {
-    return this.#services.get(lifetime)?.status ?? null;
+  onLossReported(text: string): void {
+    this.#world.count('archive losses reported');
+    if (this.lost.size === 0) this.#world.violate('archive', `nothing was lost, but: ${text}`);
+  }
+
+  /** When the last of some objects was lost, or -Infinity. */
+  lastLossAt(counts: (name: string) => boolean = () => true): number {
+    return Math.max(...[...this.lost].flatMap(([name, atMs]) => (counts(name) ? atMs : [])));
+  }
+
+  /** Whether a loss is the cause of an error of a reader. */
+  explains(message: string): boolean {
+    const [, name = ''] = /the object (\S+) is missing/.exec(message) ?? [];
+    // Without its summary or its keys, the rest of the log can seem to have holes, or be foreign.
+    const isHeadLost = this.lastLossAt((one) => !one.startsWith('base/')) > -Infinity;
+    const isOfHead = /keys\/|no archive|(log|index)\/\d+ is|two writers/.test(message);
+    const isExplained = this.lost.has(name) || (isHeadLost && isOfHead);
+    if (isExplained) this.#world.count('archive reads refused for a loss');
+    return isExplained;
+  }
+
+  /** What the running processes say that claim to write the archive. */
+  get writers(): ArchiveStatus[] {
+    return [...this.#services].flatMap(([{ alive, time }, { status }]) =>
+      alive && time <= this.#world.now && status?.isWriter === true ? status : [],
+    );
   }
 
   /** Opens the archive from outside. No time passes while it is read. */
@@ -73,33 +139,59 @@ export class Bucket {
   }
 
   /** Without a process, the store answers at once and never fails. */
-  #storeFor(lifetime: Lifetime | null): Store {
+  #storeFor(lifetime: Lifetime | null): ArchiveStore {
     const objects = this.#objects;
     const ask = <T>(effect: () => T, isLarge = false): Promise<T> =>
       lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect, isLarge);
+    const list = async (folder: string, after: string): Promise<string[]> => {
+      if (lifetime !== null && folder === 'log/' && after !== '') await this.#depose(lifetime);
+      const isListed = (name: string): boolean => name.startsWith(folder) && name > after;
+      return ask(() => this.#inOrder(this.names.filter(isListed)));
+    };
     return {
       place: 'sim:',
+      has: (name) => ask(() => objects.has(name)),
       get: (name, { offset, bytes } = { offset: 0, bytes: Infinity }) =>
         ask(() => objects.get(name)?.slice(offset, offset + bytes) ?? null),
-      create: (name, bytes) =>
-        ask(
-          () => !objects.has(name) && objects.set(name, new Uint8Array(bytes)).has(name),
-          name.startsWith('base/'),
-        ),
-      list: async (folder, { after = '', before = '~' } = {}) => {
-        if (lifetime !== null && folder === 'index/' && before === '~')
-          await this.#depose(lifetime);
-        return ask(() =>
-          [...objects.keys()]
-            .filter((name) => name.startsWith(folder) && name > after && name < before)
-            .sort(),
-        );
+      put: async (name, content) => {
+        const bytes = await content.read({ offset: 0, bytes: content.bytes });
+        await ask(() => this.#put(name, bytes), name.startsWith('base/'));
+      },
+      create: (name, bytes) => ask(() => this.#create(name, bytes)),
+      async *list(folder, after = '') {
+        const names = await list(folder, after);
+        for (let at = 0; at < names.length; at += PAGE_NAMES)
+          yield names.slice(at, at + PAGE_NAMES);
       },
       remove: (name) =>
         ask(() => {
           if (objects.delete(name)) this.#world.count('archive objects deleted');
         }),
     };
+  }
+
+  #create(name: string, bytes: Uint8Array): Creation {
+    const { conditions } = this.#world.plan.bucket;
+    if (conditions !== 'obeys') this.#world.count(`archive store ${conditions} a condition`);
+    if (conditions === 'rejects') return 'unsupported';
+    if (conditions === 'obeys' && this.#objects.has(name)) return 'exists';
+    this.#put(name, bytes);
+    return 'created';
+  }
+
+  #put(name: string, bytes: Uint8Array): void {
+    const old = this.#objects.get(name);
+    // A summary that is uploaded again says the same, but has another nonce.
+    if (old !== undefined && !equalBytes(old, bytes) && !name.startsWith('index/'))
+      this.#world.violate('archive', `${name} was overwritten`);
+    this.uploads++;
+    this.#objects.set(name, new Uint8Array(bytes));
+  }
+
+  #inOrder(names: string[]): string[] {
+    if (this.#world.plan.bucket.isSorted) return names.sort();
+    this.#world.count('archive listings out of order');
+    return this.#draw.shuffle(names);
   }
 
   /** A new writer may lose its leadership, and reads the archive when another one has written. */
@@ -117,13 +209,16 @@ export class Bucket {
 
   #ask<T>(lifetime: Lifetime, effect: () => T, isLarge: boolean): Promise<T> {
     const [world, draw] = [this.#world, this.#draw];
-    this.requests++;
     return new Promise((resolve, reject) => {
       const isSlow = world.isWorking && draw.percent(isLarge ? 40 : this.#slowPercent);
       const meanMs = isSlow ? 4000 : 20;
       world.events.at(lifetime.time + draw.exponential(meanMs), lifetime, () => {
         if (world.isWorking && draw.below(300) === 0)
           this.#downUntil = world.now + draw.pick([1000, 15_000]);
+        if (world.isWorking && draw.below(HANG_ODDS) === 0) {
+          world.clock.after(draw.pick([0, 40_000]), effect);
+          return world.count('archive requests hung');
+        }
         if (
           !world.isWorking ||
           (world.now >= this.#downUntil && draw.percent(this.#workingPercent))

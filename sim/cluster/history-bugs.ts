@@ -5,6 +5,10 @@ import type { Edit } from './bugs.ts';
 const BACKLOG = 'cluster/archive/backlog.ts';
 const CHANGES = 'cluster/archive/catalog-changes.ts';
 const LOG = 'cluster/archive/log-writer.ts';
+const INVENTORY = 'cluster/archive/inventory.ts';
+const SEALED = 'cluster/archive/sealed-store.ts';
+const TAKE_OVER = 'cluster/archive/take-over.ts';
+const UPKEEP = 'cluster/archive/upkeep.ts';
 const PAST = 'database/history/past.ts';
 const RECORDER = 'database/history/recorder.ts';
 const REPLAY = 'database/history/replay.ts';
@@ -39,7 +43,7 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['cluster/catalog/database-node.ts', 'opened().history.retire(group, directory)', '{}'],
   ],
   'archive: a writer ignores that another was first': [
-    [LOG, '!(await store.create(name, object))', '(await store.create(name, object)) === null'],
+    [SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"],
   ],
   'archive: misses a rename': [
     [CHANGES, '...before, ...names, name, lineage', 'name, ...before, ...names, lineage'],
@@ -54,14 +58,14 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'archive: a new base skips the entries of its upload': [
     [BACKLOG, 'first: renews.number + 1', 'first: log.last + 1'],
   ],
-  'archive: deletes entries that it needs': [[LOG, 'log?.first ?? least', 'log?.last ?? least']],
-  'archive: deletes the base of an idle database': [[LOG, ' || bases.has(id)', '']],
+  'archive: deletes entries that it needs': [[LOG, 'log?.first ?? first', 'log?.last ?? first']],
+  'archive: deletes the base of an idle database': [[INVENTORY, '!used.has(id) && ', '']],
   'archive: a span expires too early': [
     ['cluster/archive/manifest.ts', 'isOld(addedMs)', 'addedMs > 0'],
   ],
-  'archive: deletes no log objects': [[LOG, ", await numbers('log')]", ']']],
+  'archive: deletes no log objects': [[UPKEEP, "inventory.below('log', needed),", '']],
   'archive: a new key loses the earlier data keys': [
-    ['cluster/archive/sealed-store.ts', '[...dataKeys, Buffer', '[Buffer'],
+    ['cluster/archive/keys.ts', '...(old?.dataKeys ?? []), added', 'added'],
   ],
   'archive: a takeover does not end the earlier databases': [
     [
@@ -74,6 +78,22 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['replication/host/groups/groups.ts', 'this.onWoken(id);', ''],
   ],
   'archive: overlooks a change of settings': [[CHANGES, ' && a.stored === b.stored', '']],
+  'archive: trusts the order of a listing': [[SEALED, 'all.sort((a, b) => a - b)', 'all']],
+  'archive: trusts a store that ignores conditions': [
+    [TAKE_OVER, "first) === 'exists'", "first) !== 'unsupported'"],
+  ],
+  'archive: insists on conditions': [[TAKE_OVER, 'await obeysConditions(plain)', 'true']],
+  'archive: waits for ever for the store': [
+    ['cluster/archive/store.ts', 'withTimeout({ clock, timeoutMs }, request)', 'request()'],
+  ],
+  'archive: after a loss, overlooks a base': [
+    [UPKEEP, '(await inventory.missingOfBase(span)) ?? ', ''],
+  ],
+  'archive: after a loss, overlooks its keys': [[UPKEEP, 'missingHead = store.keys.name;', '{}']],
+  'archive: after a loss, makes no new base': [[BACKLOG, ' || span.isDamaged === true', '']],
+  'archive: after a loss, goes on in a damaged log': [
+    [TAKE_OVER, ' || reader.damage !== null || isInUse', ' || isInUse'],
+  ],
   'archive: a restore leaves out the users': [[RESTORE, '...added, ', '']],
   'archive: an interrupted restore counts as done': [
     [RESTORE, "'planned', NULL)\n   FROM", "'done', NULL)\n   FROM"],

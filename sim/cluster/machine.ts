@@ -5,7 +5,7 @@ import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
 import type { LocalFiles } from '../../src/cluster/application/files.ts';
-import { BROKEN_WRITER } from '../../src/cluster/archive/archiver.ts';
+import { BROKEN_WRITER, LOST_OBJECTS } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
 import { type AssembledNode, assembleNode, type NodePorts } from '../../src/node/assemble.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
@@ -253,8 +253,11 @@ export class Machine {
       const text = `${message} ${JSON.stringify(fields ?? {})}`;
       this.#world.note(this.id, text);
       if (message.startsWith('The archive has a gap')) this.#options.bucket.gaps++;
+      if (message === LOST_OBJECTS) this.#options.bucket.onLossReported(text);
       if (message === BROKEN_WRITER) this.#world.violate('archive', `${this.id}: ${text}`);
-      if (message === WRONG_HEADER) this.#world.violate('header', `${this.id}: ${text}`);
+      if (message !== WRONG_HEADER) return;
+      if (this.#world.hasLostEntries) this.#world.count('headers repaired after a recovery');
+      else this.#world.violate('header', `${this.id}: ${text}`);
     };
     return { ...silentLogger, warn: line, error: line };
   }

@@ -53,6 +53,14 @@ export interface Fault {
   readonly other: number;
 }
 
+/** How the store of the archive differs from S3. */
+export interface BucketTraits {
+  /** What it does with the condition that a name is free. */
+  readonly conditions: 'obeys' | 'ignores' | 'rejects';
+  readonly isSorted: boolean;
+  readonly losesObjects: boolean;
+}
+
 /** Everything that determines a run. */
 export interface Plan {
   readonly seed: number;
@@ -70,6 +78,7 @@ export interface Plan {
   readonly application: 'one' | 'all' | null;
   /** Whether the cluster writes an archive. */
   readonly hasArchive: boolean;
+  readonly bucket: BucketTraits;
   /** Whether the nodes have so little space for history that they delete some. */
   readonly hasLittleHistory: boolean;
   /** How many of the requests on a main thread get a short budget. */
@@ -118,6 +127,7 @@ export function drawPlan(seed: number): Plan {
     hasChains: !isCalm && !roles.includes('witness') && draw.percent(30),
     application: ([null, 'one', 'one', null, 'all'] as const)[seed % 5] ?? null,
     hasArchive: seed % 3 === 2,
+    bucket: bucketOf(Math.floor(seed / 3)),
     hasLittleHistory: seed % 7 === 6,
     giveUpPercent: isCalm ? 0 : ([0, 5, 20, 60][seed % 4] as number),
     isCalm,
@@ -168,6 +178,7 @@ function drawEras(seed: number, draw: Draw): Plan {
     hasChains: false,
     application: null,
     hasArchive,
+    bucket: { ...bucketOf(Math.floor(seed / 5)), losesObjects: false },
     hasLittleHistory: false,
     giveUpPercent: draw.pick([0, 20]),
     isCalm: false,
@@ -176,6 +187,11 @@ function drawEras(seed: number, draw: Draw): Plan {
     aim: draw.percent(30) ? draw.pick(PHASES) : null,
     disasters: Array.from({ length: draw.between(1, 2) }, () => draw.pick(ends)),
   };
+}
+
+function bucketOf(number: number): BucketTraits {
+  const conditions = number % 2 === 0 ? 'obeys' : number % 4 === 1 ? 'ignores' : 'rejects';
+  return { conditions, isSorted: number % 3 !== 1, losesObjects: number % 5 >= 3 };
 }
 
 function drawFault(draw: Draw, kinds: readonly FaultKind[], untilMs: number): Fault {

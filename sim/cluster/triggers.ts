@@ -34,6 +34,10 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: history never expires': ({ hasArchive }) => !hasArchive,
   'history: a node lists only its own commits': (plan) => hasOnly(plan, 'add'),
   'history: the last entries before a drop are not synced': (plan) => hasOnly(plan, 'blackout'),
+  'archive: a writer ignores that another was first': ({ bucket }) => bucket.conditions === 'obeys',
+  'archive: trusts the order of a listing': ({ bucket }) => !bucket.isSorted,
+  'archive: trusts a store that ignores conditions': ({ bucket }) =>
+    bucket.conditions === 'ignores',
   'reconciler: every node judges the maker': ({ isCalm }) => isCalm,
   'reconciler: an abort leaves the seal': (plan) =>
     plan.hasChains && plan.aim === 'convert staging',
@@ -71,6 +75,7 @@ export function mayShow(bug: string, plan: Plan): boolean {
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;
   if (bug.startsWith('application: ') && !hasCopies) return false;
   if (bug.startsWith('archive:') && !plan.hasArchive) return false;
+  if (bug.startsWith('archive: after a loss') && !plan.bucket.losesObjects) return false;
   return TRIGGERS[bug]?.(plan) ?? true;
 }
 

@@ -68,6 +68,8 @@ export class World {
   hash = 0;
   /** Whether the clients work and faults may begin. */
   isWorking = true;
+  /** Whether a node was chosen to survive that misses entries, so that its logs may disagree. */
+  hasLostEntries = false;
   /** The mean duration of a read on a worker thread. */
   sqlMs = 1;
   /** The nodes that receive no entries of the catalog. */

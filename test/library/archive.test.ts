@@ -127,7 +127,7 @@ test('a missing, truncated or altered object never gives a wrong state', async (
     for (const a of [1, 2]) await write(db, 'copy', `INSERT INTO t VALUES (${a})`, [path]);
   }
   const names = (await readdir(path, { recursive: true }))
-    .filter((name) => name.includes('/'))
+    .filter((name) => name.includes('/') && !name.startsWith('probe/'))
     .sort();
   const damages: Record<string, (file: string) => Promise<void>> = {
     missing: (file) => rm(file),

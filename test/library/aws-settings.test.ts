@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { after, mock, test } from 'node:test';
 
 import { openStore } from '../../src/cluster/archive/open-store.ts';
-import { openTarget } from '../../src/cluster/backups/open-target.ts';
+import { openBackupStore } from '../../src/cluster/backups/open-store.ts';
 import { readRestorePlan } from '../../src/cluster/backups/plan.ts';
 
 const CONFIG = `
@@ -119,7 +119,7 @@ function backup(more: object, variables: object): Promise<string> {
   const settings = { version: 1, type: 's3', sub: { bucket: 'b', path: 'object', ...more } };
   return sentBy(variables, (signal) => {
     const plan = readRestorePlan(file('restore.json', JSON.stringify(settings)), process.env);
-    return openTarget(plan).get('object', signal);
+    return openBackupStore(plan.place, signal).get('object');
   });
 }
 

@@ -10,7 +10,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { programFile } from '../../src/base/system/package-files.ts';
-import { DirectoryTarget } from '../../src/cluster/backups/directory-target.ts';
+import { openBackupStore } from '../../src/cluster/backups/open-store.ts';
+import { contentOf } from '../../src/cluster/objects/object-store.ts';
 import { open } from '../../src/index.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { LibraryCluster } from './nodes.ts';
@@ -65,10 +66,9 @@ test('nothing writes a database beside the journal of an earlier one', async () 
     shell: (file) => run('shell', url, '--command', `.backup ${file}`),
     restore: (file, folder) => run('restore', file, '--from', `file://${folder}`),
     autoBackup: (_, directory) =>
-      new DirectoryTarget({ type: 'file', directory }).put(
+      openBackupStore({ type: 'file', directory }, new AbortController().signal).put(
         'copy.db',
-        import.meta.filename,
-        new AbortController().signal,
+        contentOf(Uint8Array.of(1)),
       ),
   };
   for (const [way, write] of Object.entries(ways))

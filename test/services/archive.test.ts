@@ -28,11 +28,12 @@ test('an object cannot be created twice, also under Object Lock', async () => {
       await store.create('log/1', Uint8Array.of(1, 2, 3)),
       await store.create('log/1', Uint8Array.of(4)),
     ];
-    assert.deepEqual(created, [true, false]);
+    assert.deepEqual(created, ['created', 'exists']);
     assert.deepEqual([...((await store.get('log/1', { offset: 1, bytes: 9 })) ?? [])], [2, 3]);
-    assert.deepEqual(await store.list('log/'), ['log/1']);
+    const list = async () => (await Array.fromAsync(store.list('log/'))).flat();
+    assert.deepEqual(await list(), ['log/1']);
     await store.remove('log/1');
-    assert.deepEqual([await store.get('log/1'), await store.list('log/')], [null, []]);
+    assert.deepEqual([await store.get('log/1'), await list()], [null, []]);
   }
 });
 

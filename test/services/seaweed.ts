@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { S3Client, type S3Request } from '../../src/cluster/backups/s3.ts';
+import { S3Client, type S3Request } from '../../src/cluster/objects/s3.ts';
 import { until } from '../cluster/nodes.ts';
 import { needProgram } from './programs.ts';
 

@@ -29,8 +29,7 @@ export async function awaitArchive(setting: Setting, owners: readonly Owner[]): 
   const { world, bucket } = setting.cluster;
   const beganMs = world.now;
   const lack = async (): Promise<string | null> => {
-    const writers = setting.usable.flatMap(({ lifetime }) => bucket.statusOf(lifetime) ?? []);
-    const writer = writers.find(({ isWriter }) => isWriter);
+    const [writer] = bucket.writers;
     if (writer === undefined || writer.lagMs > 1500)
       return `its writer says ${JSON.stringify(writer)}`;
     const reader = await bucket.read();
@@ -101,10 +100,13 @@ export function isExpired({ cluster }: Setting, { atMs }: Pick<Mark, 'atMs'>): b
 /** Describes what a cluster that is restored to a mark, or to the last state, has of an owner. */
 async function contentsOf(reader: Reader, owner: Owner, mark: Mark | null): Promise<string> {
   const { names } = owner;
-  const { databases } = chooseAll(reader, momentOf(reader, owner, mark));
+  const { databases, warnings } = chooseAll(reader, momentOf(reader, owner, mark));
   const contents = new Map<string, { rows: readonly number[] }>();
   for (const [name, choice] of databases)
     if (names.includes(name)) contents.set(name, { rows: await rowsOf(reader, choice) });
+  // No node may be sure of any state of a database that was ended by force. The restore says so.
+  for (const [name, content] of mark !== null && owner.forcedMs >= mark.atMs ? mark.contents : [])
+    if (warnings.some((text) => text.includes(` ${name} is left out`))) contents.set(name, content);
   return textOf(contents);
 }
 

@@ -162,11 +162,14 @@ class Story {
     const setting = this.#setting;
     const { cluster } = setting;
     const { world } = cluster;
-    const survivor = this.#draw.pick(cluster.members);
-    const lags = cluster.members.length > 1 && this.#draw.percent(70);
+    const survivor = this.#draw.pick(cluster.members.filter(({ role }) => role !== 'witness'));
+    // A new database waits for the node that lags, unless two others can store it.
+    const voters = cluster.members.filter(({ role }) => role === 'voter');
+    const lags = voters.length > 2 && this.#draw.percent(70);
     if (lags) {
       // The others may still be telling it the last changes.
       await world.sleep(1000);
+      world.hasLostEntries = true;
       const endLag = makeLag(setting, survivor, this.#draw.below(3));
       await this.#work(9000);
       await this.#each(
@@ -203,8 +206,10 @@ class Story {
     const isWhole = disaster === 'restore-at' || this.#draw.percent(70);
     if (isWhole) await awaitArchive(setting, this.#owners);
     else await this.#work(1500);
+    // The archive cannot be sure of the last state of a database that was ended by force.
+    const isSure = this.#owners.every(({ forcedMs }) => forcedMs < first.atMs);
     const goesBack =
-      disaster === 'restore-at' && !isExpired(setting, { atMs: first.atMs - 30_000 });
+      disaster === 'restore-at' && isSure && !isExpired(setting, { atMs: first.atMs - 30_000 });
     this.#endEra(disaster, null);
     // An upload of the lost cluster may still arrive.
     await world.sleep(4000);

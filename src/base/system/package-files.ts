@@ -17,6 +17,7 @@ export const PROGRAMS = {
   'run/hook': 'apps/run/hook',
   'sdk/better-sqlite3/index': 'sdk/better-sqlite3/index',
   'sdk/node-sqlite/index': 'sdk/node-sqlite/index',
+  'workers/directory': 'cluster/objects/directory-worker',
   'workers/functions': 'sqlite/functions/declaring',
   'workers/node': 'apps/run/node-thread',
   'workers/sidecar': 'apps/sidecar/worker',

@@ -3,21 +3,27 @@
  * from the history on its disk, so no write ever waits for the archive.
  */
 
-import { AssertionError } from '../../base/pure/assert.ts';
+import { AssertionError, must } from '../../base/pure/assert.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Shared } from './backlogs.ts';
-import { Overtaken } from './log-writer.ts';
+import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
+import { readNotes } from './owner.ts';
 import { type Access, SealedStore } from './sealed-store.ts';
 import { Sources } from './sources.ts';
+import { withDeadlines } from './store.ts';
+import { takeOver } from './take-over.ts';
 import { ArchiveWriter, type Outcome } from './writer.ts';
 
 /** The line that is logged for a failed assertion. The archive never stops a node. */
 export const BROKEN_WRITER = 'The writer of the archive has found a fault in itself, and restarts';
+
+/** The line that is logged when the store has lost objects. */
+export const LOST_OBJECTS = 'The archive has lost objects. It gets new copies';
 
 /** The least time between two log objects. Each is one request, which the bucket may charge for. */
 const WRITE_MS = 1000;
@@ -30,12 +36,17 @@ const PAUSES = { pauseMs: 200, pauseMsMax: 5000 };
 /** The pause after an error that needs an operator, since each attempt lists the archive. */
 const REFUSED_MS = 60_000;
 
+/** A healthy archive is at most this far behind. */
+const HEALTHY_LAG_MS = 10_000;
+
 /** The same failure is logged at most this often. */
 const LOG_MS = 60_000;
 
 /** The settings of an archive. */
 export interface ArchiverOptions extends Access {
   readonly retentionMs: number;
+  /** The least pause between two checks of the archive. */
+  readonly checkMs: number;
   readonly compress: Compress;
 }
 
@@ -44,12 +55,16 @@ export interface ArchiveStatus {
   readonly url: string;
   /** Whether this node is the one that writes. */
   readonly isWriter: boolean;
-  /** For how long the archive has lacked a write or a database. */
+  /** Whether it has found that a restore would work, and lack only the last seconds. */
+  readonly isHealthy: boolean;
+  /** For how long the archive has lacked a write, a database or an object, or a check of them. */
   readonly lagMs: number;
   readonly failures: number;
   /** How often entries could not be found on any node. */
   readonly gaps: number;
-  /** The last failure, while the archive is behind. */
+  /** How often the store had lost objects. */
+  readonly losses: number;
+  /** A loss that is not repaired yet, or the last failure, while the archive is behind. */
   readonly error: string | null;
 }
 
@@ -65,7 +80,9 @@ export class Archiver {
   /** Since when this node should have been writing, but has failed to; or Infinity. */
   #stuckSince = Infinity;
   #error: { readonly reason: string; readonly loggedAt: number } | null = null;
-  readonly #counts = { failures: 0, gaps: 0 };
+  /** A loss that is not repaired yet. */
+  #loss: { readonly reason: string; readonly since: number } | null = null;
+  readonly #counts = { failures: 0, gaps: 0, losses: 0 };
 
   constructor(options: ArchiverOptions) {
     this.#options = options;
@@ -73,11 +90,20 @@ export class Archiver {
 
   get status(): ArchiveStatus {
     const nowMs = this.#parts?.clock.now() ?? 0;
-    const since = Math.min(nowMs, this.#stuckSince, this.#writer?.behindSince ?? nowMs);
+    const writer = this.#writer;
+    const since = Math.min(
+      nowMs,
+      this.#stuckSince,
+      this.#loss?.since ?? nowMs,
+      writer === null ? nowMs : Math.min(writer.behindSince, writer.uncheckedAt),
+    );
     const isWriter = this.#parts?.node.isLeader === true;
     const lagMs = Math.round(nowMs - since);
-    const error = lagMs < 2 * WRITE_MS ? null : (this.#error?.reason ?? null);
-    return { url: this.#options.store.place, isWriter, lagMs, ...this.#counts, error };
+    const failure = lagMs < 2 * WRITE_MS ? null : (this.#error?.reason ?? null);
+    const error = failure ?? this.#loss?.reason ?? null;
+    const isChecked = writer !== null && writer.isWhole && nowMs < writer.uncheckedAt;
+    const isHealthy = isWriter && isChecked && lagMs < HEALTHY_LAG_MS && error === null;
+    return { url: this.#options.store.place, isWriter, isHealthy, lagMs, ...this.#counts, error };
   }
 
   /** Runs until `signal` is aborted, and then uploads what is left. Never rejects. */
@@ -95,15 +121,15 @@ export class Archiver {
         isRefused = false;
       } catch (error) {
         // An earlier attempt, or the previous leader, may have written the object after all.
-        if (error instanceof Overtaken) this.#writer = null;
-        if (!(error instanceof Overtaken) || failures > 0) this.#fail(error);
-        // An object may also seem to be missing because the previous writer has just deleted it.
+        if (error instanceof Outdated) this.#writer = null;
+        if (!(error instanceof Outdated) || failures > 0) this.#fail(error);
         isRefused = failures > 0 && needsOperator(error);
         pauseMs = isRefused ? REFUSED_MS : pauseAfter(failures++, PAUSES);
       }
       await pause(parts, pauseMs, signal);
     }
-    if (!isRefused) await this.#finish(shared).catch((error: unknown) => this.#fail(error));
+    if (!isRefused)
+      await this.#finish(shared, catalog).catch((error: unknown) => this.#fail(error));
   }
 
   /** Takes a turn if this node leads. Returns the pause before the next look. */
@@ -120,9 +146,10 @@ export class Archiver {
     this.#term = term;
     if (!node.isLeader) {
       this.#stuckSince = Infinity;
+      this.#loss = null;
       return LOOK_MS;
     }
-    const outcome = await this.#turn(shared, startedAt >= this.#writeAt);
+    const outcome = await this.#turn(shared, catalog, startedAt >= this.#writeAt);
     if (outcome === 'full') return 0;
     if (outcome === 'written') this.#writeAt = startedAt + WRITE_MS;
     const untilWriteMs = this.#writeAt - clock.now();
@@ -130,47 +157,64 @@ export class Archiver {
   }
 
   /** Writes without pauses until the archive has everything, or the node has stopped. */
-  async #finish(shared: Shared): Promise<void> {
+  async #finish(shared: Shared, catalog: ReplicatedDatabase): Promise<void> {
     const { node, agent, clock } = shared.parts;
     // The first turn may only find the databases, and the second what the archive lacks of them.
     for (let calm = 0; calm < 2 && node.isLeader && !node.isWitness && !agent.isStopped;) {
-      const isIdle = (await this.#turn(shared, true)) === 'idle';
+      const isIdle = (await this.#turn(shared, catalog, true)) === 'idle';
       calm = isIdle && this.#writer?.behindSince === Infinity ? calm + 1 : 0;
       if (isIdle && calm === 0) await sleep(clock, LOOK_MS / 10);
     }
   }
 
-  async #turn(shared: Shared, mayWrite: boolean): Promise<Outcome> {
-    const { clock, random, node } = shared.parts;
+  async #turn(shared: Shared, catalog: ReplicatedDatabase, mayWrite: boolean): Promise<Outcome> {
+    const { clock, node } = shared.parts;
     this.#stuckSince = Math.min(this.#stuckSince, clock.now());
-    if (this.#writer === null) {
-      const { compress, retentionMs } = this.#options;
-      const output = { store: await SealedStore.open(this.#options, random), random, compress };
-      this.#writer = await ArchiveWriter.begin(shared, output, retentionMs);
-    }
+    const writer = this.#writer ?? (await this.#begin(shared, catalog));
+    this.#writer = writer;
     // Reading the archive may have taken long.
     if (!node.isLeader) return 'idle';
-    const outcome = await this.#writer.turn(mayWrite);
+    const outcome = await writer.turn(mayWrite);
     this.#stuckSince = Infinity;
+    if (writer.isWhole) this.#loss = null;
     return outcome;
   }
 
+  async #begin(shared: Shared, catalog: ReplicatedDatabase): Promise<ArchiveWriter> {
+    const { parts, onLoss } = shared;
+    const { node, clock } = parts;
+    const cluster = must(node.opened.storage.directory.cluster, () => 'The node is in no cluster');
+    const { term } = catalog.status();
+    const isLeading = (): boolean => node.isLeader && catalog.status().term === term;
+    const store = withDeadlines(this.#options.store, clock);
+    const log = await takeOver(parts, { ...this.#options, store, cluster, isLeading, onLoss });
+    const { since } = await readNotes(parts.table);
+    const sinceMs = since === undefined ? null : Number(since);
+    return new ArchiveWriter(shared, log, { ...this.#options, cluster, sinceMs });
+  }
+
   #share(parts: Parts): Shared {
-    const { compress } = this.#options;
-    const { random } = parts;
+    const { compress, keys } = this.#options;
+    const { random, clock } = parts;
+    const access = { store: withDeadlines(this.#options.store, clock), keys };
     const output = async (): Promise<Output> =>
-      this.#writer?.output ?? {
-        store: await SealedStore.open(this.#options, null),
-        random,
-        compress,
-      };
+      this.#writer?.output ?? { store: await SealedStore.open(access), random, compress };
     return {
       parts,
       sources: new Sources(parts, output),
       running: { asking: 0, copying: 0 },
       onFailure: (error) => this.#fail(error),
       onGap: () => this.#counts.gaps++,
+      onLoss: (reason) => this.#onLoss(parts, reason),
     };
+  }
+
+  #onLoss({ clock, logger }: Parts, reason: string): void {
+    if (this.#loss !== null) return;
+    this.#loss = { reason, since: clock.now() };
+    this.#error = null;
+    this.#counts.losses++;
+    logger.error?.(LOST_OBJECTS, { url: this.#options.store.place, reason });
   }
 
   #fail(error: unknown): void {

@@ -32,6 +32,7 @@ const CASES: [string, object, object, object[]][] = [
   ],
   ['records that no base can be made', { base: { kind: 'lost' } }, having([], 5), [add('base')]],
   ['copies the latest state after a gap', { entries: { kind: 'gap' } }, {}, [copy('latest')]],
+  ['replaces a damaged span', CHECKED, having([{ ...SPAN, isDamaged: true }]), [copy('latest')]],
   ['trusts an awake log only after a check', {}, {}, [ask]],
   ['pauses after a failed question', { entries: { kind: 'unchecked', askAt: 101 } }, {}, []],
   ['asks one question at a time', { entries: { kind: 'asking' } }, { local: AHEAD }, []],

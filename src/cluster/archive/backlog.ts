@@ -93,7 +93,8 @@ export function nextWork({ entries, base }: Backlog, situation: Situation): Work
   if (base.kind === 'uploaded' || base.kind === 'lost') return [{ kind: 'add', what: 'base' }];
   const mayCopy = base.kind === 'none' && now >= base.copyAt;
   if (span === undefined) return mayCopy ? [{ kind: 'copy', at: 'first' }] : [];
-  if (entries.kind === 'gap') return mayCopy ? [{ kind: 'copy', at: 'latest' }] : [];
+  if (entries.kind === 'gap' || span.isDamaged === true)
+    return mayCopy ? [{ kind: 'copy', at: 'latest' }] : [];
   const work = entriesWork(entries, span.end, situation);
   const renews = mayCopy && now >= base.renewAt && isWorn(archived, wornMs);
   return renews ? [{ kind: 'copy', at: span.end }, ...work] : work;

@@ -38,6 +38,7 @@ export interface Shared {
   /** The tasks that are running, also those of an earlier writer. */
   readonly running: { asking: number; copying: number };
   readonly onGap: () => void;
+  readonly onLoss: (reason: string) => void;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -76,6 +77,8 @@ export class Backlogs {
   readonly #all = new Map<string, Followed>();
   /** The groups that the next turn visits. */
   readonly #active = new Set<Followed>();
+  /** The groups of which the archive may lack more than the writes of the last moments. */
+  readonly #doubted = new Set<Followed>();
 
   constructor(shared: Shared, manifest: Manifest) {
     this.#shared = shared;
@@ -110,6 +113,18 @@ export class Backlogs {
     this.#active.add(followed);
   }
 
+  /** Whether the archive has caught up with every group since `doubt` was called for it. */
+  get isWhole(): boolean {
+    return this.#doubted.size === 0;
+  }
+
+  /** Does what `visit` does, and makes `isWhole` wait for the group. */
+  doubt(key: string): void {
+    this.visit(key);
+    const followed = this.#all.get(key);
+    if (followed !== undefined) this.#doubted.add(followed);
+  }
+
   /** Starts the work that is due. Returns what can be added, the longest waiting first. */
   turn(wornMs: number): Ready[] {
     const now = this.#shared.parts.clock.now();
@@ -119,6 +134,7 @@ export class Backlogs {
       const archived = this.#manifest.databases[key];
       if (archived?.ending !== null) {
         this.#all.delete(key);
+        this.#doubted.delete(followed);
         this.#active.delete(followed);
         continue;
       }
@@ -157,7 +173,7 @@ export class Backlogs {
         if (running.copying < COPYING_MAX) void this.#copy(followed, archived, work.at);
         return;
       case 'complete':
-        followed.behindSince = null;
+        this.#caughtUp(followed, null);
         if (followed.entries.kind === 'checked')
           followed.entries = { ...followed.entries, sameThrough: work.sameThrough };
         return;
@@ -184,7 +200,7 @@ export class Backlogs {
         const isSame = local.kind === 'awake' && local.last.digest === after.digest;
         const sameThrough = isSame ? local.applied : null;
         followed.entries = { kind: 'checked', askAt: clock.now() + POLL_MS, sameThrough };
-        followed.behindSince = askedAt;
+        this.#caughtUp(followed, askedAt);
       } else followed.entries = { kind: 'fetched', entries };
     } catch (error) {
       followed.entries = { kind: 'unchecked', askAt: clock.now() + ASK_AGAIN_MS };
@@ -217,6 +233,14 @@ export class Backlogs {
     }
   }
 
+  /** Notes that the archive has all that a group had at `asOf`, or with null all that it has. */
+  #caughtUp(followed: Followed, asOf: number | null): void {
+    // The answer to an earlier question may arrive after a check has found damage.
+    if (this.#manifest.databases[followed.key]?.spans.at(-1)?.isDamaged === true) return;
+    followed.behindSince = asOf;
+    this.#doubted.delete(followed);
+  }
+
   #fail(error: unknown): void {
     if (error instanceof QuorliteError && error.code === 'wrong-cluster') this.refusal = error;
     else this.#shared.onFailure(error);
@@ -230,7 +254,7 @@ export class Backlogs {
     const confirm = (): void => {
       if (state.kind === 'fetched')
         followed.entries = { kind: 'checked', askAt: 0, sameThrough: null };
-      if (entries?.rest === 'none') followed.behindSince = takenAt;
+      if (entries?.rest === 'none') this.#caughtUp(followed, takenAt);
       if (entries?.rest === 'ended') followed.behindSince = null;
     };
     const change = entries?.rest === 'ended' ? ({ ending: 'whole' } as const) : null;

@@ -6,12 +6,13 @@ import {
   advance,
   labelOf,
   lastSpanOf,
+  lastWritten,
   type Manifest,
   type Part,
   type PlacedPart,
   type Step,
 } from './manifest.ts';
-import { ahead, encodeObject, type Output } from './objects.ts';
+import { encodeObject, type Output } from './objects.ts';
 import { placed, type Reader } from './reader.ts';
 import { numbered } from './sealed-store.ts';
 import type { Entries } from './sources.ts';
@@ -28,43 +29,52 @@ const ROWS_PER_OBJECT = 4;
 /** Up to this size, a summary repeats the entries, so that a restore needs one request for all. */
 const COPIED_BYTES_MAX = 1_048_576;
 
-/** Another writer has added the object that this one wanted to add. */
-export class Overtaken extends QuorliteError {}
+/** The writer's manifest may differ from the store, so it must read the archive again. */
+export class Outdated extends QuorliteError {
+  static by(name: string): Outdated {
+    return new Outdated('moved', `another writer has added ${name}`);
+  }
+}
 
-/** Appends to the log of an archive. Each object is created only if no other writer was first. */
+/** A log object that is ready for its upload. */
+export interface LogObject {
+  readonly step: Step;
+  readonly bytes: Uint8Array;
+}
+
+/** Appends to the log of an archive. */
 export class LogWriter {
   readonly manifest: Manifest;
   readonly output: Output;
-  /**
-   * Whether an upload that has failed, here or on an earlier writer, may still arrive. The next log
-   * object takes its name, so it is written even without news.
-   */
-  isUnsettled = true;
-  #summarized: number;
+  /** The log object of the newest summary, or 0. */
+  summarized: number;
+  /** On a store without conditional uploads, the end of the numbers that this writer may use. */
+  readonly #reserved: number | null;
   /** How many databases the last summary has. */
   #summaryRows: number;
   #recent: { readonly part: PlacedPart; readonly sealed: Uint8Array | null }[];
   #copiedBytes = 0;
 
-  constructor(output: Output, { manifest, summarized, recent }: Reader) {
+  constructor(output: Output, { manifest, summarized, recent }: Reader, reserved: number | null) {
     this.output = output;
     this.manifest = manifest;
-    this.#summarized = summarized;
+    this.summarized = summarized;
+    this.#reserved = reserved;
     this.#summaryRows = Object.keys(manifest.databases).length;
     this.#recent = recent.map((part) => ({ part, sealed: null }));
   }
 
   get isSummaryDue(): boolean {
-    const objects = this.manifest.number - this.#summarized;
+    const objects = this.manifest.number - this.summarized;
     const rows = objects * ROWS_PER_OBJECT + this.#recent.length;
     return objects >= OBJECTS_PER_SUMMARY && rows >= this.#summaryRows;
   }
 
-  /** Adds one log object. @throws {Overtaken} or the store's error; the manifest then stays */
-  async append(
-    change: Omit<Step, 'number' | 'parts'>,
+  /** Encodes the next log object. */
+  encode(
+    change: Omit<Step, 'number' | 'afterMs' | 'parts'>,
     entries: ReadonlyMap<string, Entries>,
-  ): Promise<void> {
+  ): LogObject {
     const { store, random } = this.output;
     const parts: Part[] = [];
     const bodies: Uint8Array[][] = [];
@@ -79,25 +89,59 @@ export class LogWriter {
       bodies.push(sealed);
       offset += bytes;
     }
-    const step: Step = { ...change, number: this.manifest.number + 1, parts };
+    const { number, timeMs: afterMs } = this.manifest;
+    const step: Step = { ...change, number: number + 1, afterMs, parts };
     const name = numbered('log', step.number);
-    const object = encodeObject(this.output, name, step, bodies.flat());
-    this.isUnsettled = true;
-    if (!(await store.create(name, object))) throw new Overtaken('moved', `${name} already exists`);
-    this.isUnsettled = false;
+    return { step, bytes: encodeObject(this.output, name, step, bodies.flat()) };
+  }
+
+  /**
+   * Uploads a log object. After a failure it may still arrive, so no other may take its place.
+   *
+   * @throws {Outdated} or the store's error; the manifest then stays
+   */
+  async append({ step, bytes }: LogObject): Promise<void> {
+    const { store } = this.output;
+    const name = numbered('log', step.number);
+    if (step.number > (this.#reserved ?? Infinity))
+      throw new Outdated('moved', 'the writer has used all its numbers');
+    if (!(await store.add(name, bytes, this.#reserved === null))) throw Outdated.by(name);
+    // No name conflicts with that of another writer then, but each begins with keys of its own.
+    const keys = this.#reserved === null ? [] : await store.numbers('keys', store.keys.number);
+    if (keys[0] !== undefined) throw Outdated.by(numbered('keys', keys[0]));
     advance(this.manifest, step);
-    this.#copiedBytes += offset;
+    this.#copiedBytes += step.parts.reduce((sum, part) => sum + part.bytes, 0);
     const isCopied = this.#copiedBytes <= COPIED_BYTES_MAX;
-    for (const part of placed(step, 4 + new ByteReader(object).u32())) {
-      const sealed = isCopied ? object.subarray(part.offset, part.offset + part.bytes) : null;
+    for (const part of placed(step, 4 + new ByteReader(bytes).u32())) {
+      const sealed = isCopied ? bytes.subarray(part.offset, part.offset + part.bytes) : null;
       this.#recent.push({ part, sealed });
     }
+  }
+
+  /** Lets the log go on after `number`. `repairedMs` is the present time if it was damaged. */
+  async restart(number: number, repairedMs: number | null): Promise<void> {
+    const { manifest } = this;
+    const after = lastWritten(manifest);
+    const needed = this.firstNeeded;
+    const earlier = manifest.skipped?.filter((one) => one.through >= needed && one.after < after);
+    manifest.skipped = [...(earlier ?? []), { after, through: number }];
+    manifest.number = number;
+    if (repairedMs !== null) manifest.repairedMs = Math.floor(repairedMs);
+    await this.summarize();
+  }
+
+  /** The oldest log object or summary that a reader may need. */
+  get firstNeeded(): number {
+    let first = this.summarized;
+    for (const { spans } of Object.values(this.manifest.databases))
+      for (const { log } of spans) first = Math.min(first, log?.first ?? first);
+    return first;
   }
 
   /** Writes a summary, unless the newest log object has one. */
   async summarize(): Promise<void> {
     const { manifest } = this;
-    if (manifest.number === this.#summarized) return;
+    if (manifest.number === this.summarized) return;
     let offset = 0;
     const parts = this.#recent.map(({ part, sealed }) => {
       offset += sealed?.length ?? 0;
@@ -105,50 +149,14 @@ export class LogWriter {
     });
     const copies = this.#recent.flatMap(({ sealed }) => sealed ?? []);
     const name = numbered('index', manifest.number);
-    const header = { manifest, since: this.#summarized, parts };
+    const header = { manifest, since: this.summarized, parts };
     // If another writer was first, its summary says the same.
-    await this.output.store.create(name, encodeObject(this.output, name, header, copies));
-    this.#summarized = manifest.number;
+    const bytes = encodeObject(this.output, name, header, copies);
+    await this.output.store.add(name, bytes, this.#reserved === null);
+    this.summarized = manifest.number;
     this.#summaryRows = Object.keys(manifest.databases).length;
     this.#recent = [];
     this.#copiedBytes = 0;
-  }
-
-  /**
-   * A writer that was away for long can create a log object whose predecessor has expired.
-   *
-   * @throws {Overtaken} if the log has a later object than this writer's last
-   */
-  async checkNewest(): Promise<void> {
-    const after = numbered('log', this.manifest.number);
-    if ((await this.output.store.numbers('log', { after })).length > 0)
-      throw new Overtaken('moved', `another writer has continued after ${after}`);
-  }
-
-  /**
-   * Deletes the objects that the manifest does not need, and returns whether that were all. A base
-   * stays unless `isOld` holds for its beginning, because it may be added later.
-   */
-  async clean(isOld: (begunMs: number) => boolean): Promise<boolean> {
-    const { store } = this.output;
-    const spans = Object.values(this.manifest.databases).flatMap((one) => one.spans);
-    const needed = spans.reduce(
-      (least, { log }) => Math.min(least, log?.first ?? least),
-      this.#summarized,
-    );
-    const bases = new Set(spans.map(({ id }) => id));
-    const unused = (await store.list('base')).flatMap((name) => {
-      const [, id, ms] = /^base\/((\d+)-\w+)-\d+$/.exec(name) ?? [];
-      return id === undefined || bases.has(id) ? [] : { name, isOld: isOld(Number(ms)) };
-    });
-    const names = unused.filter(({ isOld }) => isOld).map(({ name }) => name);
-    const numbers = async (folder: string): Promise<string[]> =>
-      (await store.numbers(folder, { before: numbered(folder, needed) })).map((one) =>
-        numbered(folder, one),
-      );
-    const all = [names, await numbers('index'), await numbers('log')].flat();
-    for await (const _ of ahead(all, (name) => store.remove(name)));
-    return names.length === unused.length;
   }
 
   /** Asserts that blocks lead from the end of a group's last span to a later one, without a gap. */

@@ -32,6 +32,8 @@ export interface Span extends Base {
   readonly log: { readonly first: number; readonly last: number; readonly sinceMs: number } | null;
   /** The stored size of the entries. */
   readonly bytes: number;
+  /** Set when the writer has found that the store lacks an object which the span may need. */
+  readonly isDamaged?: true;
 }
 
 /** A group that is or was a database. */
@@ -62,6 +64,16 @@ export interface Manifest {
   clocks?: Readonly<Record<string, Readings>>;
   /** By cluster and group. */
   readonly databases: Record<string, Archived>;
+  /** Where the log was restarted, in ascending order. */
+  skipped?: readonly Skip[];
+  /** When it was last restarted because it was damaged. */
+  repairedMs?: number;
+}
+
+/** Numbers that are no part of the log. It goes on with the summary `through`. */
+export interface Skip {
+  readonly after: number;
+  readonly through: number;
 }
 
 /** The entries of one database in one log object, as sealed blocks. */
@@ -79,6 +91,8 @@ export interface Part {
 export interface Step {
   readonly number: number;
   readonly timeMs: number;
+  /** The time of the object before. Release 0.3 does not write it. */
+  readonly afterMs?: number;
   readonly cluster: ClusterId;
   /** The cluster from which this object takes the archive over. */
   readonly follows?: ClusterId;
@@ -132,6 +146,18 @@ export function lastSpanOf({ name, spans }: Archived): Span {
   return must(spans.at(-1), () => `The archive has no base of ${name}`);
 }
 
+/** Returns `number`, or the first log object after the skipped numbers that include it. */
+export function unskipped({ skipped = [] }: Pick<Manifest, 'skipped'>, number: number): number {
+  const skip = skipped.find(({ after, through }) => after < number && number <= through);
+  return skip === undefined ? number : skip.through + 1;
+}
+
+/** Returns the newest log object. It is `manifest.number`, unless the log has just restarted. */
+export function lastWritten({ number, skipped }: Manifest): number {
+  const skip = skipped?.at(-1);
+  return skip?.through === number ? skip.after : number;
+}
+
 /** Returns what a part is sealed with. */
 export function labelOf({ key, after, end }: Pick<Part, 'key' | 'after' | 'end'>): string {
   return `${key} ${after} ${end.index}`;
@@ -143,9 +169,10 @@ export function advance(manifest: Manifest, step: Step): void {
   const { databases } = manifest;
   const spansOf = (key: string): readonly Span[] =>
     (step.databases[key] ?? databases[key])?.spans ?? [];
-  // Only a store that ignores conditional writes lets two writers get this far.
+  // A late upload may follow an object that was lost, and then written anew.
+  const isNext = (step.afterMs ?? manifest.timeMs) === manifest.timeMs;
   const isOwn = manifest.cluster === null || manifest.cluster === (follows ?? cluster);
-  if (!isOwn || parts.some(({ key, after }) => spansOf(key).at(-1)?.end.index !== after))
+  if (!isOwn || !isNext || parts.some(({ key, after }) => spansOf(key).at(-1)?.end.index !== after))
     throw new QuorliteError('corrupt', `two writers have written log object ${number}`);
   Object.assign(manifest, { number, timeMs, cluster, users: users ?? manifest.users });
   if (step.clocks !== undefined) manifest.clocks = { ...manifest.clocks, ...step.clocks };

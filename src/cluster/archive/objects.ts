@@ -68,8 +68,8 @@ export async function writeBase(output: Output, id: string, pages: BaseFile): Pr
       const bytes = new Uint8Array(count * PAGE_BYTES);
       for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
       const sealed = output.store.seal([await output.compress(bytes)], name, output.random);
-      // The name is random, so only an earlier attempt of this request can have taken it.
-      await output.store.create(name, Buffer.concat(sealed));
+      // The name is random, so it needs no condition.
+      await output.store.put(name, Buffer.concat(sealed));
     },
   );
   for await (const _ of uploads);
@@ -82,7 +82,7 @@ export async function writeReplies(
   replies: KeptReplies,
 ): Promise<void> {
   const name = repliesNameOf(base);
-  await store.create(name, Buffer.concat(store.seal([await pack(replies.encode())], name, random)));
+  await store.put(name, Buffer.concat(store.seal([await pack(replies.encode())], name, random)));
 }
 
 /** Downloads the replies of a base. Without them, no earlier client counts as known. */
@@ -138,6 +138,12 @@ export async function* ahead<T, R>(
   } finally {
     await Promise.allSettled(running);
   }
+}
+
+/** Yields the names of all objects of a base. */
+export function* namesOf(base: Base): Generator<string> {
+  for (const { name } of chunksOf(base)) yield name;
+  if (base.hasReplies === true) yield repliesNameOf(base);
 }
 
 function repliesNameOf({ id, pageCount }: Base): string {

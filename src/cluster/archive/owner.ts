@@ -4,6 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import type { Change } from '../catalog/ask.ts';
 import type { CatalogTable } from '../catalog/table.ts';
+import { lastWritten } from './manifest.ts';
 import type { Reader } from './reader.ts';
 
 const TABLE =
@@ -14,8 +15,16 @@ const TABLE =
  * `quorlite recover`, or the one from which it was restored. In the last case, `number` is the
  * newest log object at that time, `at` the time to which it was restored, and `restore` is
  * `planned` or `done`, or `begun` by release 0.3. `since` is when this cluster took its place.
+ *
+ * `keys` is a copy of the archive's newest keys object. Up to `reserved`, a writer may upload
+ * objects without a condition. `revision` counts the changes of these two.
  */
-export type Notes = Partial<Record<'cluster' | 'number' | 'at' | 'restore' | 'since', string>>;
+export type Notes = Partial<
+  Record<
+    'cluster' | 'number' | 'at' | 'restore' | 'since' | 'keys' | 'reserved' | 'revision',
+    string
+  >
+>;
 
 /** Reads this node's copy of the table. */
 export async function readNotes(table: CatalogTable): Promise<Notes> {
@@ -28,11 +37,29 @@ export function noted(notes: Notes): Change[] {
   return [[TABLE], ...Object.entries(notes).map(set)];
 }
 
-/** @throws {QuorliteError} `wrong-cluster` or `corrupt` unless `own` may continue the archive */
-export function checkOwner({ manifest, damage }: Reader, own: ClusterId, notes: Notes): void {
-  const { cluster, number } = manifest;
+/** The same, but it changes no row unless the table still has `revision`. */
+export function claimed(notes: Notes, revision: number): Change[] {
+  const sql = `REPLACE INTO archive SELECT key, value FROM json_each(?1)
+    WHERE ifnull((SELECT value FROM archive WHERE key = 'revision'), '0') = ?2`;
+  return [[TABLE], [sql, JSON.stringify(notes), String(revision)]];
+}
+
+/** A cluster that wants to write an archive. */
+export interface Claimant {
+  readonly cluster: ClusterId;
+  /** Whether it has written with the keys that the archive has. */
+  readonly isKnown: boolean;
+  readonly notes: Notes;
+}
+
+/** @throws {QuorliteError} `wrong-cluster` or `corrupt` unless the cluster may write the archive */
+export function checkOwner({ manifest, damage }: Reader, claimant: Claimant): void {
+  const { cluster: own, isKnown, notes } = claimant;
+  const { cluster } = manifest;
+  const number = lastWritten(manifest);
   const remedy = 'Give this cluster a URL of its own';
-  if (damage !== null) throw new QuorliteError('corrupt', `${damage}. Use a new URL`);
+  if (damage !== null && cluster !== own && !isKnown)
+    throw new QuorliteError('corrupt', `${damage}. Use a new URL`);
   if (cluster === null || cluster === own) return;
   if (cluster !== notes.cluster)
     throw new QuorliteError('wrong-cluster', `it belongs to the cluster ${cluster}. ${remedy}`);

@@ -3,12 +3,14 @@ import { decodeHead } from '../../database/history/block.ts';
 import {
   advance,
   emptyManifest,
+  type End,
   labelOf,
   type Manifest,
   type PlacedPart,
   type Span,
   type Step,
   type Summary,
+  unskipped,
 } from './manifest.ts';
 import { ahead, readHeader } from './objects.ts';
 import { numbered, type SealedStore } from './sealed-store.ts';
@@ -22,6 +24,8 @@ export class Reader {
   manifest: Manifest = emptyManifest();
   /** The log object of the summary from which `manifest` was read, or 0. */
   summarized = 0;
+  /** The highest number of a log object or a summary, whether or not it could be read. */
+  newest = 0;
   /** The parts of the later log objects. */
   readonly recent: PlacedPart[] = [];
   /** Why `manifest` is not the newest state, or null if it is. */
@@ -38,8 +42,8 @@ export class Reader {
   static async open(store: SealedStore): Promise<Reader> {
     const reader = new Reader(store);
     const newest = await reader.#readSummary();
-    const after = numbered('log', reader.summarized);
-    const last = (await store.numbers('log', { after })).at(-1) ?? 0;
+    const last = (await store.numbers('log', reader.summarized)).at(-1) ?? 0;
+    reader.newest = Math.max(newest, last);
     const read = (number: number) => readHeader<Step>(store, numbered('log', number));
     try {
       for await (const [step, end] of ahead(
@@ -60,8 +64,28 @@ export class Reader {
 
   /** Yields the blocks that follow the base of a span. @throws {QuorliteError} `corrupt`, `disk` */
   async *blocks(key: string, span: Span): AsyncGenerator<Uint8Array> {
-    for await (const blocks of ahead(this.#parts(key, span), (read) => read()))
+    for await (const blocks of ahead(this.#parts(key, span), (part) => this.#read(part)))
       yield* splitBlocks(blocks);
+  }
+
+  /** Returns how far the entries of a span exist, and why they end early. It reads only headers. */
+  async reach(
+    key: string,
+    span: Span,
+    has: (name: string) => Promise<boolean>,
+  ): Promise<{ end: End; damage: string | null }> {
+    let end: End = span.point;
+    try {
+      for await (const part of this.#parts(key, span)) {
+        const name = numbered('log', part.number);
+        if (part.copy === undefined && !(await has(name)))
+          return { end, damage: `the object ${name} is missing` };
+        end = part.end;
+      }
+    } catch (error) {
+      return { end, damage: damageOf(error) };
+    }
+    return { end: span.end, damage: null };
   }
 
   /** Returns the number of the newest summary, even if that is damaged. */
@@ -78,16 +102,18 @@ export class Reader {
         this.#summaries.pop();
       }
     }
+    // A writer that was replaced may have left a summary among the skipped numbers.
+    const isInLog = (number: number): boolean => unskipped(this.manifest, number) <= number + 1;
+    this.#summaries = this.#summaries.filter(isInLog);
     return newest;
   }
 
-  /** Yields a function for each part, which downloads it. */
-  async *#parts(key: string, { log, point }: Span): AsyncGenerator<() => Promise<Uint8Array>> {
+  async *#parts(key: string, { log, point }: Span): AsyncGenerator<FoundPart> {
     for (let next = log?.first ?? Infinity; next <= (log?.last ?? 0);) {
       const { parts, last, copies } = await this.#partsFrom(next);
       for (const part of parts) {
         const isOwn = part.key === key && part.number >= next && part.number <= (log?.last ?? 0);
-        if (isOwn && part.end.index > point.index) yield () => this.#read(part, copies);
+        if (isOwn && part.end.index > point.index) yield { ...part, copies };
       }
       next = last + 1;
     }
@@ -104,13 +130,15 @@ export class Reader {
     const read = (): Promise<Uint8Array> =>
       (whole ??= store.get(name).then((all) => all.subarray(end)));
     if (since < first) return { parts, last, copies: { name, read } };
+    const next = unskipped(this.manifest, first);
+    if (next > first) return { parts: [], last: next - 1, copies: null };
     // A summary is missing, but the log has the same parts.
     const found = await readHeader<Step>(store, numbered('log', first));
     return { parts: placed(...found), last: first, copies: null };
   }
 
-  async #read(part: PlacedPart, copies: Chapter['copies']): Promise<Uint8Array> {
-    const { copy, offset, bytes } = part;
+  async #read(part: FoundPart): Promise<Uint8Array> {
+    const { copy, copies, offset, bytes } = part;
     if (copy !== undefined && copies !== null) {
       const sealed = (await copies.read()).subarray(copy, copy + bytes);
       return this.store.unseal(sealed, labelOf(part), copies.name);
@@ -126,6 +154,8 @@ interface Chapter {
   /** The summary that has copies of the parts. */
   readonly copies: { readonly name: string; readonly read: () => Promise<Uint8Array> } | null;
 }
+
+type FoundPart = PlacedPart & Pick<Chapter, 'copies'>;
 
 /** Returns the parts of a log object whose header ends at `end`. */
 export function placed({ number, parts }: Step, end: number): PlacedPart[] {

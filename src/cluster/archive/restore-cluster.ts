@@ -24,6 +24,7 @@ import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
 import { USERS_TABLE } from '../users/catalog-users.ts';
 import { chooseAll, type ClusterChoice, momentIn } from './choose.ts';
+import { lastWritten } from './manifest.ts';
 import { noted, type Notes, readNotes } from './owner.ts';
 import type { Reader } from './reader.ts';
 import { explained, openArchive, rebuildFrom } from './restore.ts';
@@ -144,7 +145,8 @@ export class ClusterRestore {
       isBegun && !(agent.catalog.databases.has(FIRST_GROUP) && (await this.#isMainEmpty()));
     const isTaken = (name: string): boolean => (name === MAIN ? hasMain : agent.named.has(name));
     const names = [...databases.keys()];
-    const { cluster = null, number = 0, users = [] } = reader?.manifest ?? {};
+    const { cluster = null, users = [] } = reader?.manifest ?? {};
+    const number = reader === null ? 0 : lastWritten(reader.manifest);
     const added = users.map((user): Change => ['REPLACE INTO users VALUES (?, ?)', ...user]);
     const origin = { cluster: cluster ?? '', number: String(number) };
     const at = String(this.#source.moment.clockMs);

@@ -11,7 +11,7 @@ import { type Access, SealedStore } from './sealed-store.ts';
 /** Opens an archive to read it. @throws {QuorliteError} that names the archive */
 export function openArchive(access: Access): Promise<Reader> {
   return explained(`Cannot read the archive ${access.store.place}`, async () =>
-    Reader.open(await SealedStore.open(access, null)),
+    Reader.open(await SealedStore.open(access)),
   );
 }
 

@@ -4,32 +4,28 @@
  * data key. The operator's key only encrypts the data keys, so changing it rewrites one object.
  */
 
-import { createCipheriv, createDecipheriv, createHash, hkdfSync } from 'node:crypto';
+import { createHash } from 'node:crypto';
 
-import { decodeText, encodeText, equalBytes } from '../../base/pure/bytes.ts';
+import { must } from '../../base/pure/assert.ts';
+import { decodeText, equalBytes } from '../../base/pure/bytes.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { hexadecimal, type Random } from '../../base/pure/prng.ts';
-import type { Between, Range, Store } from './store.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import { contentOf, type Creation, type Range } from '../objects/object-store.ts';
+import { decrypt, encrypt } from './cipher.ts';
+import { type Keys, openKeys } from './keys.ts';
+import type { ArchiveStore } from './store.ts';
 
-const FORMAT = 1;
-const NONCE_BYTES = 12;
-const TAG_BYTES = 16;
+const HASH_BYTES = 16;
+
+/** A name has twelve digits. */
+export const NUMBER_MAX = 999_999_999_999;
 
 /** The operator's key is not stretched, so it must be too long to guess. */
 const KEY_LENGTH_MIN = 32;
 
-/** The content of the object `keys/N`. */
-interface KeysObject {
-  readonly format: number;
-  /** A random text that tells this archive from all others. */
-  readonly id: string;
-  /** The data keys, oldest first, sealed with the operator's key; null without encryption. */
-  readonly keys: string | null;
-}
-
 /** Where an archive is, and what opens it. */
 export interface Access {
-  readonly store: Store;
+  readonly store: ArchiveStore;
   /** The operator's keys. Any of them opens the archive, and a writer changes it to the first. */
   readonly keys: readonly string[];
 }
@@ -60,62 +56,73 @@ export function numberOf(name: string): number {
 
 /** An open archive. A failure of its store becomes the error `disk`. */
 export class SealedStore {
-  readonly #store: Store;
-  readonly #id: string;
-  readonly #dataKeys: readonly Uint8Array[];
+  readonly #store: ArchiveStore;
+  readonly #keys: Keys | null;
 
-  constructor(store: Store, id: string, dataKeys: readonly Uint8Array[]) {
-    [this.#store, this.#id, this.#dataKeys] = [store, id, dataKeys];
+  /** Without `keys`, nothing can be sealed or unsealed. */
+  constructor(store: ArchiveStore, keys: Keys | null) {
+    this.#store = store;
+    this.#keys = keys;
   }
 
-  /**
-   * Opens an archive. With `random`, it creates a missing one, and changes it to the first key.
-   *
-   * @throws {QuorliteError} `configuration` for a wrong key; `corrupt`, `wrong-version`, `disk`
-   */
-  static async open({ store, keys }: Access, random: Random | null): Promise<SealedStore> {
-    const plain = new SealedStore(store, '', []);
-    for (;;) {
-      const names = await plain.numbers('keys');
-      const newest = names.at(-1);
-      const found = newest === undefined ? null : await readKeys(plain, numbered('keys', newest));
-      const { dataKeys, isFirst } = unwrap(found, keys);
-      if (found !== null && (isFirst || random === null)) {
-        // An earlier object would let an earlier key open the archive.
-        for (const old of random === null ? [] : names.slice(0, -1))
-          await plain.remove(numbered('keys', old)).catch(() => {});
-        return new SealedStore(store, found.id, dataKeys);
-      }
-      const hasLog = found === null && (await plain.numbers('log')).length > 0;
-      if (hasLog && (await plain.numbers('keys')).length > 0) continue;
-      if (hasLog) throw new QuorliteError('corrupt', 'its folder keys/ is missing, or empty');
-      if (random === null) throw new NoArchive('configuration', 'there is no archive');
-      const id = found?.id ?? hexadecimal(random, 32);
-      const all = Buffer.concat([...dataKeys, Buffer.from(hexadecimal(random, 64), 'hex')]);
-      const sealed =
-        keys[0] &&
-        Buffer.concat(encrypt(derive(keys[0], id), [all], id, random)).toString('base64');
-      const object: KeysObject = { format: FORMAT, id, keys: sealed ?? null };
-      await plain.create(numbered('keys', (newest ?? 0) + 1), encodeText(JSON.stringify(object)));
+  /** @throws {QuorliteError} `configuration` for a wrong key; `corrupt`, `wrong-version`, `disk` */
+  static async open({ store, keys: given }: Access): Promise<SealedStore> {
+    const keys = await new SealedStore(store, null).readKeys(given);
+    if (keys === null) throw new NoArchive('configuration', 'there is no archive');
+    return new SealedStore(store, keys);
+  }
+
+  get keys(): Keys {
+    return must(this.#keys, () => 'The keys of the archive have not been read');
+  }
+
+  /** Opens the newest keys with the operator's. Returns null for an empty archive. */
+  async readKeys(given: readonly string[]): Promise<Keys | null> {
+    const first = await this.newestKeys();
+    if (first === null && !(await this.hasLog())) return null;
+    // A writer may have begun the archive meanwhile.
+    const found = first ?? (await this.newestKeys());
+    if (found === null) throw new QuorliteError('corrupt', 'its folder keys/ is missing, or empty');
+    return openKeys(found.name, found.text, given);
+  }
+
+  async newestKeys(): Promise<{ readonly name: string; readonly text: string } | null> {
+    for (let missing: string | null = null; ;) {
+      const number = (await this.numbers('keys')).at(-1);
+      if (number === undefined) return null;
+      const name = numbered('keys', number);
+      // A writer may have replaced the object since the listing.
+      const bytes: Uint8Array | null =
+        name === missing ? await this.get(name) : await this.#store.get(name).catch(failed);
+      if (bytes !== null) return { name, text: decodeText(bytes) };
+      missing = name;
     }
+  }
+
+  /** Whether there is a log object or a summary. */
+  async hasLog(): Promise<boolean> {
+    for (const folder of ['index', 'log'])
+      for await (const numbers of this.numberPages(folder)) if (numbers.length > 0) return true;
+    return false;
   }
 
   /** Seals the concatenation of `pieces`. The result has pieces too, which saves copies. */
   seal(pieces: readonly Uint8Array[], label: string, random: Random): Uint8Array[] {
-    const key = this.#dataKeys.at(-1);
+    const key = this.keys.dataKeys.at(-1);
     if (key === undefined) return [this.#hash(pieces, label), ...pieces];
     const number = Buffer.alloc(2);
-    number.writeUInt16LE(this.#dataKeys.length - 1);
-    return [number, ...encrypt(key, pieces, `${this.#id} ${label}`, random)];
+    number.writeUInt16LE(this.keys.dataKeys.length - 1);
+    return [number, ...encrypt(key, pieces, `${this.keys.id} ${label}`, random)];
   }
 
   /** Reverses `seal` for a part of the object `name`. @throws {QuorliteError} `corrupt` */
   unseal(sealed: Uint8Array, label: string, name: string): Uint8Array {
-    const key = this.#dataKeys[(sealed[0] ?? 0) + 256 * (sealed[1] ?? 0)];
-    const opened = key && decrypt(key, sealed.subarray(2), `${this.#id} ${label}`);
+    const key = this.keys.dataKeys[(sealed[0] ?? 0) + 256 * (sealed[1] ?? 0)];
+    const opened = key && decrypt(key, sealed.subarray(2), `${this.keys.id} ${label}`);
     if (opened) return opened;
-    const [hash, bytes] = [sealed.subarray(0, TAG_BYTES), sealed.subarray(TAG_BYTES)];
-    if (this.#dataKeys.length === 0 && equalBytes(hash, this.#hash([bytes], label))) return bytes;
+    const [hash, bytes] = [sealed.subarray(0, HASH_BYTES), sealed.subarray(HASH_BYTES)];
+    if (this.keys.dataKeys.length === 0 && equalBytes(hash, this.#hash([bytes], label)))
+      return bytes;
     throw new QuorliteError('corrupt', `the object ${name} is truncated or altered`);
   }
 
@@ -126,19 +133,45 @@ export class SealedStore {
     return bytes;
   }
 
-  create(name: string, bytes: Uint8Array): Promise<boolean> {
+  has(name: string): Promise<boolean> {
+    return this.#store.has(name).catch(failed);
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    return this.#store.put(name, contentOf(bytes)).catch(failed);
+  }
+
+  create(name: string, bytes: Uint8Array): Promise<Creation> {
     return this.#store.create(name, bytes).catch(failed);
   }
 
-  list(folder: string, between?: Between): Promise<string[]> {
-    return this.#store.list(`${folder}/`, between).catch(failed);
+  /** Stores an object. If `isConditional`, it returns false unless the store has created it. */
+  async add(name: string, bytes: Uint8Array, isConditional: boolean): Promise<boolean> {
+    if (isConditional) return (await this.create(name, bytes)) === 'created';
+    await this.put(name, bytes);
+    return true;
   }
 
-  /** Lists the numbered objects of a folder, and ignores anything else in it. */
-  async numbers(folder: string, between?: Between): Promise<number[]> {
-    return (await this.list(folder, between))
-      .filter((name) => /\/\d{12}$/.test(name))
-      .map(numberOf);
+  /** Yields the names in a folder, some at a time and in any order. */
+  async *list(folder: string, after = ''): AsyncGenerator<readonly string[]> {
+    try {
+      yield* this.#store.list(`${folder}/`, after);
+    } catch (error) {
+      failed(error);
+    }
+  }
+
+  /** The same for the numbers of the numbered objects. It ignores anything else. */
+  async *numberPages(folder: string, after = 0): AsyncGenerator<readonly number[]> {
+    for await (const names of this.list(folder, after === 0 ? '' : numbered(folder, after)))
+      yield names.filter((name) => /^\w+\/\d{12}$/.test(name)).map(numberOf);
+  }
+
+  /** Returns all of `numberPages`, in ascending order. */
+  async numbers(folder: string, after = 0): Promise<number[]> {
+    const all: number[] = [];
+    for await (const numbers of this.numberPages(folder, after)) all.push(...numbers);
+    return all.sort((a, b) => a - b);
   }
 
   remove(name: string): Promise<void> {
@@ -146,70 +179,9 @@ export class SealedStore {
   }
 
   #hash(pieces: readonly Uint8Array[], label: string): Uint8Array {
-    const hash = createHash('sha256').update(`${this.#id} ${label}\n`);
+    const hash = createHash('sha256').update(`${this.keys.id} ${label}\n`);
     for (const piece of pieces) hash.update(piece);
-    return hash.digest().subarray(0, TAG_BYTES);
-  }
-}
-
-async function readKeys(store: SealedStore, name: string): Promise<KeysObject> {
-  const text = decodeText(await store.get(name));
-  const [, format] = /^\{"format":(\d+),/.exec(text) ?? [];
-  if (Number(format) > FORMAT)
-    throw new QuorliteError('wrong-version', 'a newer quorlite has written it');
-  if (/^\{"format":1,"id":"[\da-f]{32}","keys":(?:null|"[\w+/=]+")\}$/.test(text))
-    return JSON.parse(text) as KeysObject;
-  throw new QuorliteError('corrupt', `the object ${name} is truncated or altered`);
-}
-
-function unwrap(
-  found: KeysObject | null,
-  keys: readonly string[],
-): { dataKeys: Uint8Array[]; isFirst: boolean } {
-  const refuse = (text: string): never => {
-    throw new QuorliteError('configuration', text);
-  };
-  if (found === null || (found.keys === null && keys.length === 0))
-    return { dataKeys: [], isFirst: true };
-  if (found.keys === null) return refuse('it is not encrypted. Give no key, or use a new URL');
-  if (keys.length === 0) return refuse('it is encrypted. Give its key with --archive-key');
-  for (const [at, key] of keys.entries()) {
-    const all = decrypt(derive(key, found.id), Buffer.from(found.keys, 'base64'), found.id);
-    if (all === null) continue;
-    const dataKeys = Array.from({ length: all.length / 32 }, (_, n) =>
-      all.subarray(32 * n, 32 * n + 32),
-    );
-    return { dataKeys, isFirst: at === 0 };
-  }
-  return refuse('the key is wrong. Give the key with which the cluster last wrote');
-}
-
-function derive(key: string, id: string): Uint8Array {
-  return new Uint8Array(hkdfSync('sha256', key, id, 'quorlite archive', 32));
-}
-
-function encrypt(
-  key: Uint8Array,
-  pieces: readonly Uint8Array[],
-  label: string,
-  random: Random,
-): Buffer[] {
-  const nonce = Buffer.from(hexadecimal(random, 2 * NONCE_BYTES), 'hex');
-  const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(encodeText(label));
-  return [nonce, ...pieces.map((one) => cipher.update(one)), cipher.final(), cipher.getAuthTag()];
-}
-
-function decrypt(key: Uint8Array, sealed: Uint8Array, label: string): Uint8Array | null {
-  if (sealed.length < NONCE_BYTES + TAG_BYTES) return null;
-  const cipher = createDecipheriv('aes-256-gcm', key, sealed.subarray(0, NONCE_BYTES));
-  cipher.setAAD(encodeText(label)).setAuthTag(sealed.subarray(-TAG_BYTES));
-  const bytes = cipher.update(sealed.subarray(NONCE_BYTES, -TAG_BYTES));
-  try {
-    cipher.final();
-    return bytes;
-  } catch {
-    // The tag does not match.
-    return null;
+    return hash.digest().subarray(0, HASH_BYTES);
   }
 }
 

@@ -15,6 +15,9 @@ const LAST_UPLOAD_MS = 3000;
 
 const RETENTION_MS = 7 * 86_400_000;
 
+/** The writer checks the archive this often, and more often if its retention is short. */
+const CHECK_MS = 60_000;
+
 /** The options of a node that concern archives. */
 export interface ArchiveSettings {
   /** The URL of the archive to write. */
@@ -35,7 +38,10 @@ export interface ArchiveSettings {
 export interface ArchivePorts {
   readonly openStore: OpenStore;
   readonly compress: Compress;
+  readonly checkMs: number;
 }
+
+const SYSTEM_PORTS: ArchivePorts = { openStore, compress, checkMs: CHECK_MS };
 
 /** Restores a new cluster, and then keeps its archive. */
 export class ArchiveService {
@@ -48,7 +54,7 @@ export class ArchiveService {
   #running: { readonly parts: ClusterParts; readonly ended: Promise<void> } | null = null;
 
   /** @throws {QuorliteError} `configuration` */
-  constructor(settings: ArchiveSettings, ports: ArchivePorts = { openStore, compress }) {
+  constructor(settings: ArchiveSettings, ports: ArchivePorts = SYSTEM_PORTS) {
     const { archive = null, restoreFrom = null, restoreAt = null } = settings;
     const { archiveRetentionMs: retentionMs = RETENTION_MS } = settings;
     const [keys, { signal }] = [parseKeys(settings.archiveKey ?? null), this.#requests];
@@ -63,7 +69,9 @@ export class ArchiveService {
     if (!(retentionMs >= 1000)) refuse('keep an archive for less than a second');
     const source = restoreFrom === null ? null : ports.openStore(restoreFrom, signal);
     const store = archive === null ? null : ports.openStore(archive, signal);
-    this.#archiver = store && new Archiver({ store, keys, retentionMs, compress: ports.compress });
+    const checkMs = Math.min(ports.checkMs, retentionMs / 8);
+    const options = { keys, retentionMs, checkMs, compress: ports.compress };
+    this.#archiver = store && new Archiver({ ...options, store });
     this.mayRestore = source !== null;
     // The first cluster with such a command line finds no archive.
     const mayBeEmpty = source?.place === store?.place && restoreAt === null;

@@ -15,7 +15,7 @@ import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import { rebuildIn, withSource } from '../history/local-history.ts';
+import { checkpoint, rebuildIn, withSource } from '../history/local-history.ts';
 import { Peers } from '../history/peers.ts';
 import type { Base, End } from './manifest.ts';
 import { writeBase, writeReplies, type Output } from './objects.ts';
@@ -171,12 +171,11 @@ export class Sources {
   }
 
   async #upload(record: DatabaseRecord, at: BaseAt): Promise<Base> {
-    const { clock, random, node } = this.#parts;
+    const { clock, random } = this.#parts;
     // The archive has what came before a recovery under the earlier cluster.
     const begins = record.jumps.at(-1)?.[1] ?? record.begins;
     // A node that has lost some history can only start from a new checkpoint.
-    const machine = at === 'latest' ? node.machines.get(record.id) : undefined;
-    if (machine !== undefined) await new Promise((resolve) => machine.persist(resolve));
+    if (at === 'latest') await checkpoint(this.#parts, record.id);
     const rebuilt = await withSource(this.#parts, record, async (source) => {
       const isYoung = (source.end?.index ?? 0) < begins + YOUNG_ENTRIES;
       const early = at === 'first' && isYoung ? begins : Infinity;

@@ -1,28 +1,41 @@
-/** The objects of an archive. They are written once, and never change. */
-export interface Store {
-  /** The URL of the archive, for messages. */
-  readonly place: string;
-  /** Returns an object, or what it has of a range; null if it is missing. */
-  get(name: string, range?: Range): Promise<Uint8Array | null>;
-  /** Stores an object, unless one has this name. Returns whether it did. */
-  create(name: string, bytes: Uint8Array): Promise<boolean>;
-  /** Returns the names in a folder such as `log/` that lie between two names, in order. */
-  list(folder: string, between?: Between): Promise<string[]>;
-  /** Removes an object, if it exists. */
-  remove(name: string): Promise<void>;
-}
+import type { Clock } from '../../base/pure/clock.ts';
+import { hasCode } from '../../base/pure/errors.ts';
+import { withTimeout } from '../../base/system/waiting.ts';
+import type { ObjectStore } from '../objects/object-store.ts';
 
-/** A part of an object. */
-export interface Range {
-  readonly offset: number;
-  readonly bytes: number;
-}
+/** A request of the writer may take this long, plus the time for its bytes at a very slow rate. */
+const ANSWER_MS = 30_000;
+const SLOW_BYTES_PER_MS = 4;
 
-/** Bounds that the names exclude. */
-export interface Between {
-  readonly after?: string;
-  readonly before?: string;
-}
+/** What an archive needs of its bucket or directory. Its objects never change. */
+export type ArchiveStore = Omit<ObjectStore, 'stream' | 'clean'>;
 
 /** Opens the archive at a URL, without any request. `signal` ends all requests. */
-export type OpenStore = (url: string, signal: AbortSignal) => Store;
+export type OpenStore = (url: string, signal: AbortSignal) => ArchiveStore;
+
+/** Returns a store whose requests fail when they take too long. They may still take effect. */
+export function withDeadlines(store: ArchiveStore, clock: Clock): ArchiveStore {
+  const limit = <T>(bytes: number, request: () => Promise<T>): Promise<T> => {
+    const timeoutMs = ANSWER_MS + 1000 * Math.floor(bytes / SLOW_BYTES_PER_MS / 1000);
+    return withTimeout({ clock, timeoutMs }, request).catch((cause: unknown) => {
+      if (!hasCode(cause, 'timeout')) throw cause;
+      throw new Error(`the store has not answered for ${timeoutMs / 1000} s`, { cause });
+    });
+  };
+  return {
+    place: store.place,
+    has: (name) => limit(0, () => store.has(name)),
+    get: (name, range) => limit(range?.bytes ?? 0, () => store.get(name, range)),
+    put: (name, content) => limit(content.bytes, () => store.put(name, content)),
+    create: (name, bytes) => limit(bytes.length, () => store.create(name, bytes)),
+    remove: (name) => limit(0, () => store.remove(name)),
+    async *list(folder, after) {
+      const pages = store.list(folder, after)[Symbol.asyncIterator]();
+      for (;;) {
+        const page = await limit(0, () => pages.next());
+        if (page.done === true) return;
+        yield page.value;
+      }
+    },
+  };
+}

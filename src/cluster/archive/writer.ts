@@ -6,17 +6,19 @@ import type { Catalog } from '../catalog/records.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
 import { type Addition, Backlogs, type Ready, type Shared } from './backlogs.ts';
 import { type CatalogChange, changeTo, type Goal, groupsToCompare } from './catalog-changes.ts';
-import { LogWriter } from './log-writer.ts';
-import { type Archived, expired, keyOf, type Step } from './manifest.ts';
+import { Checks } from './checks.ts';
+import type { IsOld } from './inventory.ts';
+import { type LogObject, type LogWriter, Outdated } from './log-writer.ts';
+import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts';
 import type { Output } from './objects.ts';
-import { checkOwner, noted, type Notes, readNotes } from './owner.ts';
-import { Reader } from './reader.ts';
+import { noted, readNotes } from './owner.ts';
 import type { Entries } from './sources.ts';
+import { damaged, type Findings, isOvertaken } from './upkeep.ts';
 
 /** A log object is closed at this size, and the next one follows at once. */
 const OBJECT_BYTES = 16_777_216;
 
-/** How often old objects are deleted, at most. */
+/** How often spans expire, at most. */
 const CLEAN_MS = 3_600_000;
 
 /** Whether a turn has written a log object. `full`: another one should follow at once. */
@@ -30,44 +32,43 @@ interface Batch {
   bytes: number;
 }
 
-/** Writes the archive, until this node loses the lead of the catalog or another one has written. */
+/** Options of `ArchiveWriter`. */
+export interface WriterOptions {
+  readonly cluster: ClusterId;
+  readonly retentionMs: number;
+  /** The least pause between two checks. */
+  readonly checkMs: number;
+  /** When this cluster took the place of an earlier one, or null. */
+  readonly sinceMs: number | null;
+}
+
+/** Writes the archive, until this node loses the lead of the catalog or is `Outdated`. */
 export class ArchiveWriter {
   readonly #parts: Parts;
   readonly #shared: Shared;
   readonly #log: LogWriter;
   readonly #backlogs: Backlogs;
+  readonly #checks: Checks;
   readonly #cluster: ClusterId;
   readonly #retentionMs: number;
   readonly #sinceMs: number | null;
-  /** The catalog that the manifest is known to match. */
+  /** The catalog that the manifest is known to match. Null until the first log object. */
   #matched: Catalog | null = null;
-  /** Whether the archive may have objects that the manifest does not need. */
-  #hasGarbage = true;
-  #isNoted: boolean;
-  #cleanAt: number;
+  /** The log object that is being uploaded, or must be again, and what follows its arrival. */
+  #pending: { readonly object: LogObject; readonly confirm: () => void } | null = null;
+  #isNoted = false;
+  #expireAt = 0;
 
-  constructor(shared: Shared, log: LogWriter, options: { retentionMs: number; notes: Notes }) {
+  constructor(shared: Shared, log: LogWriter, options: WriterOptions) {
+    const { cluster, retentionMs, checkMs, sinceMs } = options;
     this.#parts = shared.parts;
     this.#shared = shared;
     this.#log = log;
     this.#backlogs = new Backlogs(shared, log.manifest);
-    this.#cluster = clusterIn(shared.parts);
-    this.#retentionMs = options.retentionMs;
-    this.#isNoted = options.notes.cluster === this.#cluster;
-    this.#sinceMs = options.notes.since === undefined ? null : Number(options.notes.since);
-    this.#cleanAt = shared.parts.clock.now();
-  }
-
-  /** Reads the archive. @throws {QuorliteError} `wrong-cluster` if it is not this cluster's */
-  static async begin(shared: Shared, output: Output, retentionMs: number): Promise<ArchiveWriter> {
-    const { agent, table } = shared.parts;
-    const reader = await Reader.open(output.store);
-    // In this order, so that the catalog has all that an earlier writer has put into the archive.
-    await agent.catchUp(STEP_MS);
-    const notes = await readNotes(table);
-    const own = clusterIn(shared.parts);
-    checkOwner(reader, own, notes);
-    return new ArchiveWriter(shared, new LogWriter(output, reader), { retentionMs, notes });
+    this.#checks = new Checks(shared, log, checkMs);
+    this.#cluster = cluster;
+    this.#retentionMs = retentionMs;
+    this.#sinceMs = sinceMs;
   }
 
   get output(): Output {
@@ -79,6 +80,16 @@ export class ArchiveWriter {
     return this.#backlogs.behindSince;
   }
 
+  /** When the archive counts as unchecked. */
+  get uncheckedAt(): number {
+    return this.#checks.overdueAt;
+  }
+
+  /** Whether a check has ended, and the archive has since had all that it found missing. */
+  get isWhole(): boolean {
+    return this.#checks.hasEnded && this.#backlogs.isWhole;
+  }
+
   /** Call it when a group wakes, because only then its log can grow. */
   onWoken(group: GroupId): void {
     if (this.#matched !== null) this.#backlogs.visit(keyOf(this.#cluster, group));
@@ -86,17 +97,18 @@ export class ArchiveWriter {
 
   /** Starts the work that is due. If `mayWrite` and there is something new, writes a log object. */
   async turn(mayWrite: boolean): Promise<Outcome> {
-    const { clock, table } = this.#parts;
+    const { clock } = this.#parts;
     if (this.#backlogs.refusal !== null) throw this.#backlogs.refusal;
+    await this.#flush();
     const goal = mayWrite ? await this.#goal() : null;
     const ready = this.#backlogs.turn(this.#wornMs);
     if (goal === null) return 'idle';
     const { timeMs } = goal;
     const outcome = await this.#write(ready, goal);
-    if (!this.#isNoted) await table.change(noted({ cluster: this.#cluster, number: '' }), STEP_MS);
-    this.#isNoted = true;
+    if (!this.#isNoted) await this.#noteOwner();
     if (this.#log.isSummaryDue) await this.#log.summarize();
-    if (clock.now() >= this.#cleanAt) await this.#expire(timeMs);
+    if (clock.now() >= this.#expireAt) await this.#expire(timeMs);
+    await this.#checks.turn((findings) => this.#mend(findings, timeMs));
     return outcome;
   }
 
@@ -144,12 +156,17 @@ export class ArchiveWriter {
       Object.keys(databases).length > 0 ||
       change.users !== undefined ||
       change.clocks !== undefined;
-    const isNew = bytes > 0 || isChanged || this.#log.isUnsettled;
-    if (isNew) await this.#append({ ...change, databases, timeMs }, entries);
-    for (const { confirm } of additions) confirm();
-    const changed = this.#matched === null ? manifest.databases : databases;
-    for (const key of Object.keys(changed)) this.#backlogs.visit(key);
-    this.#matched = catalog;
+    const isFirst = this.#matched === null;
+    const confirm = (): void => {
+      for (const addition of additions) addition.confirm();
+      for (const key of Object.keys(databases)) this.#backlogs.visit(key);
+      if (isFirst) for (const key of Object.keys(manifest.databases)) this.#backlogs.doubt(key);
+      this.#matched = catalog;
+    };
+    // The first object takes the name that a late upload of the previous writer would have.
+    const isNew = bytes > 0 || isChanged || isFirst;
+    if (isNew) await this.#append({ ...change, databases, timeMs }, entries, confirm);
+    else confirm();
     if (bytes >= OBJECT_BYTES || additions.some(({ hasMore }) => hasMore)) return 'full';
     return isNew ? 'written' : 'idle';
   }
@@ -172,46 +189,69 @@ export class ArchiveWriter {
   }
 
   #append(
-    step: Omit<Step, 'number' | 'parts' | 'cluster'>,
+    step: Pick<Step, 'timeMs' | 'databases' | 'users' | 'clocks' | 'follows'>,
     entries: ReadonlyMap<string, Entries>,
+    confirm: () => void,
   ): Promise<void> {
-    return this.#log.append({ ...step, cluster: this.#cluster }, entries);
+    const object = this.#log.encode({ ...step, cluster: this.#cluster }, entries);
+    this.#pending = { object, confirm };
+    return this.#flush();
   }
 
-  /** The only pass over all databases: renews old bases, and deletes what has expired. */
+  async #flush(): Promise<void> {
+    if (this.#pending === null) return;
+    const { object, confirm } = this.#pending;
+    await this.#log.append(object);
+    this.#pending = null;
+    confirm();
+  }
+
+  async #noteOwner(): Promise<void> {
+    const { table } = this.#parts;
+    if ((await readNotes(table)).cluster !== this.#cluster)
+      await table.change(noted({ cluster: this.#cluster, number: '' }), STEP_MS);
+    this.#isNoted = true;
+  }
+
+  /** Renews old bases, and removes from the manifest what has expired. */
   async #expire(timeMs: number): Promise<void> {
-    const { clock } = this.#parts;
     const { manifest } = this.#log;
     const wornMs = this.#wornMs;
     for (const [key, archived] of Object.entries(manifest.databases))
       if (isWorn(archived, wornMs)) this.#backlogs.visit(key);
     const databases = expired(manifest, this.#isOld);
     if (Object.keys(databases).length > 0) {
-      this.#hasGarbage = true;
-      await this.#append({ databases, timeMs }, new Map());
-    }
-    // A young archive has nothing to delete, except the bases of failed attempts.
-    const { sinceMs = timeMs } = Object.values(manifest.databases)[0] ?? {};
-    if (this.#hasGarbage && (this.#isOld(sinceMs) || Object.keys(databases).length > 0)) {
+      await this.#append({ databases, timeMs }, new Map(), () => {});
+      // Only log objects before a summary can be deleted.
       await this.#log.summarize();
-      await this.#log.checkNewest();
-      // A base that is being uploaded, or waits for its log object, is not in the manifest yet.
-      const beforeMs = this.#backlogs.baseBegunMs - CLEAN_MS;
-      this.#hasGarbage = false;
-      this.#log
-        .clean((begunMs) => begunMs < beforeMs && this.#isOld(begunMs))
-        .then(
-          (isAll) => (this.#hasGarbage ||= !isAll),
-          (error: unknown) => {
-            this.#hasGarbage = true;
-            this.#shared.onFailure(error);
-          },
-        );
     }
-    this.#cleanAt = clock.now() + Math.min(CLEAN_MS, this.#retentionMs / 8);
+    this.#expireAt = this.#parts.clock.now() + Math.min(CLEAN_MS, this.#retentionMs / 8);
   }
-}
 
-function clusterIn({ node }: Parts): ClusterId {
-  return must(node.opened.storage.directory.cluster, () => 'The node is in no cluster');
+  /** Acts on a check. Returns which unused bases may go, or null if nothing may. */
+  async #mend(findings: Findings, timeMs: number): Promise<IsOld | null> {
+    const { manifest } = this.#log;
+    const { missingHead, missingBySpan } = findings;
+    // First, because another writer also deletes objects.
+    if (isOvertaken(findings, this.#log)) throw Outdated.by('objects');
+    if (missingHead !== null) {
+      this.#shared.onLoss(`the object ${missingHead} is missing`);
+      throw new Outdated('moved', `the object ${missingHead} is missing`);
+    }
+    const { retired } = this.#parts.agent.catalog;
+    const mayCopy = (key: string): boolean =>
+      key === keyOf(this.#cluster, groupOf(key)) && retired.has(groupOf(key));
+    const databases = damaged(manifest, findings, mayCopy);
+    if (Object.keys(databases).length > 0) {
+      this.#shared.onLoss(`the object ${missingBySpan.values().next().value} is missing`);
+      await this.#append({ databases, timeMs }, new Map(), () => {
+        for (const key of Object.keys(databases)) this.#backlogs.doubt(key);
+      });
+    }
+    // What a damaged log no longer reaches may be of use to an operator, so it gets its retention.
+    if (manifest.repairedMs !== undefined && !this.#isOld(manifest.repairedMs)) return null;
+    // A base that is being uploaded, or waits for its log object, is not in the manifest yet.
+    const beforeMs = this.#backlogs.baseBegunMs - CLEAN_MS;
+    return (begunMs) => begunMs < beforeMs && this.#isOld(begunMs);
+  }
 }

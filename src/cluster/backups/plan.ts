@@ -1,5 +1,6 @@
 import { type Environment, Fields } from '../../base/pure/fields.ts';
 import { readSettingsFile } from '../../base/system/settings-file.ts';
+import type { BucketPlace, DirectoryPlace } from '../objects/places.ts';
 import {
   awsEndpointOf,
   DEFAULT_REGION,
@@ -7,25 +8,7 @@ import {
   type GivenService,
   parseEndpoint,
   withVariables,
-} from './s3-service.ts';
-
-/** A bucket of an S3-compatible service, with its credentials. */
-export interface BucketPlace extends GivenService {
-  readonly type: 's3';
-  /** If empty, AWS's providers find the credentials. */
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string;
-  readonly bucket: string;
-  /** Put the bucket name in the URL's path instead of its host name. */
-  readonly forcePathStyle: boolean;
-}
-
-/** A backup directory, which may be shared with other machines. */
-export interface DirectoryPlace {
-  readonly type: 'file';
-  readonly directory: string;
-}
+} from '../objects/s3-service.ts';
 
 /** The storage location and name of a backup. */
 export interface Location {

@@ -1,7 +1,6 @@
-import { text } from 'node:stream/consumers';
-
+import { decodeText } from '../../base/pure/bytes.ts';
+import type { ObjectStore } from '../objects/object-store.ts';
 import { recordName } from './object-name.ts';
-import type { Target } from './target.ts';
 
 /** Metadata that is stored next to the backups and describes the newest one. */
 export interface BackupRecord {
@@ -17,16 +16,15 @@ export interface BackupRecord {
 
 /** Reads the metadata of the newest backup. Returns null if it or the backup itself is missing. */
 export async function readRecord(
-  target: Target,
+  store: ObjectStore,
   name: string,
-  signal: AbortSignal,
 ): Promise<BackupRecord | 'malformed' | null> {
-  const stored = await target.get(recordName(name), signal);
+  const stored = await store.get(recordName(name));
   if (stored === null) return null;
-  const record = parseRecord(await text(stored));
+  const record = parseRecord(decodeText(stored));
   if (record === null) return 'malformed';
   // The backup may have been deleted since the record was written.
-  return (await target.has(record.object, signal)) ? record : null;
+  return (await store.has(record.object)) ? record : null;
 }
 
 function parseRecord(json: string): BackupRecord | null {

@@ -1,8 +1,9 @@
-import { addAbortSignal, type Readable } from 'node:stream';
+import { addAbortSignal, Readable } from 'node:stream';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { recordName } from './object-name.ts';
-import { openTarget } from './open-target.ts';
+import { folderOf } from '../objects/object-store.ts';
+import { belongsTo, recordName } from './object-name.ts';
+import { openBackupStore } from './open-store.ts';
 import type { RestorePlan } from './plan.ts';
 import { readRecord } from './record.ts';
 
@@ -15,29 +16,31 @@ export async function* fetchBackup(
   plan: RestorePlan,
   stopping: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
-  const target = openTarget(plan);
   const signal = AbortSignal.any([stopping, AbortSignal.timeout(plan.timeoutMs)]);
+  const store = openBackupStore(plan.place, signal);
   try {
-    const record = await readRecord(target, plan.name, signal);
+    const record = await readRecord(store, plan.name);
     // `record` names the newest backup. If it is malformed, fail rather than download `plan.name`,
     // which may be a much older backup.
     if (record === 'malformed') throw new Error(`${recordName(plan.name)} is malformed`);
-    const newest = async (): Promise<Readable | null> => {
-      const all = await target.versions(plan.name, signal);
+    const newest = async (): Promise<AsyncIterable<Uint8Array> | null> => {
+      const all: string[] = [];
+      for await (const names of store.list(folderOf(plan.name)))
+        all.push(...names.filter((one) => belongsTo(plan.name, one)));
       const object = all
         .filter((one) => one !== recordName(plan.name))
         .sort()
         .at(-1);
-      return object === undefined ? null : target.get(object, signal);
+      return object === undefined ? null : store.stream(object);
     };
     // rqlite writes no record, and the backup that a record names may have been deleted.
-    const stored = (await target.get(record?.object ?? plan.name, signal)) ?? (await newest());
+    const stored = (await store.stream(record?.object ?? plan.name)) ?? (await newest());
     if (stored === null) throw new Error('there is no such backup');
-    yield* addAbortSignal(signal, stored);
+    yield* addAbortSignal(signal, Readable.from(stored, { objectMode: false }));
   } catch (error) {
     throw new QuorliteError(
       'configuration',
-      `Cannot restore ${plan.name} from ${target.place}: ${messageOf(error)}`,
+      `Cannot restore ${plan.name} from ${store.place}: ${messageOf(error)}`,
       { cause: error },
     );
   }

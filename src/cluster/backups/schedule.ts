@@ -1,7 +1,8 @@
-import { rm, statfs, writeFile } from 'node:fs/promises';
+import { open, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 
+import { encodeText } from '../../base/pure/bytes.ts';
 import { formatDuration } from '../../base/pure/duration.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
@@ -14,11 +15,11 @@ import type { Database } from '../../database/requests/database.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import type { DatabaseRegistry } from '../catalog/registry.ts';
-import { prefixed, recordName, timed } from './object-name.ts';
-import { openTarget } from './open-target.ts';
+import { contentOf, folderOf, type ObjectStore, type Range } from '../objects/object-store.ts';
+import { belongsTo, prefixed, recordName, timed } from './object-name.ts';
+import { openBackupStore } from './open-store.ts';
 import type { BackupPlan } from './plan.ts';
 import { type BackupRecord, readRecord } from './record.ts';
-import type { Target } from './target.ts';
 
 /** How often to check whether this node is the leader and a backup is due. */
 const CHECK_INTERVAL_MS = 1000;
@@ -66,13 +67,14 @@ interface Job {
  */
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
-  readonly #target: Target;
+  readonly #target: ObjectStore;
+  readonly #requests = new AbortController();
   readonly #jobs = new Map<string, Job>();
   readonly #counts = { stored: 0, failed: 0, unchanged: 0, known: 0 };
 
   constructor(options: ScheduleOptions) {
     this.#options = options;
-    this.#target = openTarget(options.plan);
+    this.#target = openBackupStore(options.plan.place, this.#requests.signal);
   }
 
   get counts(): BackupCounts {
@@ -110,6 +112,7 @@ export class BackupSchedule {
   async run(signal: AbortSignal): Promise<void> {
     const { plan } = this.#options;
     const checkIntervalMs = Math.min(CHECK_INTERVAL_MS, plan.intervalMs);
+    signal.addEventListener('abort', () => this.#requests.abort(signal.reason));
     await this.#removeFile();
     while (!signal.aborted) {
       await this.#runDueJobs(signal);
@@ -181,7 +184,7 @@ export class BackupSchedule {
     const stored = plan.databases === null ? plan.name : prefixed(plan.name, name);
     const source = `${clusterId}-${group}`;
     const isFirst = job.newest === null;
-    const record = await readRecord(this.#target, stored, signal);
+    const record = await readRecord(this.#target, stored);
     job.newest = record === 'malformed' ? null : record;
     if (job.newest?.source !== source || job.newest.index !== changedIndex) {
       job.newest = await this.#store(stored, { database, source }, signal);
@@ -206,18 +209,25 @@ export class BackupSchedule {
       timeoutMs: REQUEST_TIMEOUT_MS,
     });
     await pipeline(pieces, new LargeFile(file), { signal });
-    await this.#target.clean(name, signal).catch((error: unknown) => {
+    const isOwn = (object: string): boolean => belongsTo(name, object);
+    await this.#target.clean(folderOf(name), isOwn).catch((error: unknown) => {
       logger.info?.('Cannot remove unfinished backup uploads', { reason: messageOf(error) });
     });
     const time = new Date();
     const object = plan.timestamp ? timed(name, time) : name;
-    await this.#target.put(object, file, signal);
+    await putFile(this.#target, object, file);
     const record = { object, source, index, time: time.toISOString() };
-    await writeFile(file, JSON.stringify(record));
-    await this.#target.put(recordName(name), file, signal);
+    await this.#target.put(recordName(name), contentOf(encodeText(JSON.stringify(record))));
     logger.info?.('Stored a backup', { object, index });
     return record;
   }
+}
+
+async function putFile(store: ObjectStore, name: string, source: string): Promise<void> {
+  await using file = await open(source);
+  const read = async ({ offset, bytes }: Range): Promise<Uint8Array> =>
+    (await file.read(new Uint8Array(bytes), { position: offset })).buffer;
+  await store.put(name, { bytes: (await file.stat()).size, read });
 }
 
 function newJob(): Job {

@@ -46,6 +46,20 @@ export async function withSource<T>(
   }
 }
 
+/** Writes a checkpoint of a group, unless it sleeps or is removed. */
+export async function checkpoint({ node, clock, agent }: Parts, group: GroupId): Promise<void> {
+  const machine = node.machines.get(group);
+  if (machine === undefined || !node.held.has(group)) return;
+  let isDone = false;
+  machine.persist(() => (isDone = true));
+  // A machine that is closed meanwhile never answers.
+  const isOver = (): boolean =>
+    isDone || agent.isStopped || !node.held.has(group) || node.machines.get(group) !== machine;
+  await new Promise((resolve) =>
+    waitUntil({ clock, everyMs: 20, deadline: Infinity }, isOver, resolve),
+  );
+}
+
 /** Waits until a group that has left the catalog is closed, and its files have moved. */
 export async function whenRemoved({ node, clock }: Parts, group: GroupId): Promise<void> {
   const { disk, storage } = node.opened;

@@ -27,7 +27,7 @@ export function writeHistoryMetrics(
   );
   out.gauge(
     'quorlite_archive_lag_seconds',
-    'For how long the archive has lacked a write or a database.',
+    'For how long the archive has lacked a write, a database, an object or its check.',
     one(archive && archive.lagMs / 1000),
   );
   out.counter(
@@ -39,5 +39,10 @@ export function writeHistoryMetrics(
     'quorlite_archive_gaps_total',
     'Times that no node had the next entries for the archive.',
     one(archive?.gaps),
+  );
+  out.counter(
+    'quorlite_archive_losses_total',
+    'Times that the writer has found objects of the archive missing.',
+    one(archive?.losses),
   );
 }

@@ -10,6 +10,8 @@ import { nodeSqlite } from '../../../base/system/originals.ts';
 import { checkNoJournal, putInPlace } from '../../../base/system/save-file.ts';
 import { type Choice, chooseByName, momentIn, periodsOf } from '../../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../../cluster/archive/holders.ts';
+import { Inventory } from '../../../cluster/archive/inventory.ts';
+import type { Span } from '../../../cluster/archive/manifest.ts';
 import { openStore } from '../../../cluster/archive/open-store.ts';
 import type { Reader } from '../../../cluster/archive/reader.ts';
 import { explained, openArchive, rebuildFrom } from '../../../cluster/archive/restore.ts';
@@ -50,9 +52,18 @@ export function restore(
 
 /** `quorlite archive list` */
 export function list(options: ArchiveOptions, url: string): Promise<number> {
-  return withReader(options, url, (reader) => {
-    for (const lineage of lineagesIn(reader)) print(titleOf(lineage), ...periodLines(lineage));
-    return Promise.resolve(summarize(reader, 0));
+  return withReader(options, url, async (reader) => {
+    const inventory = await Inventory.take(reader.store);
+    let failures = 0;
+    for (const lineage of lineagesIn(reader)) {
+      const problems = new Set<string>();
+      const left: Keyed[] = [];
+      for (const group of lineage) left.push(await whatIsLeft(reader, inventory, group, problems));
+      failures += problems.size;
+      print(titleOf(lineage), ...periodLines(left));
+      print(...[...problems].map((problem) => `  FAILED: ${problem}`));
+    }
+    return summarize(reader, failures);
   });
 }
 
@@ -104,6 +115,29 @@ async function writeFile(
   await handle.sync();
   await putInPlace(pages.path, file);
   return point;
+}
+
+/** Returns a group without the states that need a missing object, and adds those to `problems`. */
+async function whatIsLeft(
+  reader: Reader,
+  inventory: Inventory,
+  group: Keyed,
+  problems: Set<string>,
+): Promise<Keyed> {
+  const spans: Span[] = [];
+  let { ending } = group;
+  for (const span of group.spans) {
+    const base = await inventory.missingOfBase(span);
+    const isWhole = (await inventory.missingOfLog(reader.manifest, span.log)) === null;
+    const { end, damage } =
+      base !== null || isWhole
+        ? { end: span.end, damage: base && `the object ${base} is missing` }
+        : await reader.reach(group.key, span, (name) => inventory.has(name));
+    if (base === null) spans.push({ ...span, end });
+    if (damage !== null) problems.add(damage);
+    if (damage !== null && span === group.spans.at(-1)) ending = 'lost';
+  }
+  return { ...group, spans, ending };
 }
 
 /** Replays every span to its end, and lets SQLite check the result. */

@@ -2,6 +2,7 @@ import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { connectTo, type Destination } from '../connect.ts';
 import type { AccessOptions } from '../options/access.ts';
 import { askPassword } from '../password.ts';
+import { judgeArchive } from './archive.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 import { type Observation, observe } from './observe.ts';
 import { judgeMembers, judgeNode, judgeSettings, judgeSidecar } from './rules.ts';
@@ -30,7 +31,7 @@ export async function checkCluster(
         return findings.map((finding) => ({ ...finding, node: member.id }));
       });
     const findings = (await Promise.all(each)).flat();
-    return [...judgeMembers(members), ...judgeSettings(seen), ...findings];
+    return [...judgeMembers(members), ...judgeSettings(seen), ...judgeArchive(seen), ...findings];
   });
 }
 

@@ -1,3 +1,4 @@
+import type { ArchiveStatus } from '../../../cluster/archive/archiver.ts';
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import type { Reported } from '../../sidecar/health.ts';
 
@@ -9,6 +10,8 @@ interface Status {
   readonly http: { readonly auth: string };
   readonly store: { readonly node_id: string; readonly election_timeout: string };
   readonly sidecar?: Reported;
+  /** Release 0.3 does not check its archive, and leaves out `isHealthy` and `losses`. */
+  readonly archive?: Omit<ArchiveStatus, 'isHealthy' | 'losses'> & Partial<ArchiveStatus>;
 }
 
 /** The status, metrics and clock offset collected from one node. */

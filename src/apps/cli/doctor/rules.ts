@@ -156,7 +156,8 @@ function judgeClock(aheadS: number, stepsBack: number): readonly Finding[] {
   ];
 }
 
-function judgeEqual(
+/** Warns unless all nodes have the same value. */
+export function judgeEqual(
   check: string,
   subject: string,
   values: readonly (readonly [node: string, value: string])[],
@@ -175,6 +176,7 @@ function judgeEqual(
   ];
 }
 
-function runbook(alert: string): string {
+/** Refers to the page of an alert. */
+export function runbook(alert: string): string {
   return `See docs/runbook/Quorlite${alert}.md.`;
 }

@@ -15,9 +15,10 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 
 import { Authority, type Issued } from '../../base/net/certificates.suite.ts';
-import { BucketTarget } from './bucket-target.ts';
-import type { BucketPlace } from './plan.ts';
-import { fetchBackup } from './restore.ts';
+import { openBackupStore } from '../backups/open-store.ts';
+import { fetchBackup } from '../backups/restore.ts';
+import { contentOf } from './object-store.ts';
+import type { BucketPlace } from './places.ts';
 
 const { signal } = new AbortController();
 const folder = mkdtempSync(join(tmpdir(), 'quorlite-s3-'));
@@ -64,7 +65,7 @@ test('put() repeats only the part that failed, and sends what Object Lock needs'
       .writeHead(part === undefined || headers['content-md5'] === md5 ? 200 : 400)
       .end('<UploadId>u</UploadId>');
   });
-  await new BucketTarget(place).put('db', file('large', new Uint8Array(9_000_000)), signal);
+  await openBackupStore(place, signal).put('db', contentOf(new Uint8Array(9_000_000)));
   assert.deepEqual(asked, ['POST /b.c/db?uploads=', '1', '2', '2', '2', 'POST /b.c/db?uploadId=u']);
 });
 
@@ -83,7 +84,7 @@ test('get() resumes a download, unless the object has changed', async () => {
     return response.write(content.subarray(from, from + 100_000), () => socket.end());
   });
   const read = async (): Promise<Buffer> =>
-    buffer((await new BucketTarget(place).get('db', signal)) ?? assert.fail());
+    buffer((await openBackupStore(place, signal).stream('db')) ?? assert.fail());
   assert((await read()).equals(content));
   isChanging = true;
   await assert.rejects(read(), /status 412/);

@@ -11,7 +11,7 @@ import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
-import type { BucketPlace } from './plan.ts';
+import type { BucketPlace } from './places.ts';
 import { type Credentials, loadProvider } from './s3-credentials.ts';
 import { type Service, withProfile } from './s3-service.ts';
 
@@ -42,6 +42,11 @@ export class S3Error extends Error {
     const reason = elementIn(xml, 'Message') || code || STATUS_CODES[status];
     super(`the storage service returned HTTP status ${status} (${reason})`);
     [this.status, this.code] = [status, code];
+  }
+
+  /** Whether the service does not understand the request, or does not offer what it asks for. */
+  get isRefusal(): boolean {
+    return this.status === 501 || (this.status === 400 && !PASSING.has(this.code));
   }
 }
 
@@ -83,15 +88,15 @@ export class S3Client {
     return first && resumed(first, open, () => attempts * Number(!signal.aborted));
   }
 
-  /** Yields the names that begin with `prefix` and come after `after`, in order. */
-  async *list(prefix: string, after: string, signal: AbortSignal): AsyncGenerator<string> {
+  /** Yields the names that begin with `prefix` and come after `after`, a page at a time. */
+  async *list(prefix: string, after: string, signal: AbortSignal): AsyncGenerator<string[]> {
     const known = `?list-type=2&prefix=${encodeURIComponent(prefix)}`;
     let more = after === '' ? '' : `&start-after=${encodeURIComponent(after)}`;
     for (;;) {
       const xml = String(
         (await this.send({ method: 'GET', name: '', query: known + more }, signal)).body,
       );
-      for (const [element] of xml.matchAll(/<Key>[^<]*<\/Key>/g)) yield elementIn(element, 'Key');
+      yield Array.from(xml.matchAll(/<Key>[^<]*<\/Key>/g), ([key]) => elementIn(key, 'Key'));
       if (elementIn(xml, 'IsTruncated') !== 'true') return;
       more = `&continuation-token=${encodeURIComponent(elementIn(xml, 'NextContinuationToken'))}`;
     }
@@ -192,6 +197,7 @@ function bucketUrlOf({ bucket, forcePathStyle }: BucketPlace, endpoint: URL): st
 
 function isPassing(error: unknown): boolean {
   if (hasCode(error, 'configuration')) return false;
+  if (error instanceof S3Error && error.isRefusal) return false;
   if (error instanceof S3Error)
     return error.status >= 500 || error.status === 429 || PASSING.has(error.code);
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

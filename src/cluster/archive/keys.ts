@@ -1,0 +1,86 @@
+/** The objects `keys/N`. The newest has the id of the archive, and all its data keys. */
+
+import { hkdfSync } from 'node:crypto';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { hexadecimal, type Random } from '../../base/pure/prng.ts';
+import { decrypt, encrypt } from './cipher.ts';
+
+const FORMAT = 1;
+const KEY_BYTES = 32;
+
+/** The content of an object `keys/N`. */
+interface KeysObject {
+  readonly format: number;
+  /** A random text that tells this archive from all others. */
+  readonly id: string;
+  /** The data keys, oldest first, sealed with the operator's key; null without encryption. */
+  readonly keys: string | null;
+}
+
+/** An object `keys/N` that has been opened. */
+export interface Keys {
+  readonly name: string;
+  readonly number: number;
+  readonly text: string;
+  readonly id: string;
+  readonly dataKeys: readonly Uint8Array[];
+  /** Whether it is sealed with the first of the operator's keys. */
+  readonly isFirst: boolean;
+}
+
+/**
+ * Opens the object with one of the operator's keys.
+ *
+ * @throws {QuorliteError} `configuration` for a wrong key; `corrupt`, `wrong-version`
+ */
+export function openKeys(name: string, text: string, given: readonly string[]): Keys {
+  const { id, keys } = parseKeysObject(name, text);
+  const found = { name, number: Number(name.slice('keys/'.length)), text, id };
+  if (keys === null && given.length === 0) return { ...found, dataKeys: [], isFirst: true };
+  if (keys === null) throw refusal('it is not encrypted. Give no key, or use a new URL');
+  if (given.length === 0) throw refusal('it is encrypted. Give its key with --archive-key');
+  for (const [at, key] of given.entries()) {
+    const all = decrypt(derive(key, id), Buffer.from(keys, 'base64'), id);
+    if (all === null) continue;
+    const dataKeys = Array.from({ length: all.length / KEY_BYTES }, (_, n) =>
+      all.subarray(KEY_BYTES * n, KEY_BYTES * (n + 1)),
+    );
+    return { ...found, dataKeys, isFirst: at === 0 };
+  }
+  throw refusal('the key is wrong. Give the key with which the cluster last wrote');
+}
+
+/** Returns the text that follows `old`, or begins an archive. A new key adds a new data key. */
+export function nextKeys(old: Keys | null, given: readonly string[], random: Random): string {
+  if (old?.isFirst === true) return old.text;
+  const id = old?.id ?? hexadecimal(random, 32);
+  const added = Buffer.from(hexadecimal(random, 2 * KEY_BYTES), 'hex');
+  const all = Buffer.concat([...(old?.dataKeys ?? []), added]);
+  const [key] = given;
+  const sealed = key === undefined ? null : encrypt(derive(key, id), [all], id, random);
+  const keys = sealed && Buffer.concat(sealed).toString('base64');
+  return JSON.stringify({ format: FORMAT, id, keys } satisfies KeysObject);
+}
+
+/** Returns the id in an object. @throws {QuorliteError} `corrupt`, `wrong-version` */
+export function idOf(name: string, text: string): string {
+  return parseKeysObject(name, text).id;
+}
+
+function parseKeysObject(name: string, text: string): KeysObject {
+  const [, format] = /^\{"format":(\d+),/.exec(text) ?? [];
+  if (Number(format) > FORMAT)
+    throw new QuorliteError('wrong-version', 'a newer quorlite has written it');
+  if (/^\{"format":1,"id":"[\da-f]{32}","keys":(?:null|"[\w+/=]+")\}$/.test(text))
+    return JSON.parse(text) as KeysObject;
+  throw new QuorliteError('corrupt', `the object ${name} is truncated or altered`);
+}
+
+function derive(key: string, id: string): Uint8Array {
+  return new Uint8Array(hkdfSync('sha256', key, id, 'quorlite archive', KEY_BYTES));
+}
+
+function refusal(text: string): QuorliteError {
+  return new QuorliteError('configuration', text);
+}

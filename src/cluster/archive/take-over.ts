@@ -1,0 +1,148 @@
+/**
+ * Makes this node the writer of an archive. An upload of an earlier writer may still arrive, and
+ * must not replace an object. A store that obeys conditional uploads sees to that, and the log just
+ * goes on. On any other store, and after damage, the writer *restarts* the log: it reserves a range
+ * of numbers in the catalog, and begins there with keys and a summary of its own. Readers start
+ * from the newest summary, so they never see what is added below it.
+ */
+
+import { assert } from '../../base/pure/assert.ts';
+import { encodeText } from '../../base/pure/bytes.ts';
+import type { ClusterId } from '../../base/pure/ids.ts';
+import { below } from '../../base/pure/prng.ts';
+import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { idOf, type Keys, nextKeys, openKeys } from './keys.ts';
+import { LogWriter, Outdated } from './log-writer.ts';
+import type { Compress } from './objects.ts';
+import { checkOwner, claimed, type Notes, readNotes } from './owner.ts';
+import { Reader } from './reader.ts';
+import { type Access, numbered, NUMBER_MAX, numberOf, SealedStore } from './sealed-store.ts';
+
+/** How many numbers one restart reserves. A writer that has used them restarts again. */
+const RESERVED_NUMBERS = 200_000;
+
+/** The object with which a writer tests its store. */
+const PROBE = 'probe/conditional';
+
+/** The copy of an archive's keys object in the catalog. */
+interface KeysCopy {
+  readonly place: string;
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Options of `takeOver`. */
+export interface TakeOver extends Access {
+  readonly cluster: ClusterId;
+  readonly compress: Compress;
+  /** Whether this node has led the catalog without a break since the call. */
+  readonly isLeading: () => boolean;
+  readonly onLoss: (reason: string) => void;
+}
+
+/** Reads the archive, and repairs its log. @throws {QuorliteError} `wrong-cluster` if not ours */
+export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWriter> {
+  const { random, clock } = parts;
+  const { cluster, compress, onLoss } = options;
+  const plain = new SealedStore(options.store, null);
+  const copy = copyIn(await currentNotes(parts), options);
+  if (copy !== null) await putKeysBack(plain, copy, onLoss);
+  const old = await plain.readKeys(options.keys);
+  const reader = await read(new SealedStore(options.store, old), old);
+  // In this order, so that the catalog has all that an earlier writer has put into the archive.
+  const claim = new Claim(parts, await currentNotes(parts), options.isLeading);
+  const isKnown = copy !== null && idOf(copy.name, copy.text) === old?.id;
+  checkOwner(reader, { cluster, isKnown, notes: claim.notes });
+  const isConditional = await obeysConditions(plain);
+  const reserved = Number(claim.notes.reserved ?? 0);
+  const isInUse = reserved > reader.manifest.number;
+  const restarts = !isConditional || reader.damage !== null || isInUse;
+  const from = Math.max(reserved, reader.newest, old?.number ?? 0) + 1;
+  const end = from + RESERVED_NUMBERS;
+  assert(end < NUMBER_MAX, () => `The archive has no numbers left after ${from}`);
+  // A copy of the data directories would reserve the same range.
+  const start = from + below(random, RESERVED_NUMBERS / 2);
+  if (restarts) await claim.note({ reserved: String(end) });
+  // Only now, because a node that was replaced may have read the log while that was restarted.
+  if (reader.damage !== null) onLoss(reader.damage);
+  let keys = old;
+  if (keys === null || !keys.isFirst || restarts) {
+    const name = numbered('keys', restarts ? start : (old?.number ?? 0) + 1);
+    keys = openKeys(name, nextKeys(old, options.keys, random), options.keys);
+    if (!(await plain.add(name, encodeText(keys.text), isConditional))) throw Outdated.by(name);
+  }
+  const own: KeysCopy = { place: options.store.place, name: keys.name, text: keys.text };
+  await claim.note({ keys: JSON.stringify(own) });
+  const output = { store: new SealedStore(options.store, keys), random, compress };
+  const log = new LogWriter(output, reader, isConditional ? null : end);
+  if (restarts) await log.restart(start, reader.damage === null ? null : clock.calendar());
+  // From here on, conditions keep the writers apart.
+  if (isConditional && restarts) await claim.note({ reserved: String(start) });
+  // An earlier object would let an earlier key open the archive. A later check tries again.
+  if (old !== null && old.name !== keys.name) await plain.remove(old.name).catch(() => {});
+  return log;
+}
+
+/** Changes the notes, unless a later writer has. */
+class Claim {
+  notes: Notes;
+  readonly #parts: Parts;
+  readonly #isLeading: () => boolean;
+
+  constructor(parts: Parts, notes: Notes, isLeading: () => boolean) {
+    this.notes = notes;
+    this.#parts = parts;
+    this.#isLeading = isLeading;
+  }
+
+  async note(change: Notes): Promise<void> {
+    const { notes } = this;
+    if (Object.entries(change).every(([key, value]) => notes[key as keyof Notes] === value)) return;
+    const revision = Number(notes.revision ?? 0);
+    const changed = { ...change, revision: String(revision + 1) };
+    // Whoever has read the notes of a later writer also knows that it no longer leads.
+    const result = this.#isLeading()
+      ? await this.#parts.table.change(claimed(changed, revision), STEP_MS)
+      : null;
+    if (result === null || result.rowsAffected === 0 || !this.#isLeading())
+      throw new Outdated('moved', 'another node has become its writer');
+    this.notes = { ...notes, ...changed };
+  }
+}
+
+async function currentNotes({ agent, table }: Parts): Promise<Notes> {
+  await agent.catchUp(STEP_MS);
+  return readNotes(table);
+}
+
+/** Returns the keys with which this cluster last wrote, if that was to the same place. */
+function copyIn({ keys }: Notes, { store }: Access): KeysCopy | null {
+  const copy = keys === undefined ? null : (JSON.parse(keys) as KeysCopy);
+  return copy?.place === store.place ? copy : null;
+}
+
+/** Uploads the keys again if the store has lost them, but still has objects that they open. */
+async function putKeysBack(
+  plain: SealedStore,
+  { name, text }: KeysCopy,
+  onLoss: TakeOver['onLoss'],
+): Promise<void> {
+  const newest = await plain.newestKeys();
+  if (newest !== null && numberOf(newest.name) >= numberOf(name)) return;
+  if (newest !== null && idOf(newest.name, newest.text) !== idOf(name, text)) return;
+  onLoss(`the object ${name} is missing`);
+  if (await plain.hasLog()) await plain.put(name, encodeText(text));
+}
+
+async function read(store: SealedStore, keys: Keys | null): Promise<Reader> {
+  if (keys === null) return new Reader(store);
+  const reader = await Reader.open(store);
+  // An object may seem to be missing because the previous writer has just deleted it.
+  return reader.damage === null ? reader : Reader.open(store);
+}
+
+async function obeysConditions(store: SealedStore): Promise<boolean> {
+  const bytes = encodeText('quorlite tests with this object whether an upload can replace it\n');
+  const first = await store.create(PROBE, bytes);
+  return (first === 'created' ? await store.create(PROBE, bytes) : first) === 'exists';
+}

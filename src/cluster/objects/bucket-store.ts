@@ -1,0 +1,143 @@
+import {
+  type Content,
+  type Creation,
+  type ObjectStore,
+  type Range,
+  rangesOf,
+} from './object-store.ts';
+import type { BucketPlace } from './places.ts';
+import { elementIn, S3Client, S3Error, type S3Request, unlessMissing } from './s3.ts';
+
+/** The usual size of one part of a multipart upload. S3 requires at least 5 MiB. */
+const PART_BYTES = 8 * 1024 * 1024;
+/** The maximum number of parts that S3 allows in one upload. */
+const PARTS_MAX = 10_000;
+
+/** Timeout of the request that aborts a failed multipart upload. */
+const ABORT_MS = 5000;
+
+/** A listing of several pages with this many names is not in order by chance. */
+const SORTED_NAMES_MIN = 100;
+
+/** Options of `BucketStore`. */
+export interface BucketOptions {
+  /** What precedes every name: nothing, or a path with its last slash. */
+  readonly prefix: string;
+  /** How often each request is sent. */
+  readonly attempts: number;
+  /** Ends all requests. */
+  readonly signal: AbortSignal;
+}
+
+/** The objects in a bucket of an S3-compatible service. */
+export class BucketStore implements ObjectStore {
+  readonly place: string;
+  readonly #client: S3Client;
+  readonly #prefix: string;
+  readonly #signal: AbortSignal;
+  /** Whether the service is known to list in order. Only then can a listing start in the middle. */
+  #isSorted = false;
+
+  constructor(place: BucketPlace, { prefix, attempts, signal }: BucketOptions) {
+    this.place = `s3://${place.bucket}/${prefix}`.slice(0, -1);
+    this.#client = new S3Client(place, attempts);
+    this.#prefix = prefix;
+    this.#signal = signal;
+  }
+
+  async has(name: string): Promise<boolean> {
+    return (await this.#send({ method: 'HEAD', name }).catch(unlessMissing)) !== null;
+  }
+
+  async get(name: string, range?: Range): Promise<Uint8Array | null> {
+    const headers = range && { range: `bytes=${range.offset}-${range.offset + range.bytes - 1}` };
+    try {
+      return (await this.#send({ method: 'GET', name, headers: headers ?? {} })).body;
+    } catch (error) {
+      const isBeyond = error instanceof S3Error && error.status === 416;
+      return isBeyond ? new Uint8Array() : unlessMissing(error);
+    }
+  }
+
+  stream(name: string): Promise<AsyncIterable<Uint8Array> | null> {
+    return this.#client.download(this.#prefix + name, this.#signal);
+  }
+
+  async put(name: string, content: Content): Promise<void> {
+    const { bytes } = content;
+    const partBytes = Math.max(PART_BYTES, Math.ceil(bytes / PARTS_MAX));
+    if (bytes > partBytes) await this.#putParts(name, content, partBytes);
+    else await this.#send({ method: 'PUT', name, body: await content.read({ offset: 0, bytes }) });
+  }
+
+  async create(name: string, body: Uint8Array): Promise<Creation> {
+    try {
+      await this.#send({ method: 'PUT', name, headers: { 'if-none-match': '*' }, body });
+      return 'created';
+    } catch (error) {
+      if (error instanceof S3Error && error.status === 412) return 'exists';
+      // If the request is wrong for another reason, one without the condition will tell.
+      if (error instanceof S3Error && error.isRefusal) return 'unsupported';
+      throw error;
+    }
+  }
+
+  async *list(folder: string, after = ''): AsyncGenerator<readonly string[]> {
+    const start = this.#isSorted && after !== '' ? this.#prefix + after : '';
+    const seen = { pages: 0, names: 0, last: '', isSorted: true };
+    for await (const keys of this.#client.list(this.#prefix + folder, start, this.#signal)) {
+      for (const key of keys) {
+        seen.isSorted &&= key > seen.last;
+        seen.last = key;
+      }
+      seen.pages++;
+      seen.names += keys.length;
+      yield keys.map((key) => key.slice(this.#prefix.length)).filter((name) => name > after);
+    }
+    if (seen.pages > 1 && seen.names >= SORTED_NAMES_MIN) this.#isSorted = seen.isSorted;
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#send({ method: 'DELETE', name }).catch(unlessMissing);
+  }
+
+  async clean(folder: string, isOwn: (name: string) => boolean): Promise<void> {
+    const query = `?uploads=&prefix=${encodeURIComponent(this.#prefix + folder)}`;
+    const { body } = await this.#client.send({ method: 'GET', name: '', query }, this.#signal);
+    for (const [upload] of String(body).matchAll(/<Upload>.*?<\/Upload>/gs)) {
+      const name = elementIn(upload, 'Key').slice(this.#prefix.length);
+      if (isOwn(name)) await this.#abort(name, elementIn(upload, 'UploadId'), this.#signal);
+    }
+  }
+
+  /** Runs a multipart upload. The object is replaced only after all parts have arrived. */
+  async #putParts(name: string, content: Content, partBytes: number): Promise<void> {
+    const begun = await this.#send({ method: 'POST', name, query: '?uploads=' });
+    const id = elementIn(String(begun.body), 'UploadId');
+    try {
+      let parts = '';
+      for (const [at, range] of rangesOf(content, partBytes).entries()) {
+        const query = `?partNumber=${at + 1}&uploadId=${encodeURIComponent(id)}`;
+        const body = await content.read(range);
+        const { tag } = await this.#send({ method: 'PUT', name, query, body });
+        parts += `<Part><PartNumber>${at + 1}</PartNumber><ETag>${tag}</ETag></Part>`;
+      }
+      const body = Buffer.from(`<CompleteMultipartUpload>${parts}</CompleteMultipartUpload>`);
+      const query = `?uploadId=${encodeURIComponent(id)}`;
+      await this.#send({ method: 'POST', name, query, body });
+    } catch (error) {
+      // If the abort request fails too, `clean()` removes the parts before the next upload.
+      await this.#abort(name, id, AbortSignal.timeout(ABORT_MS)).catch(() => {});
+      throw error;
+    }
+  }
+
+  async #abort(name: string, id: string, signal: AbortSignal): Promise<void> {
+    const query = `?uploadId=${encodeURIComponent(id)}`;
+    await this.#send({ method: 'DELETE', name, query }, signal);
+  }
+
+  #send(request: S3Request, signal: AbortSignal = this.#signal): ReturnType<S3Client['send']> {
+    return this.#client.send({ ...request, name: this.#prefix + request.name }, signal);
+  }
+}

@@ -1,0 +1,105 @@
+import { Worker } from 'node:worker_threads';
+
+import { must } from '../../base/pure/assert.ts';
+import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import { programFile } from '../../base/system/package-files.ts';
+import type { DirectoryAnswer, DirectoryCalls, DirectoryData } from './directory-worker.ts';
+
+/** A call handles at most a few megabytes, so a directory that takes this long has hung. */
+const ANSWER_MS = 30_000;
+
+/** A process that exits waits this long for a call, and then kills itself. */
+const EXIT_MS = 5000;
+
+/** One listener of the process serves all threads. */
+const exitWatchers = new Set<() => void>();
+
+/** Options of `DirectoryThread`. */
+export interface DirectoryOptions {
+  readonly clock: Clock;
+  /** Ends all calls, and the thread. */
+  readonly signal: AbortSignal;
+}
+
+/** Runs the calls for one directory in order, on a thread that it starts when it is needed. */
+export class DirectoryThread {
+  readonly #directory: string;
+  readonly #options: DirectoryOptions;
+  /** The calls without an answer, oldest first. */
+  readonly #waiting: PromiseWithResolvers<unknown>[] = [];
+  #worker: Worker | null = null;
+  #timer: Timer | null = null;
+  /** Set while the thread hangs. No call is queued then. */
+  #hang: Error | null = null;
+
+  constructor(directory: string, options: DirectoryOptions) {
+    this.#directory = directory;
+    this.#options = options;
+  }
+
+  call<K extends keyof DirectoryCalls>(
+    call: K,
+    ...values: Parameters<DirectoryCalls[K]>
+  ): Promise<ReturnType<DirectoryCalls[K]>> {
+    const send = (): Promise<unknown> => {
+      if (this.#hang !== null) return Promise.reject(this.#hang);
+      const answer = Promise.withResolvers<unknown>();
+      this.#worker ??= this.#start();
+      this.#worker.postMessage([call, values]);
+      if (this.#waiting.push(answer) === 1) this.#watch();
+      return answer.promise;
+    };
+    return abortable(send, this.#options.signal) as Promise<ReturnType<DirectoryCalls[K]>>;
+  }
+
+  #start(): Worker {
+    const { signal } = this.#options;
+    const isBusy = new Int32Array(new SharedArrayBuffer(4));
+    const workerData: DirectoryData = { root: this.#directory, isBusy };
+    const worker = new Worker(programFile('workers/directory'), { workerData });
+    const stop = (): void => {
+      this.#watch();
+      worker.postMessage(null);
+    };
+    // Node waits for every thread before it exits, and nothing can interrupt a system call.
+    const onExit = (): void => {
+      if (Atomics.wait(isBusy, 0, 1, EXIT_MS) === 'timed-out') process.kill(process.pid, 'SIGKILL');
+    };
+    let failure = new Error('the thread of the directory has ended');
+    signal.addEventListener('abort', stop);
+    exitWatchers.add(onExit);
+    process.off('exit', watchExit).on('exit', watchExit);
+    worker.on('message', (answer: DirectoryAnswer) => {
+      const { resolve, reject } = must(this.#waiting.shift(), () => 'An answer without a call');
+      if ('failure' in answer) reject(new Error(answer.failure));
+      else resolve(answer.result);
+      this.#watch();
+    });
+    worker.on('error', (error: Error) => (failure = error));
+    worker.on('exit', () => {
+      signal.removeEventListener('abort', stop);
+      exitWatchers.delete(onExit);
+      this.#worker = null;
+      for (const { reject } of this.#waiting.splice(0)) reject(failure);
+      this.#watch();
+    });
+    return worker;
+  }
+
+  /** Starts the time limit of the oldest call. An idle thread does not keep the process alive. */
+  #watch(): void {
+    this.#timer?.cancel();
+    this.#hang = null;
+    if (this.#waiting.length === 0 || this.#options.signal.aborted) return this.#worker?.unref();
+    this.#worker?.ref();
+    this.#timer = this.#options.clock.after(ANSWER_MS, () => {
+      this.#hang = new Error(`the directory has not answered for ${ANSWER_MS / 1000} s`);
+      for (const { reject } of this.#waiting) reject(this.#hang);
+    });
+  }
+}
+
+function watchExit(): void {
+  for (const onExit of exitWatchers) onExit();
+}

@@ -1,0 +1,98 @@
+/** One real process that writes an archive, with a table `t` of numbers. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
+import { until } from '../cluster/nodes.ts';
+import { type Ended, Program, runProgram } from '../cluster/program.ts';
+
+/** With this retention, the writer checks the archive every five seconds. */
+const RETENTION = ['--archive-retention', '40s'];
+
+export class ArchivedNode implements AsyncDisposable {
+  readonly folder = mkdtempSync(join(tmpdir(), 'quorlite-archived-'));
+  readonly data = join(this.folder, 'data');
+  readonly archive: string;
+  readonly args: string[] = [...RETENTION];
+  readonly env: NodeJS.ProcessEnv = { ...process.env };
+  url = '';
+  program: Program | null = null;
+
+  constructor(archive: string) {
+    this.archive = archive;
+  }
+
+  async start(): Promise<void> {
+    const [http, peer] = await findFreePorts(2);
+    const place = ['--data', this.data, '--http', `127.0.0.1:${http}`];
+    const args = [...place, '--peer', `127.0.0.1:${peer}`, '--archive', this.archive, ...this.args];
+    this.url = `http://127.0.0.1:${http}`;
+    this.program = new Program(['serve', ...args], '', { env: this.env });
+    const isReady = (): Promise<boolean> => fetch(`${this.url}/readyz`).then(({ ok }) => ok);
+    await until('the node', async () => (await isReady().catch(() => false)) || null, 60_000);
+  }
+
+  async kill(): Promise<void> {
+    await this.program?.[Symbol.asyncDispose]();
+  }
+
+  async post(path: string, body?: unknown): Promise<string> {
+    const headers = { 'content-type': 'application/json' };
+    const request = { method: 'POST', headers, body: JSON.stringify(body) };
+    const response = await fetch(this.url + path, {
+      ...request,
+      signal: AbortSignal.timeout(9000),
+    });
+    const text = await response.text();
+    assert(response.ok && !text.includes('"error"'), text);
+    return text;
+  }
+
+  async insert(value: number): Promise<void> {
+    const sql = ['CREATE TABLE IF NOT EXISTS t (a)', `INSERT INTO t VALUES (${value})`];
+    await this.post('/db/execute', sql);
+  }
+
+  /** Waits until the status of the archive meets a condition. */
+  async until(holds: (status: ArchiveStatus) => boolean, ms = 30_000): Promise<ArchiveStatus> {
+    let status: ArchiveStatus | null = null;
+    const look = async (): Promise<ArchiveStatus | null> => {
+      status = (await (await fetch(`${this.url}/status?key=archive`)).json()) as ArchiveStatus;
+      return holds(status) ? status : null;
+    };
+    return until('the status', look, ms).catch(() => assert.fail(JSON.stringify(status)));
+  }
+
+  /** Returns the numbers that `quorlite restore` gives, or its error. */
+  async restored(...args: string[]): Promise<string> {
+    const file = join(this.folder, 'restored.db');
+    rmSync(file, { force: true });
+    const { code, stderr } = await runProgram(['restore', file, '--from', this.archive, ...args]);
+    if (code !== 0) return stderr;
+    using database = new DatabaseSync(file);
+    const hasTable = database.prepare('SELECT 1 FROM sqlite_schema').get() !== undefined;
+    const sql = 'SELECT group_concat(a) AS all_ FROM t';
+    return hasTable ? String(database.prepare(sql).get()?.['all_']) : '';
+  }
+
+  async untilRestored(expected: string, ...args: string[]): Promise<void> {
+    let found = '';
+    const look = async (): Promise<true | null> =>
+      (found = await this.restored(...args)) === expected || null;
+    await until('the upload', look, 30_000).catch(() => assert.equal(found, expected));
+  }
+
+  doctor(): Promise<Ended> {
+    return runProgram(['doctor', 'cluster', this.url]);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
