@@ -117,6 +117,7 @@ export class SimulatedCopy implements Copy {
     try {
       const view = await this.#commit(opened, image);
       model.end(row, 'done');
+      world.note(`copy ${this.#term.number}`, `${database}: committed row ${row}`);
       world.count('application commit done');
       this.#cache(opened, view, image);
     } catch (error) {

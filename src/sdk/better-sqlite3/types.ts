@@ -38,6 +38,7 @@ export interface ColumnDefinition {
 export interface PreparedStatement<Values extends unknown[], Row = unknown> {
   database: Database;
   source: string;
+  toString(): string;
   /** Whether it returns rows. */
   reader: boolean;
   readonly: boolean;
