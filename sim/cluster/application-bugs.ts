@@ -11,6 +11,9 @@ export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'application: the leader ignores the term': [
     ['database/machine/page-transaction.ts', 'writer !== 0 &&', 'writer < 0 &&'],
   ],
+  'application: takes a lost lock for a commit': [
+    ['database/machine/page-transaction.ts', ', results: NO_BYTES }', ' }'],
+  ],
   'application: fences only the database in use': [[TERM, 'this.#fenced.size === 0', 'false']],
   'application: reads before it has caught up': [
     [TERM, 'await named.held.use((database) => database.caughtUp(timeoutMs));', ''],

@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -44,6 +45,9 @@ const SLOT = { zeros: 0, old: 1, new: 2 } as const;
 
 const NUMBER_BYTES = 4;
 
+/** The end of a rollback, and of a search for a commit's outcome, where results mean a commit. */
+const NOTHING: Written = { ...writtenOf(0, 'none'), results: NO_BYTES };
+
 let scratch: { readonly bytes: Buffer; readonly memory: SharedArrayBuffer } | undefined;
 
 /**
@@ -87,7 +91,7 @@ class PageTransaction {
   abandon(): void {}
 
   #take(request: PageRequest | null): Written {
-    if (request === null) return writtenOf(0, 'none');
+    if (request === null) return NOTHING;
     if (request.kind === 'lock') return this.#lock(request.writer);
     check(this.#isLocked, 'the write lock was not taken');
     this.#addRows(request);

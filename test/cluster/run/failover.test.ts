@@ -89,15 +89,19 @@ test('with --active all, copies see each other, and fail as SQLite does', async 
   await machines.call(0, ({ db }) => void db.exec('BEGIN; SELECT * FROM t'));
   await machines.call(1, insert, 1);
   await assert.rejects(machines.call(0, insert, 2), { code: 'SQLITE_BUSY' });
-  await machines.call(0, ({ db }) => void db.exec('ROLLBACK; BEGIN; INSERT INTO t VALUES (3)'));
+  await machines.call(0, ({ db }) => void db.exec('ROLLBACK'));
+
+  // The lock is lost with the leader, which the copy learns only from its commit.
   const { store } = await (await fetch(`${machines.url(0)}/status?db=app`)).json();
   const leader = Number(store.leader.node_id.slice(1));
-  await fetch(`${machines.url(leader)}/leader?db=app`, { method: 'POST' });
-  await machines.call(0, ({ db }) => void db.exec('COMMIT'));
-  assert.deepEqual(await machines.call(2, all), [90, 1, 3]);
+  const [writer, reader] = [(leader + 1) % 3, (leader + 2) % 3];
+  await machines.call(writer, ({ db }) => void db.exec('BEGIN; INSERT INTO t VALUES (3)'));
+  await machines.kill(leader);
+  await machines.call(writer, ({ db }) => void db.exec('COMMIT'));
+  assert.deepEqual(await machines.call(reader, all), [90, 1, 3]);
 
-  await Promise.all([machines.kill(1), machines.kill(2)]);
-  await machines.call(0, ({ db }) => db.pragma('busy_timeout = 300'));
-  const error = await machines.call(0, insert, 4).catch((cause: unknown) => cause);
+  await machines.kill(reader);
+  await machines.call(writer, ({ db }) => db.pragma('busy_timeout = 300'));
+  const error = await machines.call(writer, insert, 4).catch((cause: unknown) => cause);
   assert.match(`${error.code} ${error.message}`, /^SQLITE_BUSY|^SQLITE_IOERR.*Cannot tell whether/);
 });
