@@ -1,4 +1,4 @@
-import { POSITIONS } from '../../src/server/replicas/positions.ts';
+import { POSITIONS } from '../../src/cluster/catalog/names.ts';
 import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';

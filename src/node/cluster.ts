@@ -2,7 +2,7 @@ import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/regis
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { Database } from '../database/requests/database.ts';
 import { type Cluster, memberOf } from '../sdk/api/cluster.ts';
-import { atText, type Databases, piecesOf, reportWarnings } from '../sdk/api/databases.ts';
+import { atText, type NodeOperations, piecesOf, reportWarnings } from '../sdk/api/databases.ts';
 import type { Users } from '../sdk/api/users.ts';
 
 /** Timeout for cluster management requests. */
@@ -24,7 +24,7 @@ export function clusterOf(find: () => Promise<Database>): Cluster {
 }
 
 /** Returns the public `Databases` API of a node. */
-export function databasesOf(databases: NodeDatabases): Databases {
+export function databasesOf(databases: NodeDatabases): NodeOperations {
   return {
     list: () => databases.list(CLUSTER_MS),
     create: async (name, settings) => {

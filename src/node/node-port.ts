@@ -10,7 +10,7 @@ import { queryInPieces } from '../database/requests/pieces.ts';
 import { NO_BOUNDS, type ReadRequest, type Reply } from '../database/requests/request.ts';
 import type { BackupAnswer, BackupQuestion } from '../sdk/api/backup.ts';
 import type { Cluster } from '../sdk/api/cluster.ts';
-import type { Databases } from '../sdk/api/databases.ts';
+import type { NodeOperations } from '../sdk/api/databases.ts';
 import { IdempotencyKeys } from '../sdk/api/idempotency-keys.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../sdk/api/port.ts';
 import type { Users } from '../sdk/api/users.ts';
@@ -40,7 +40,7 @@ export class NodePort implements Port {
   index = 0;
   readonly clock: Clock;
   readonly cluster: Cluster;
-  readonly databases: Databases;
+  readonly databases: NodeOperations;
   readonly users: Users;
   readonly #databases: NodeDatabases;
   readonly #options: NodePortOptions;

@@ -5,10 +5,12 @@ import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
 import type { Quorlite } from '../../src/index.ts';
+import { migrateAll } from '../../src/sdk/api/migrate-all.ts';
 import type { SqlRequest } from '../../src/sdk/api/port.ts';
 import { partsOf } from '../../src/sdk/api/quorlite.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { runProgram } from '../cluster/program.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const cluster = await LibraryCluster.start(3);
@@ -232,4 +234,94 @@ test('withLock() waits for longer than the lease while the holder renews it', as
   );
   await assert.rejects(db.withLock('', never), /1 to 200 characters/);
   await assert.rejects(db.withLock('a', never, { leaseMs: NaN }), /from 100 to 3600000/);
+});
+
+const COUNTED = { '1.sql': 'CREATE TABLE n (n)', '2.sql': 'INSERT INTO n VALUES (1)' };
+
+/** Creates the databases `PREFIX-0` and so on. */
+async function tenants(prefix: string, count: number): Promise<string[]> {
+  const names = Array.from({ length: count }, (_, at) => `${prefix}-${at}`);
+  for (const name of names) await remote.databases.create(name);
+  return names;
+}
+
+for (const [prefix, db] of [
+  ['open', cluster.node(1)],
+  ['connect', remote],
+] as const) {
+  test(`databases.migrate() of ${prefix}() reports failures, and can run again`, async () => {
+    const names = await tenants(prefix, 4);
+    const [folder, match, broken] = [await folderOf(COUNTED), `${prefix}-*`, `${prefix}-2`];
+    const others = names.filter((name) => name !== broken);
+    await db.database(broken).execute('CREATE TABLE n (n)');
+    const seen: string[] = [];
+    const { migrated, failed } = await db.databases.migrate(folder, {
+      match,
+      onProgress: ({ done, total }) => seen.push(`${done}/${total}`),
+    });
+    assert.deepEqual(migrated, others);
+    assert.deepEqual(seen, ['1/4', '2/4', '3/4', '4/4']);
+    assert.match(failed.map(({ name, error }) => `${name} ${error.message}`).join(), /-2 .*1\.sql/);
+    await db.database(broken).execute('DROP TABLE n');
+    const again = await db.databases.migrate(folder, { match });
+    assert.deepEqual(again, { migrated: [broken], unchanged: others, failed: [] });
+    for (const name of names)
+      assert.deepEqual(await column(db.database(name), 'SELECT n FROM n'), [1]);
+  });
+}
+
+test('databases.migrate() touches no other database if the first fails', async () => {
+  await tenants('first', 2);
+  const folder = await folderOf({ '1.sql': 'CREATE TABEL n (n)' });
+  await assert.rejects(remote.databases.migrate(folder, { match: 'first-*', first: 'first-1' }), {
+    code: 'sql',
+    message: /^Cannot migrate first-1, so no other database was tried: .*syntax error/,
+  });
+  assert.deepEqual(await column(remote.database('first-0'), 'SELECT name FROM sqlite_schema'), []);
+});
+
+test('databases.migrate() follows a database that is renamed meanwhile', async () => {
+  await tenants('moving', 2);
+  const { port, defaults } = partsOf(remote);
+  let lists = 0;
+  const list: typeof port.databases.list = async (...given) => {
+    const all = await port.databases.list(...given);
+    if (lists++ === 0) await remote.databases.rename('moving-1', 'moving-2');
+    return all;
+  };
+  const database = (name: string) => port.database(name);
+  const racing = { clock: port.clock, database, databases: { ...port.databases, list } };
+  const parts = { port: racing as typeof port, defaults };
+  const report = await migrateAll(await folderOf(COUNTED), { match: 'moving-*' }, parts);
+  assert.deepEqual(report, { migrated: ['moving-0', 'moving-2'], unchanged: [], failed: [] });
+});
+
+test('databases.migrate() stops when its signal is aborted', async () => {
+  await tenants('stop', 2);
+  const stop = new AbortController();
+  const options = { match: 'stop-*', signal: stop.signal, onProgress: () => stop.abort() };
+  const run = remote.databases.migrate(await folderOf(COUNTED), options);
+  await assert.rejects(run, { name: 'AbortError' });
+  assert.deepEqual(await column(remote.database('stop-1'), 'SELECT name FROM sqlite_schema'), []);
+});
+
+test('databases.migrate() refuses bad options', async () => {
+  const folder = await folderOf(COUNTED);
+  for (const [options, message] of [
+    [undefined, /"match" must be a pattern/],
+    [{ match: 'none-*' }, /no database matches "none-\*"/],
+    [{ match: '*', concurrency: 0 }, /from 1 to 64/],
+  ] as const) {
+    const run = remote.databases.migrate(folder, options as { match: string });
+    await assert.rejects(run, { code: 'invalid-request', message });
+  }
+});
+
+test('quorlite database migrate prints the failed databases, and exits with 1', async () => {
+  await tenants('cli', 3);
+  await remote.database('cli-1').execute('CREATE TABLE n (n)');
+  const args = ['database', 'migrate', await folderOf(COUNTED), 'cli-*'];
+  const { code, stdout, stderr } = await runProgram([...args, '--url', cluster.urls.join()]);
+  assert.deepEqual([code, stdout], [1, 'cli-1\n']);
+  assert.match(stderr, /^cli-1: .*already exists\n2 migrated, 0 unchanged, 1 failed in /m);
 });

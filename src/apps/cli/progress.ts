@@ -17,16 +17,17 @@ const TEXT_WIDTH = 36;
 
 /** A progress bar. If the output is not a terminal, only the final summary is printed. */
 export class Progress {
+  /** The amount at which the bar is full. */
+  total: number | null;
   readonly #output: ProgressOutput;
-  readonly #bytesTotal: number | null;
   readonly #startedMs = performance.now();
   #drawnMs = -Infinity;
   #bytes = 0;
 
-  /** If the size is unknown, `bytesTotal` is null and only the text is shown, without a bar. */
-  constructor(output: ProgressOutput, bytesTotal: number | null) {
+  /** If the size is unknown, `total` is null and only the text is shown, without a bar. */
+  constructor(output: ProgressOutput, total: number | null) {
     this.#output = output;
-    this.#bytesTotal = bytesTotal;
+    this.total = total;
   }
 
   /**
@@ -44,15 +45,15 @@ export class Progress {
   }
 
   /** Redraws the bar, at most every `REDRAW_MS`. `what` is a label such as `7 statements`. */
-  update(bytes: number, what: string): void {
+  update(done: number, what: string): void {
     const now = performance.now();
     if (!this.#output.isTTY || now - this.#drawnMs < REDRAW_MS) return;
     this.#drawnMs = now;
-    if (this.#bytesTotal === null) {
+    if (this.total === null) {
       this.#output.write(`\r\x1b[K${what}`);
       return;
     }
-    const share = this.#bytesTotal === 0 ? 1 : Math.min(1, bytes / this.#bytesTotal);
+    const share = this.total === 0 ? 1 : Math.min(1, done / this.total);
     const available = (this.#output.columns ?? 80) - TEXT_WIDTH;
     const width = Math.max(0, Math.min(BAR_WIDTH_MAX, available));
     const full = Math.round(width * share);

@@ -3,6 +3,9 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 /** The default database, for requests that do not name one. It always exists. */
 export const MAIN = 'main';
 
+/** The database in which the nodes keep the positions of libSQL's replicas. */
+export const POSITIONS = 'quorlite-replicas';
+
 const LENGTH_MAX = 64;
 
 /** Maximum number of existing names listed in an `unknown-database` error. */

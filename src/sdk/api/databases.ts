@@ -153,6 +153,63 @@ export interface Databases {
    * await db.databases.drop('shop');
    */
   drop(name: string, options?: ForceOptions): Promise<void>;
+
+  /**
+   * Applies the SQL files of `folder` to many databases, as `Quorlite.migrate` does to one. It
+   * tries one database first, and then a few at a time. It can be run again. See docs/migrations.md.
+   *
+   * @throws {QuorliteError} if no database matches, the first one fails, or the cluster is lost.
+   *   Other failures are in the result
+   *
+   * @example
+   * const { failed } = await db.databases.migrate(folder, { match: 'shop*' });
+   * for (const { name, error } of failed) console.error(name, error.message);
+   */
+  migrate(folder: string | URL, options: MigrateAllOptions): Promise<MigrationReport>;
+}
+
+/** The part of `Databases` that a node does. The rest runs in the client. */
+export type NodeOperations = Omit<Databases, 'migrate'>;
+
+/** Enough to share the syncs of the journal, and few enough to leave room for other requests. */
+export const CONCURRENCY = 8;
+/** The connections that a client has to one node by default. */
+export const CONCURRENCY_MAX = 64;
+
+/** Options of `Databases.migrate`. */
+export interface MigrateAllOptions {
+  /** The databases: a name in which `*` stands for any text, such as `tenant-*`. */
+  readonly match: string;
+  /** The database to try first, such as the template. Default: the first that matches. */
+  readonly first?: string | undefined;
+  /** How many databases are migrated at a time, from 1 to 64. Default: 8. */
+  readonly concurrency?: number;
+  /** Is called after each database. */
+  readonly onProgress?: (progress: MigrationProgress) => void;
+  /** The time limit for one file in one database. */
+  readonly timeoutMs?: number;
+  /** Stops the run. A file that was sent may still be applied. */
+  readonly signal?: AbortSignal;
+}
+
+/** The state of `Databases.migrate` after the database `name`. */
+export interface MigrationProgress {
+  readonly name: string;
+  /** Why this database failed, or null. */
+  readonly error: Error | null;
+  readonly done: number;
+  /** It grows if databases are created during the run. */
+  readonly total: number;
+}
+
+/** The result of `Databases.migrate`, sorted by name. It omits databases that were dropped. */
+export interface MigrationReport {
+  /** The databases that lacked a file, and now have all. */
+  readonly migrated: readonly string[];
+  /** The databases that already had all files. */
+  readonly unchanged: readonly string[];
+  /** The databases that may still lack a file. */
+  readonly failed: readonly { readonly name: string; readonly error: Error }[];
 }
 
 /** Options for dropping or replacing a database. */

@@ -9,6 +9,9 @@ export type {
   Databases,
   DatabaseSource,
   HistoryOptions,
+  MigrateAllOptions,
+  MigrationProgress,
+  MigrationReport,
   PastOptions,
 } from './databases.ts';
 export type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';

@@ -22,6 +22,12 @@ import { StatementError } from './statement-error.ts';
 /** Options of `migrate`. `timeoutMs` is the time limit for each file. */
 export type MigrateOptions = Pick<CallOptions, 'timeoutMs' | 'signal'>;
 
+/** The database to migrate, and the defaults of its calls. */
+export interface Parts {
+  readonly port: Port;
+  readonly defaults: Defaults;
+}
+
 type Send = (statements: readonly Statement[], session?: SessionState) => Promise<SqlResponse>;
 
 /** A statement of a migration's request, and how to explain its failure. */
@@ -49,13 +55,22 @@ const FIND_BROKEN_KEY = sql`SELECT "table", parent FROM pragma_foreign_key_check
 export async function migrate(
   folder: string | URL,
   options: MigrateOptions,
-  { port, defaults }: { readonly port: Port; readonly defaults: Defaults },
+  parts: Parts,
 ): Promise<string[]> {
-  const send: Send = (statements, session) => {
+  const send = sendOf(options, parts);
+  return applyAll(await pendingOf(readMigrations(folder), send), send);
+}
+
+/** Returns the function that sends the requests of a migration to the database of `port`. */
+export function sendOf(options: MigrateOptions, { port, defaults }: Parts): Send {
+  return (statements, session) => {
     const request = { ...sqlRequestOf(statements, options, defaults), session };
     return abortable(() => port.execute(request), request.signal);
   };
-  const pending = await pendingOf(readMigrations(folder), send);
+}
+
+/** Applies files in order. Returns the names of those that no other process has applied first. */
+export async function applyAll(pending: readonly MigrationFile[], send: Send): Promise<string[]> {
   // Refuse an unusable file before any other is applied.
   const scripts = pending.map((file) => ({ file, statements: statementsOf(file) }));
   const applied: string[] = [];
@@ -69,7 +84,10 @@ export async function migrate(
 }
 
 /** Returns the files without a record. Throws if a file differs from its record. */
-async function pendingOf(files: readonly MigrationFile[], send: Send): Promise<MigrationFile[]> {
+export async function pendingOf(
+  files: readonly MigrationFile[],
+  send: Send,
+): Promise<MigrationFile[]> {
   const rows = resultsOf(await send([CREATE_RECORDS, READ_RECORDS]))[1]?.rows ?? [];
   const recorded = new Map(rows.map((row) => [row['name'], row['checksum']]));
   const edited = files.find(({ name, checksum }) => (recorded.get(name) ?? checksum) !== checksum);

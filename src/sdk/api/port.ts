@@ -6,7 +6,7 @@ import type { Statement } from '../../sqlite/request/command.ts';
 import type { SessionState } from '../../sqlite/request/session-state.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
 import type { Cluster } from './cluster.ts';
-import type { Databases } from './databases.ts';
+import type { NodeOperations } from './databases.ts';
 import type { Users } from './users.ts';
 
 /** A request to run SQL statements, with all defaults filled in. */
@@ -103,7 +103,7 @@ export interface Port {
   /** Rolls back a transaction that the caller will not continue. */
   abandon(transaction: string): void;
   readonly cluster: Cluster;
-  readonly databases: Databases;
+  readonly databases: NodeOperations;
   readonly users: Users;
 
   /**

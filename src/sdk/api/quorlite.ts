@@ -10,6 +10,7 @@ import type { Cluster } from './cluster.ts';
 import type { Databases } from './databases.ts';
 import { type LiveOptions, sourceOf } from './live.ts';
 import { type LockOptions, withLock } from './lock.ts';
+import { migrateAll } from './migrate-all.ts';
 import { migrate, type MigrateOptions } from './migrate.ts';
 import { type CallOptions, type Defaults, sqlRequestOf } from './options.ts';
 import type { SqlResponse, Port, SqlRequest } from './port.ts';
@@ -71,7 +72,10 @@ export class Quorlite extends Queries implements AsyncDisposable {
     this.#port = port;
     this.#defaults = defaults;
     this.cluster = port.cluster;
-    this.databases = port.databases;
+    this.databases = {
+      ...port.databases,
+      migrate: (folder, options) => migrateAll(folder, options, { port, defaults }),
+    };
     this.users = port.users;
   }
 

@@ -5,7 +5,7 @@ import type { ChangesPart } from '../../database/changes/cursor.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import type { BackupAnswer, BackupQuestion } from './backup.ts';
 import type { Cluster } from './cluster.ts';
-import type { Databases } from './databases.ts';
+import type { NodeOperations } from './databases.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from './port.ts';
 import type { Users } from './users.ts';
 
@@ -30,7 +30,7 @@ export function traced(port: Port, database: string): Port {
 class TracedPort implements Port {
   readonly clock: Clock;
   readonly cluster: Cluster;
-  readonly databases: Databases;
+  readonly databases: NodeOperations;
   readonly users: Users;
   readonly #port: Port;
   readonly #options: { readonly tracer: Tracer; readonly database: string };

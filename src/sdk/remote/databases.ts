@@ -5,7 +5,7 @@ import {
   type At,
   atText,
   type DatabaseInfo,
-  type Databases,
+  type NodeOperations,
   type LoadOptions,
   piecesOf,
   reportWarnings,
@@ -21,7 +21,7 @@ const CHANGE_MS = 30_000;
 const COPY_LIMITS = { timeoutMs: 86_400_000, retryForMs: CHANGE_MS, usesFullTimeout: true };
 
 /** Implements the `Databases` API over HTTP. */
-export function databasesOf(send: Send): Databases {
+export function databasesOf(send: Send): NodeOperations {
   const request = async (
     method: Task['method'],
     name: string,

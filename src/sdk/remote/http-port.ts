@@ -10,7 +10,7 @@ import { readRecords } from '../../database/changes/record.ts';
 import type { ScriptFailure } from '../../sqlite/request/script-part.ts';
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
-import type { Databases } from '../api/databases.ts';
+import type { NodeOperations } from '../api/databases.ts';
 import { IdempotencyKeys } from '../api/idempotency-keys.ts';
 import { DEFAULTS, sqlRequestOf } from '../api/options.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../api/port.ts';
@@ -54,7 +54,7 @@ export class HttpPort implements Port, AsyncDisposable {
   readonly clock: Clock = SYSTEM_CLOCK;
   index = 0;
   readonly cluster: Cluster;
-  readonly databases: Databases;
+  readonly databases: NodeOperations;
   readonly users: Users;
   readonly administration: Administration;
   readonly #sender: Sender;

@@ -6,9 +6,10 @@
  */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { POSITIONS } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import type { PageUpdate } from '../../database/replicas/page-source.ts';
-import { POSITIONS, type Position, Positions } from './positions.ts';
+import { type Position, Positions } from './positions.ts';
 import { countOf } from './send-pages.ts';
 
 /** The remedy for a replica that cannot go on. */

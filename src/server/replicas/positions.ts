@@ -14,13 +14,11 @@
 
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { type Change, workOf } from '../../cluster/catalog/ask.ts';
+import { POSITIONS } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { NO_BOUNDS, type Reply } from '../../database/requests/request.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
-
-/** The database of the positions. */
-export const POSITIONS = 'quorlite-replicas';
 
 /** The newest rows of a generation that are kept, for lost responses and for copies. */
 const FRAMES_KEPT = 8;

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import type { Databases } from '../../../sdk/api/databases.ts';
+import type { NodeOperations } from '../../../sdk/api/databases.ts';
 import { DEFAULTS } from '../../../sdk/api/options.ts';
 import { Quorlite } from '../../../sdk/api/quorlite.ts';
 import { connectTo } from '../connect.ts';
@@ -47,7 +47,7 @@ export async function bench(options: BenchOptions, url: string | null): Promise<
  * Drops the database; returns whether it is gone. Prints a failure instead of throwing it, so that
  * an earlier error is not hidden.
  */
-async function drop(databases: Databases, name: string): Promise<boolean> {
+async function drop(databases: NodeOperations, name: string): Promise<boolean> {
   try {
     await databases.drop(name);
     return true;

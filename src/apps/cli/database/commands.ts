@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
 
-import type { Databases } from '../../../sdk/api/databases.ts';
+import type { NodeOperations } from '../../../sdk/api/databases.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
 import { type ClusterOptions, clusterOptions, dropOptions, setOptions } from '../options.ts';
 import { option } from '../options/table.ts';
 import { flag } from '../options/value.ts';
 import { addHistoryCommands } from './history-commands.ts';
 import { type ProtocolOptions, protocolOptions, protocolSettings } from './protocol-options.ts';
+import { addTenantCommands } from './tenant-commands.ts';
 
 const COMMON = {
   notes: 'Every cluster has a database named "main", which cannot be renamed or dropped.\n',
@@ -60,6 +61,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
   addCommand(database, LIST, onExit);
   addCommand(database, RENAME, onExit);
   addHistoryCommands(database, onExit);
+  addTenantCommands(database, onExit);
   addCommand(
     database,
     {
@@ -86,7 +88,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
 
 /** Builds the `run` function of a command. Commander has already checked required arguments. */
 function change(
-  use: (databases: Databases, name: string, to: string) => Promise<void>,
+  use: (databases: NodeOperations, name: string, to: string) => Promise<void>,
 ): CommandSpec<ClusterOptions>['run'] {
   return async (options, name, to) => {
     const { withDatabases } = await import('./databases.ts');

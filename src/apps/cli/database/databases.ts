@@ -1,5 +1,5 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import type { Databases } from '../../../sdk/api/databases.ts';
+import type { NodeOperations } from '../../../sdk/api/databases.ts';
 import { confirm } from '../confirm.ts';
 import { connectTo } from '../connect.ts';
 import type { ClusterOptions, DropOptions, SetOptions } from '../options.ts';
@@ -9,7 +9,7 @@ import { protocolSettings } from './protocol-options.ts';
 /** Connects to the cluster, calls `use` with its databases API, and resolves with exit code 0. */
 export async function withDatabases(
   destination: ClusterOptions,
-  use: (databases: Databases) => Promise<void>,
+  use: (databases: NodeOperations) => Promise<void>,
 ): Promise<number> {
   await using port = await connectTo(destination);
   await use(port.databases);

@@ -1,0 +1,48 @@
+import type { Command } from 'commander';
+
+import { CONCURRENCY, CONCURRENCY_MAX } from '../../../sdk/api/databases.ts';
+import { addCommand } from '../command.ts';
+import { type ClusterOptions, clusterOptions } from '../options.ts';
+import { option, optional } from '../options/table.ts';
+import { count, duration, text } from '../options/value.ts';
+
+/** Options of `quorlite database migrate`. */
+export interface MigrateOptions extends ClusterOptions {
+  readonly first: string | null;
+  readonly concurrency: number;
+  readonly timeout: number;
+}
+
+/** Adds the subcommands of `database` that serve a database for each tenant. */
+export function addTenantCommands(database: Command, onExit: (code: number) => void): void {
+  addCommand<MigrateOptions>(
+    database,
+    {
+      name: 'migrate',
+      summary: 'Apply a folder of SQL files to many databases.',
+      notes:
+        'Each file is applied once to each database, so the command can be run again.\n' +
+        'It prints the names of the databases that failed, and then exits with 1.\n',
+      argument: { name: '<folder>', about: 'the folder of migrations' },
+      second: { name: '<match>', about: "the databases: a name, or a pattern such as 'tenant-*'" },
+      options: {
+        first: optional(text('name'), {
+          about: 'the database to try first, such as the template; if it fails, no other is tried',
+        }),
+        concurrency: option(count({ min: 1, max: CONCURRENCY_MAX }), {
+          about: 'databases to migrate at a time',
+          default: String(CONCURRENCY),
+        }),
+        timeout: option(duration({ min: '1s', max: '1h' }), {
+          about: 'time limit for one file in one database',
+          default: '30s',
+        }),
+        ...clusterOptions,
+      },
+      envPrefix: 'QUORLITE_DATABASE_',
+      run: async (options, folder, match) =>
+        (await import('./migrate.ts')).migrate(options, folder ?? '', match ?? ''),
+    },
+    onExit,
+  );
+}
