@@ -9,6 +9,7 @@ import { Replication } from './pages/replication.tsx';
 import { Schema } from './pages/schema.tsx';
 import { Sql } from './pages/sql.tsx';
 import { Users } from './pages/users.tsx';
+import { routeOf } from './route.ts';
 import type { PageProps } from './state.ts';
 import { lazy } from './ui/lazy.tsx';
 
@@ -49,8 +50,7 @@ export function useRoute(): readonly string[] {
     addEventListener('keydown', onKey, { signal: stop.signal });
     return () => stop.abort();
   }, []);
-  // Decode with URLSearchParams, because decodeURIComponent throws on a malformed escape.
-  return (new URLSearchParams(`route=${hash}`).get('route') ?? '').split('/').slice(1);
+  return routeOf(hash);
 }
 
 function onKey(event: KeyboardEvent): void {

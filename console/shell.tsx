@@ -5,6 +5,7 @@ import type { History } from './history.ts';
 import logo from './logo.svg';
 import { PAGES, useRoute } from './navigation.ts';
 import type { Cluster, State } from './state.ts';
+import { DatabaseField } from './ui/database-field.tsx';
 import { Empty, Notice } from './ui/parts.tsx';
 
 /** The properties of `Shell`, the layout that surrounds every page. */
@@ -38,6 +39,9 @@ export function Shell({ state, error, refresh, account, history }: ShellProps): 
   useEffect(() => {
     document.title = `${title} · quorlite`;
   }, [title]);
+  useEffect(() => {
+    if (!names.includes(db)) refresh();
+  }, [db]);
   return (
     <div class="shell">
       <aside>
@@ -61,7 +65,16 @@ export function Shell({ state, error, refresh, account, history }: ShellProps): 
       <main class="stack" tabIndex={-1}>
         <header class="row between">
           <h1>{title}</h1>
-          {needs === 'query' && <Chooser db={db} names={names} path={page.path} />}
+          {needs === 'query' && (
+            <label class="row muted">
+              Database
+              <DatabaseField
+                session={session}
+                value={db}
+                onChange={(name) => location.assign(`#/${page.path}/${name}`)}
+              />
+            </label>
+          )}
         </header>
         {error === null ? (
           cluster && <Health cluster={cluster} />
@@ -83,30 +96,6 @@ export function Shell({ state, error, refresh, account, history }: ShellProps): 
         </div>
       </main>
     </div>
-  );
-}
-
-function Chooser({
-  db,
-  names,
-  path,
-}: {
-  readonly db: string;
-  readonly names: readonly string[];
-  readonly path: string;
-}): JSX.Element {
-  return (
-    <label class="row muted">
-      Database
-      <select
-        value={db}
-        onChange={(event) => location.assign(`#/${path}/${event.currentTarget.value}`)}
-      >
-        {[...new Set([...names, db])].map((name) => (
-          <option key={name}>{name}</option>
-        ))}
-      </select>
-    </label>
   );
 }
 

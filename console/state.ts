@@ -1,10 +1,17 @@
 import { useRef } from 'preact/hooks';
 
 import type { Permission } from '../src/cluster/users/permission.ts';
-import { fetchMembers, type Member, type Session, type Status } from './api/cluster.ts';
+import {
+  fetchMembers,
+  fetchSession,
+  type Member,
+  type Session,
+  type Status,
+} from './api/cluster.ts';
 import { fetchJson, fetchText } from './api/http.ts';
 import { parseMetrics, type Point, pointBetween, type Scrape } from './api/metrics.ts';
 import type { History } from './history.ts';
+import { routeOf } from './route.ts';
 import { type Loaded, useLoad } from './ui/use-load.ts';
 
 /** The cluster as this node sees it. */
@@ -42,7 +49,7 @@ const HISTORY_SECONDS = 300;
 export function usePolledState(): Loaded<State> {
   const last = useRef<Cluster | null>(null);
   return useLoad(async (signal) => {
-    const session = await fetchJson<Session>('/console/session', { signal });
+    const session = await fetchSession({ db: routeOf(location.hash)[1] || 'main' }, signal);
     if (!session.permissions.includes('status')) return { session, cluster: null };
     const [status, members, scrape] = await Promise.all([
       fetchJson<Status>('/status', { signal }),

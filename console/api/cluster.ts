@@ -19,7 +19,20 @@ export interface Database {
 export interface Session {
   readonly asksUsers: boolean;
   readonly permissions: readonly Permission[];
+  /** A page of the databases, and the one that the request has named. */
   readonly databases: readonly Database[];
+  /** The `after` of the next page, if there is one. */
+  readonly next?: string;
+  /** The number of databases on all pages. */
+  readonly total: number;
+}
+
+/** The number of databases that the console fetches at a time. */
+export const PAGE = '100';
+
+/** Fetches the session, with the first page of databases unless `query` asks for others. */
+export function fetchSession(query: Record<string, string>, signal: AbortSignal): Promise<Session> {
+  return fetchJson<Session>('/console/session', { query: { limit: PAGE, ...query }, signal });
 }
 
 /** One node of the cluster, as listed by `/console/nodes`. */

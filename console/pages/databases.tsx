@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
 import type { Permission } from '../../src/cluster/users/permission.ts';
+import { fetchSession, PAGE } from '../api/cluster.ts';
 import { fetchJson } from '../api/http.ts';
 import type { PageProps } from '../state.ts';
 import { formatBytes, formatCount, formatDate } from '../ui/format.ts';
@@ -20,18 +21,33 @@ const ACTIONS: readonly (readonly [string, Permission, Action])[] = [
   ['Drop', 'databases', Drop],
 ];
 
-/** Maximum number of databases listed at once. The user can find the others with the filter. */
+/** Maximum number of dropped databases on a page. The user can find the others with the filter. */
 const SHOWN_MAX = 100;
+
+/** The longest name of a database. */
+const FILTER_MAX = 64;
 
 /** The Databases page. It lists the databases, with buttons for the actions on each. */
 export function Databases({ session, cluster, refresh }: PageProps): JSX.Element {
   const [opened, setOpened] = useState<{ View: Action; name: string } | null>(null);
   const [filter, setFilter] = useState('');
   const [done, setDone] = useState('');
-  const { value: windows, reload } = useLoad(
-    (signal) => fetchJson<Windows>('/databases', { signal }),
-    'poll',
-  );
+  /** The last name of each page before this one. */
+  const [ends, setEnds] = useState<readonly string[]>([]);
+  const query = { match: `*${filter}*`, after: ends.at(-1) ?? '', limit: PAGE };
+  const listed = useLoad((signal) => fetchSession(query, signal), 'poll');
+  // Unlike the session, this needs a leader and the permission `status`.
+  const past = useLoad((signal) => fetchJson<Windows>('/databases', { query, signal }), 'poll');
+  const windows = past.value;
+  const { databases: found = [], next, total = 0 } = listed.value ?? {};
+  const reload = (): void => {
+    listed.reload();
+    past.reload();
+  };
+  const show = (before: readonly string[]): void => {
+    setEnds(before);
+    reload();
+  };
   const guard = (needed: Permission, more: readonly Permission[] = []): object =>
     [...session.permissions, ...more].includes(needed)
       ? {}
@@ -45,10 +61,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
     refresh();
     reload();
   };
-  const found = session.databases
-    .filter(({ name }) => name.includes(filter))
-    .sort((left, right) => left.name.localeCompare(right.name));
-  const rows = found.slice(0, SHOWN_MAX).map(({ name, protocol, changes, permissions }) => [
+  const rows = found.map(({ name, protocol, changes, permissions }) => [
     <a href={`#/data/${name}`}>{name}</a>,
     protocol === undefined ? '–' : <span class="badge">{protocol}</span>,
     cluster === null
@@ -74,7 +87,11 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
         type="search"
         placeholder="Filter"
         aria-label="Filter"
-        onInput={(event) => setFilter(event.currentTarget.value)}
+        maxLength={FILTER_MAX}
+        onInput={(event) => {
+          setFilter(event.currentTarget.value);
+          show([]);
+        }}
       />
       <button class="primary" {...guard('databases')} onClick={() => open(Create, '')}>
         New database
@@ -88,9 +105,9 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
           {done}
         </div>
       )}
-      <Card title={formatCount(found.length, 'database')} aside={tools}>
+      <Card title={formatCount(total, 'database')} aside={tools}>
         {rows.length === 0 ? (
-          <Empty title="No database to show" />
+          listed.value && <Empty title="No database to show" />
         ) : (
           <Table
             head={['Name', 'Replication', 'Size', 'Changes', 'History from', '']}
@@ -98,8 +115,18 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
             ids={found.map(({ name }) => name)}
           />
         )}
-        {found.length > SHOWN_MAX && (
-          <footer>Only the first {SHOWN_MAX} are shown. Use the filter.</footer>
+        {(ends.length > 0 || next !== undefined) && (
+          <footer class="row end">
+            <button disabled={ends.length === 0} onClick={() => show(ends.slice(0, -1))}>
+              Previous
+            </button>
+            <button
+              disabled={next === undefined || next === query.after}
+              onClick={() => show([...ends, next ?? ''])}
+            >
+              Next
+            </button>
+          </footer>
         )}
       </Card>
       <Dropped

@@ -28,7 +28,7 @@ export function Overview({ cluster, session }: PageProps): JSX.Element | null {
         <Stat title="Leader" value={leader.node_id || 'None'}>
           Term {raft.term}, commit index {formatNumber(raft.commit_index)}
         </Stat>
-        <Stat title="Databases" value={formatNumber(session.databases.length)}>
+        <Stat title="Databases" value={formatNumber(session.total)}>
           {formatBytes(sqlite3.db_size)} in main
         </Stat>
         <Stat title="Free disk" value={formatBytes(scrape.values.get('quorlite_disk_free_bytes'))}>

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { ChainView } from '../../src/base/pure/chain-policy.ts';
-import type { Database, Member, Status } from '../api/cluster.ts';
+import { type Database, fetchSession, type Member, type Status } from '../api/cluster.ts';
 import { fetchJson } from '../api/http.ts';
 import type { PageProps } from '../state.ts';
 import { formatCount, formatNumber } from '../ui/format.ts';
@@ -12,8 +12,13 @@ import { useLoad } from '../ui/use-load.ts';
  * The page that shows the members of each replication chain. If the node was started with
  * `quorlite sidecar`, the page also shows the node's shards.
  */
-export function Replication({ session: { databases }, cluster }: PageProps): JSX.Element | null {
-  if (cluster === null) return null;
+export function Replication({ cluster }: PageProps): JSX.Element | null {
+  const placed = useLoad(
+    (signal) => fetchSession({ only: 'placed', limit: '1000' }, signal),
+    'poll',
+  );
+  if (cluster === null || placed.value === null) return null;
+  const { databases } = placed.value;
   const { sidecar } = cluster.status;
   const chains = databases.flatMap(({ name, chain }) =>
     chain === undefined ? [] : [<Chain name={name} chain={chain} members={cluster.members} />],

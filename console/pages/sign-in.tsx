@@ -23,7 +23,7 @@ export function SignIn({
     setCredentials(field(form, 'user'), field(form, 'secret'));
     setBusy(true);
     try {
-      await fetchJson('/console/session');
+      await fetchJson('/console/session', { query: { limit: '1' } });
       onSignedIn(field(form, 'user'));
     } catch (cause) {
       setCredentials('', '');

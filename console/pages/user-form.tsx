@@ -9,6 +9,7 @@ import {
 } from '../../src/cluster/users/permission.ts';
 import type { Session } from '../api/cluster.ts';
 import { ApiError, fetchJson } from '../api/http.ts';
+import { DatabaseField } from '../ui/database-field.tsx';
 import { Dialog, field } from '../ui/dialog.tsx';
 import { Notice } from '../ui/parts.tsx';
 
@@ -114,11 +115,7 @@ export function EditUser({
         <Choices grant={grant} name={`grant-${at}`} />
       ))}
       <div class="row">
-        <select name="db" aria-label="Database">
-          {session.databases.map(({ name }) => (
-            <option>{name}</option>
-          ))}
-        </select>
+        <DatabaseField session={session} />
         <input name="table" aria-label="Table" placeholder="All tables" autocomplete="off" />
         <button type="button" onClick={(event) => add(event.currentTarget.form)}>
           Add rights

@@ -26,7 +26,7 @@ export function clusterOf(find: () => Promise<Database>): Cluster {
 /** Returns the public `Databases` API of a node. */
 export function databasesOf(databases: NodeDatabases): NodeOperations {
   return {
-    list: () => databases.list(CLUSTER_MS),
+    list: async (options = {}) => (await databases.listPage(options, CLUSTER_MS)).databases,
     create: async (name, settings) => {
       await databases.create(name, CLUSTER_MS, settings);
     },
@@ -41,7 +41,7 @@ export function databasesOf(databases: NodeDatabases): NodeOperations {
     history: (name, { at, limit = 100, schema = false } = {}) =>
       databases.commits(name, { at: atText(at), limit, isSchemaOnly: schema }),
     dropped: async () => {
-      await databases.list(CLUSTER_MS);
+      await databases.listPage({ limit: 1 }, CLUSTER_MS);
       return databases.dropped();
     },
     load: async (name, source, options = {}) => {

@@ -318,6 +318,25 @@ inBrowser('a database is backed up, loaded into a chain, forked and dropped', as
   await user.shoot('overview');
 });
 
+inBrowser('databases have pages, and one beyond the first page can be used', async () => {
+  const urls = Array.from({ length: 100 }, (_, at) => `${cluster.url(own)}/databases/a${100 + at}`);
+  for (const url of urls) await fetch(url, { method: 'PUT' });
+  await user.go('databases');
+  await user.row('a199').waitFor();
+  await user.press('Next');
+  await user.row('shop').waitFor();
+  assert.equal(await user.row('a199').count(), 0);
+  await user.page.getByLabel('Filter').fill('a15');
+  await user.sees('10 databases');
+  await user.go('data/a100');
+  await user.page.getByLabel('Database').fill('shop');
+  await user.page.keyboard.press('Enter');
+  await user.sees('Bergen');
+  await user.go('replication');
+  await user.sees(/^n\dtail$/);
+  for (const url of urls.slice(0, 20)) await fetch(url, { method: 'DELETE' });
+});
+
 inBrowser('users sign in, and see what their rights allow', async () => {
   await user.go('users');
   await user.press('New user');

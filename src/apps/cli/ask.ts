@@ -57,7 +57,7 @@ export async function leaderOf(target: NodeTarget): Promise<NodeId | null> {
  */
 export async function chainOf(target: NodeTarget): Promise<ChainView | null> {
   try {
-    const all = items(member(await ask(target, '/databases', null), 'databases'));
+    const all = items(member(await ask(target, '/databases?match=main', null), 'databases'));
     const main = all.find((one) => member(one, 'name') === 'main');
     return (member(main, 'chain') ?? null) as ChainView | null;
   } catch {

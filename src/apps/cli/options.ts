@@ -115,6 +115,14 @@ export interface SetOptions extends ClusterOptions, ProtocolOptions {
   readonly history: number | null;
 }
 
+/** Options of `quorlite database list`. */
+export interface ListOptions extends ClusterOptions {
+  readonly dropped: boolean;
+  readonly match: string | null;
+  readonly after: string | null;
+  readonly limit: number | null;
+}
+
 /** Options of `quorlite database drop`. */
 export interface DropOptions extends ClusterOptions {
   readonly yes: boolean;

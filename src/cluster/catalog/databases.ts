@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { PageOptions } from '../../base/pure/name-page.ts';
 import { DatabaseGate, lostName, type Names } from '../../database/requests/database-gate.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
@@ -25,12 +26,13 @@ import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
 import { storeForeignKeys } from './ask.ts';
-import { checkMinimum, checkNames, viewOf } from './chains.ts';
+import { checkMinimum, checkNames } from './chains.ts';
 import type { ClusterParts } from './cluster-parts.ts';
 import type { DatabaseNode } from './database-node.ts';
+import { describe, pageIn, withWindows } from './listing.ts';
 import { Load } from './loads.ts';
 import { INDEX_GAP } from './log-indexes.ts';
-import { checkName, MAIN } from './names.ts';
+import { checkName, keepMain, MAIN } from './names.ts';
 import { Operations } from './operations.ts';
 import type { Parts } from './parts.ts';
 import { Reconciler } from './reconciler.ts';
@@ -39,9 +41,11 @@ import { loadJumps, noteJumps } from './recovery.ts';
 import type {
   CommitsRequest,
   DatabaseInfo,
+  DatabasePage,
   DatabaseRegistry,
   LoadOptions,
   SinkPosition,
+  Where,
 } from './registry.ts';
 import { CatalogTable } from './table.ts';
 import { configure, create, saveSinkPosition, unplan } from './transitions.ts';
@@ -174,17 +178,21 @@ export class NodeDatabases implements DatabaseRegistry {
     return named.map(([name, { record }]) => this.#describe(name, record));
   }
 
-  async list(timeoutMs: number): Promise<readonly DatabaseInfo[]> {
-    await this.#entered.agent.catchUp(timeoutMs);
-    const windows = this.#entered.past.windows();
-    return this.known().map((info) => {
-      const history = windows.get(info.name);
-      return history === undefined ? info : { ...info, history };
-    });
+  knownPage(options: PageOptions, where?: Where): DatabasePage {
+    return pageIn(this.#member, options, where ?? null);
   }
 
-  dropped(): readonly DroppedDatabase[] {
-    return this.#entered.past.dropped();
+  async list(timeoutMs: number): Promise<readonly DatabaseInfo[]> {
+    return (await this.listPage({}, timeoutMs)).databases;
+  }
+
+  async listPage(options: PageOptions, timeoutMs: number): Promise<DatabasePage> {
+    await this.#entered.agent.catchUp(timeoutMs);
+    return withWindows(this.knownPage(options), this.#entered.past);
+  }
+
+  dropped(isWanted: (name: string) => boolean = () => true): readonly DroppedDatabase[] {
+    return this.#entered.past.dropped(isWanted);
   }
 
   async commits(name: string, request: CommitsRequest): Promise<readonly Commit[]> {
@@ -422,10 +430,7 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   #describe(name: string, record: DatabaseRecord | null): DatabaseInfo {
-    const { id, settings } = record ?? this.#entered.operations.get(name).record;
-    const layout = this.#member?.agent.catalog.layouts.get(id);
-    if (layout === undefined) return { name, id, settings };
-    return { name, id, settings, chain: viewOf(layout, this.#member?.node.coordinator ?? null) };
+    return describe(this.#member, name, record ?? this.#entered.operations.get(name).record);
   }
 
   #gateOf(name: string): Database {
@@ -487,10 +492,4 @@ export class NodeDatabases implements DatabaseRegistry {
 
 function asFailure(error: unknown): never {
   throw QuorliteError.from(error, 'disk');
-}
-
-function keepMain(name: string, what: string): void {
-  if (name !== MAIN) return;
-  const text = `Cannot ${what} ${MAIN}: it is the default database`;
-  throw new QuorliteError('invalid-request', text);
 }

@@ -26,6 +26,13 @@ export function checkName(name: string): void {
   );
 }
 
+/** @throws {QuorliteError} `invalid-request` if `name` is the default database */
+export function keepMain(name: string, what: string): void {
+  if (name !== MAIN) return;
+  const text = `Cannot ${what} ${MAIN}: it is the default database`;
+  throw new QuorliteError('invalid-request', text);
+}
+
 /** Returns the error for an unknown database name. The message lists the existing names. */
 export function unknownDatabase(name: string, names: readonly string[]): QuorliteError {
   const others = names.length - TOLD_MAX;

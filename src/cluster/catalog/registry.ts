@@ -1,6 +1,7 @@
 import type { Caller } from '../../base/pure/caller.ts';
 import type { ChainView } from '../../base/pure/chain-policy.ts';
 import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
+import type { PageOptions } from '../../base/pure/name-page.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
@@ -16,6 +17,20 @@ export interface DatabaseInfo {
   readonly chain?: ChainView;
   /** Only in a list, and only if this node has an earlier state of the database. */
   readonly history?: HistoryWindow;
+}
+
+/** Whether a database belongs in a list. */
+export type Where = (name: string, settings: DatabaseSettings) => boolean;
+
+/** A page of the list of databases. */
+export interface DatabasePage {
+  readonly databases: readonly DatabaseInfo[];
+  /** The `after` of the next page. Undefined if this is the last one. */
+  readonly next: string | undefined;
+  /** How many databases match, on all pages. */
+  readonly total: number;
+  /** Whether a name is in the range of this page. */
+  readonly covers: (name: string) => boolean;
 }
 
 /** Which commits of a database to list. */
@@ -59,8 +74,12 @@ export interface DatabaseRegistry {
   find(name: string): Promise<Database>;
   /** Lists the databases known locally, without contacting other nodes. */
   known(): readonly DatabaseInfo[];
+  /** Like `known`, for one page. It describes no other database. */
+  knownPage(options: PageOptions, where?: Where): DatabasePage;
   /** Catches up with the cluster, then lists all databases, sorted by name. */
   list(timeoutMs: number): Promise<readonly DatabaseInfo[]>;
+  /** Like `list`, for one page. @throws {QuorliteError} `invalid-request` for unusable options */
+  listPage(options: PageOptions, timeoutMs: number): Promise<DatabasePage>;
   /** Waits until this node has what the others have. Returns how many databases it still lacks. */
   lacking(timeoutMs: number): Promise<number>;
   /** Creates an empty database. @throws {QuorliteError} `name-taken`, `invalid-request` */
@@ -82,7 +101,7 @@ export interface DatabaseRegistry {
   /** Lists commits of a database, which may have been dropped, newest first. */
   commits(name: string, request: CommitsRequest): Promise<readonly Commit[]>;
   /** Lists the dropped databases that can be brought back, without contacting other nodes. */
-  dropped(): readonly DroppedDatabase[];
+  dropped(isWanted?: (name: string) => boolean): readonly DroppedDatabase[];
   /**
    * Creates or replaces the database `name` from a SQLite file or a script. The old content stays
    * in use until the whole file is received and checked.

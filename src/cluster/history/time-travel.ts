@@ -2,6 +2,7 @@ import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import { ABSORBED_MS } from '../../base/pure/readings.ts';
 import { commitsOf } from '../../database/history/commits.ts';
 import {
@@ -20,7 +21,7 @@ import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { CommitsRequest } from '../catalog/registry.ts';
-import { holdersIn, type OwnHolder, timelineOf } from './holders.ts';
+import { type OwnHolder, timelineOf } from './holders.ts';
 import { makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
 import { Peers } from './peers.ts';
 import { publish, settingsAnew } from './publish.ts';
@@ -88,12 +89,15 @@ export class TimeTravel {
     return [...found.values()].sort((a, b) => b.index - a.index).slice(0, limit);
   }
 
-  /** Returns the window of each database that has one on this node. */
-  windows(): ReadonlyMap<string, HistoryWindow> {
+  /** Returns the window of each of `names` that has one on this node. */
+  windows(names: readonly string[]): ReadonlyMap<string, HistoryWindow> {
     const windows = new Map<string, HistoryWindow>();
-    for (const lineage of this.#lineages()) {
-      const { name, settings, endedMs } = lineage.at(-1) as DatabaseRecord;
-      if (endedMs !== null || settings.historyMs === 0 || name === null) continue;
+    const retired = this.#retired();
+    for (const name of names) {
+      const record = this.#parts.agent.named.get(name)?.record;
+      if (record === undefined || record.settings.historyMs === 0) continue;
+      const { settings } = record;
+      const lineage = [...(retired.get(record.lineage) ?? []), record];
       const sinceMs = sinceMsOf(this.#parts, lineage);
       const oldestMs = this.#parts.node.clock.horizonMs(settings.historyMs);
       if (sinceMs !== null) windows.set(name, { from: timeText(Math.max(sinceMs, oldestMs)) });
@@ -102,16 +106,20 @@ export class TimeTravel {
   }
 
   /** Lists the dropped databases that are within their windows, newest first. */
-  dropped(): DroppedDatabase[] {
+  dropped(isWanted: (name: string) => boolean): DroppedDatabase[] {
     const { clock } = this.#parts.node;
     const nowMs = clock.calendar();
-    const all = this.#lineages().flatMap((lineage) => {
+    const ended = this.#retired();
+    for (const { name, lineage } of this.#parts.agent.catalog.databases.values())
+      if (name !== null) ended.delete(lineage);
+    const all = [...ended.values()].flatMap((lineage) => {
       const { name, settings, endedMs } = lineage.at(-1) as DatabaseRecord;
+      if (name === null || !isWanted(name)) return [];
       const { historyMs } = settings;
       if (endedMs === null || historyMs === 0 || clock.isOlder(endedMs, historyMs)) return [];
       // If the clock was ahead, the window may end at any time.
       const untilMs = endedMs > nowMs + ABSORBED_MS ? nowMs : endedMs + historyMs;
-      return { name: name ?? '', endedMs, untilMs, rank: untilMs - historyMs };
+      return { name, endedMs, untilMs, rank: untilMs - historyMs };
     });
     return all
       .sort((a, b) => b.rank - a.rank)
@@ -122,8 +130,13 @@ export class TimeTravel {
       }));
   }
 
-  #lineages(): DatabaseRecord[][] {
-    return [...Map.groupBy(holdersIn(this.#parts.agent.catalog), (one) => one.lineage).values()];
+  /** Returns the retired groups by their lineage, oldest first. */
+  #retired(): Map<GroupId, DatabaseRecord[]> {
+    const all = [...this.#parts.agent.catalog.retired.values()].filter(({ name }) => name !== null);
+    return Map.groupBy(
+      all.sort((a, b) => a.id - b.id),
+      ({ lineage }) => lineage,
+    );
   }
 
   /** Asks one node after another until an answer is enough, and returns the last answer. */

@@ -1,6 +1,7 @@
 import type { ChainView } from '../../base/pure/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
+import type { PageOptions } from '../../base/pure/name-page.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 
@@ -44,12 +45,13 @@ export type DatabaseSource = string | Uint8Array | AsyncIterable<Uint8Array>;
  */
 export interface Databases {
   /**
-   * Returns all databases, sorted by name.
+   * Returns all databases, or a page of them, sorted by name. A page that is not full is the last.
    *
    * @example
    * const names = (await db.databases.list()).map(({ name }) => name);
+   * const page = await db.databases.list({ match: 'tenant-*', after: 'tenant-17', limit: 100 });
    */
-  list(): Promise<readonly DatabaseInfo[]>;
+  list(options?: PageOptions): Promise<readonly DatabaseInfo[]>;
 
   /**
    * Creates an empty database.
@@ -156,7 +158,7 @@ export interface Databases {
 
   /**
    * Applies the SQL files of `folder` to many databases, as `Quorlite.migrate` does to one. It
-   * tries one database first, and then a few at a time. It can be run again. See docs/migrations.md.
+   * tries one database first, and then a few at a time. See docs/migrations.md.
    *
    * @throws {QuorliteError} if no database matches, the first one fails, or the cluster is lost.
    *   Other failures are in the result

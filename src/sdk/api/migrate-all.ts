@@ -5,7 +5,7 @@
 
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { matcherOf } from '../../base/pure/name-pattern.ts';
+import { matcherOf } from '../../base/pure/name-page.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { POSITIONS } from '../../cluster/catalog/names.ts';
@@ -21,6 +21,9 @@ import { type MigrationFile, readMigrations } from './migration-files.ts';
 
 /** The pauses before the further attempts on one database. Each attempt also waits for a leader. */
 const PAUSES_MS = [200, 1000, 5000];
+
+/** Databases in one list, so that no request holds a node up. */
+const PAGE = 500;
 
 const OPTIONS: NamesOf<MigrateAllOptions> = {
   match: true,
@@ -38,16 +41,13 @@ export async function migrateAll(
   parts: Parts,
 ): Promise<MigrationReport> {
   // JavaScript callers can pass what the types forbid.
-  const matches = matcherOf((options as MigrateAllOptions | undefined)?.match);
+  matcherOf((options as MigrateAllOptions | undefined)?.match);
   warnOfUnknown('databases.migrate()', options, OPTIONS);
   const { match, concurrency = CONCURRENCY, signal = null } = options;
   if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > CONCURRENCY_MAX)
     throw refusal(`"concurrency" must be a whole number from 1 to ${CONCURRENCY_MAX}`);
   const run = new Run(readMigrations(folder), options, parts);
-  const list = async (): Promise<string[]> => {
-    const all = await abortable(() => parts.port.databases.list(), signal);
-    return all.map(({ name }) => name).filter((name) => matches(name) && name !== POSITIONS);
-  };
+  const list = (): Promise<string[]> => abortable(() => namesOf(match, parts), signal);
 
   const names = await list();
   const first = options.first ?? names[0];
@@ -57,6 +57,15 @@ export async function migrateAll(
   // A database may have been forked from one that was not yet migrated, or renamed.
   await run.migrate(await list(), concurrency);
   return run.report();
+}
+
+async function namesOf(match: string, { port }: Parts): Promise<string[]> {
+  const names: string[] = [];
+  for (;;) {
+    const page = await port.databases.list({ match, after: names.at(-1), limit: PAGE });
+    names.push(...page.map(({ name }) => name));
+    if (page.length < PAGE) return names.filter((name) => name !== POSITIONS);
+  }
 }
 
 /** What became of one database. */
@@ -141,7 +150,7 @@ class Run {
     if (error instanceof QuorliteError && error.code === 'unknown-database') return 'dropped';
     // Without the cluster, each further database would use up its time limit.
     if (isWorthRetry(error, 'soon', 'elsewhere', 'later'))
-      await abortable(() => this.#parts.port.databases.list(), signal);
+      await abortable(() => this.#parts.port.databases.list({ limit: 1 }), signal);
     return error;
   };
 

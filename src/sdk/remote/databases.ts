@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 
 import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
+import { pageOf, type PageOptions } from '../../base/pure/name-page.ts';
 import {
   type At,
   atText,
@@ -51,10 +52,17 @@ export function databasesOf(send: Send): NodeOperations {
     return JSON.parse((await send({ ...task, timeoutMs, retryForMs: CHANGE_MS })).text) as T;
   };
   return {
-    list: async () => {
-      const task = { method: 'GET', target: '/databases', body: null, signal: null } as const;
+    list: async ({ match, after, limit } = {}) => {
+      const target = `/databases${queryOf({ match, after, limit })}`;
+      const task = { method: 'GET', target, body: null, signal: null } as const;
       const { text } = await send({ ...task, timeoutMs: CHANGE_MS });
-      return (JSON.parse(text) as { readonly databases: readonly DatabaseInfo[] }).databases;
+      const { databases } = JSON.parse(text) as { readonly databases: readonly DatabaseInfo[] };
+      // A node of release 0.3 ignores the options.
+      const { covers } = pageOf(
+        databases.map(({ name }) => name),
+        { match, after, limit },
+      );
+      return databases.filter(({ name }) => covers(name));
     },
     dropped: async () =>
       (await get<{ dropped?: DroppedDatabase[] }>('/databases', CHANGE_MS)).dropped ?? [],
@@ -80,6 +88,13 @@ export function databasesOf(send: Send): NodeOperations {
     },
     drop: (name, { force = false } = {}) => change('DELETE', name, force ? '?force' : ''),
   };
+}
+
+function queryOf(options: PageOptions): string {
+  const given = Object.entries(options).filter(([, value]) => value !== undefined);
+  return given.length === 0
+    ? ''
+    : `?${new URLSearchParams(given as [string, string][]).toString()}`;
 }
 
 function atOf(separator: '?' | '&', at: At | undefined): string {

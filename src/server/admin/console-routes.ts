@@ -2,8 +2,12 @@ import { readFile } from 'node:fs/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { packageFile } from '../../base/system/package-files.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
-import { DATABASE_PERMISSIONS, PERMISSIONS } from '../../cluster/users/permission.ts';
+import type { DatabaseRegistry, Where } from '../../cluster/catalog/registry.ts';
+import {
+  DATABASE_PERMISSIONS,
+  type Permission,
+  PERMISSIONS,
+} from '../../cluster/users/permission.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import { nodeDocument } from '../rqlite/nodes.ts';
@@ -11,7 +15,7 @@ import { nodeDocument } from '../rqlite/nodes.ts';
 /** Dependencies of the web console's routes. */
 export interface ConsoleRoutesOptions {
   readonly answers: Answers;
-  readonly databases: Pick<DatabaseRegistry, 'known'>;
+  readonly databases: Pick<DatabaseRegistry, 'knownPage'>;
   readonly asksUsers: () => boolean;
 }
 
@@ -97,14 +101,24 @@ function sessionHandler({ answers, databases, asksUsers }: ConsoleRoutesOptions)
       throw new QuorliteError('not-ready', 'this node has not loaded the user accounts yet');
     const permissions = PERMISSIONS.filter((one) => access.permits(one, ''));
     const seesAll = permissions.includes('status');
-    const visible = databases.known().flatMap((info) => {
-      const granted = DATABASE_PERMISSIONS.filter((one) => access.permits(one, info.name));
-      if (!seesAll && granted.length === 0) return [];
-      const { protocol, changes, shardLeader } = info.settings;
-      const details = seesAll ? { protocol, changes, shardLeader, chain: info.chain } : {};
-      return [{ name: info.name, permissions: granted, ...details }];
+    const grantedOn = (name: string): Permission[] =>
+      DATABASE_PERMISSIONS.filter((one) => access.permits(one, name));
+    const isVisible = (name: string): boolean => seesAll || grantedOn(name).length > 0;
+    const isWanted: Where = (name, { protocol, shardLeader }) =>
+      (parameters.only !== 'placed' || (seesAll && (protocol === 'chain' || shardLeader !== ''))) &&
+      isVisible(name);
+    const { databases: listed, next, total } = databases.knownPage(parameters.page, isWanted);
+    // The console needs the database that it shows, on whichever page that is.
+    const isExtra = (name: string): boolean =>
+      name === parameters.database && isVisible(name) && !listed.some((one) => one.name === name);
+    const extra = parameters.database === null ? [] : databases.knownPage({}, isExtra).databases;
+    const visible = [...listed, ...extra].map(({ name, settings, chain }) => {
+      const { protocol, changes, shardLeader } = settings;
+      const details = seesAll ? { protocol, changes, shardLeader, chain } : {};
+      return { name, permissions: grantedOn(name), ...details };
     });
-    const session = { asksUsers: asksUsers(), permissions, databases: visible };
+    const paging = parameters.page.limit === undefined ? {} : { next, total };
+    const session = { asksUsers: asksUsers(), permissions, databases: visible, ...paging };
     answers.json(response, session, parameters.pretty);
   };
 }

@@ -12,9 +12,13 @@ export function databaseRoutes(
   answers: Answers,
 ): Readonly<Record<string, Route>> {
   const list: Handler = async ({ response, parameters }) => {
-    const all = await databases.list(parameters.timeoutMs);
-    const dropped = databases.dropped();
-    const body = { databases: all, ...(dropped.length === 0 ? {} : { dropped }) };
+    const page = await databases.listPage(parameters.page, parameters.timeoutMs);
+    const dropped = databases.dropped(page.covers);
+    const body = {
+      databases: page.databases,
+      next: page.next,
+      ...(dropped.length === 0 ? {} : { dropped }),
+    };
     answers.json(response, body, parameters.pretty);
   };
   const create: Handler = async (exchange) => {

@@ -186,6 +186,9 @@ const STATUS: DatabaseStatus = {
   diskLow: false,
 };
 
+const ONLY_MAIN = [{ name: 'main', id: 1, settings: DEFAULT_SETTINGS }];
+const PAGE = { databases: ONLY_MAIN, next: undefined, total: 1, covers: () => true };
+
 /** Returns a fake `DatabaseRegistry` that contains only the database `main`. */
 export function databasesOf(main: Database): DatabaseRegistry {
   const refuse = (): Promise<never> => {
@@ -195,8 +198,10 @@ export function databasesOf(main: Database): DatabaseRegistry {
     main,
     report: () => null,
     find: refuse,
-    known: () => [{ name: 'main', id: 1, settings: DEFAULT_SETTINGS }],
-    list: () => Promise.resolve([{ name: 'main', id: 1, settings: DEFAULT_SETTINGS }]),
+    known: () => ONLY_MAIN,
+    list: () => Promise.resolve(ONLY_MAIN),
+    knownPage: () => PAGE,
+    listPage: () => Promise.resolve(PAGE),
     lacking: () => Promise.resolve(0),
     create: refuse,
     configure: refuse,

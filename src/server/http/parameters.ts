@@ -1,4 +1,5 @@
 import { parseDuration } from '../../base/pure/duration.ts';
+import type { PageOptions } from '../../base/pure/name-page.ts';
 import type { ReadLevel } from '../../base/pure/read-level.ts';
 import { Recent } from '../../base/pure/recent.ts';
 import type { CommitsRequest } from '../../cluster/catalog/registry.ts';
@@ -55,6 +56,10 @@ export interface Parameters {
   readonly to: string;
   /** quorlite extension: the moment of a fork or a restore, or which commits to list. */
   readonly past: CommitsRequest;
+  /** quorlite extension: which databases to list. */
+  readonly page: PageOptions;
+  /** quorlite extension: the kind of databases to list, or empty for all. */
+  readonly only: string;
   readonly backup: BackupContent;
   /** The SQL in the `q` parameter, or null if absent. */
   readonly query: string | null;
@@ -259,6 +264,12 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
       limit: Number(values.get('limit') ?? 100),
       isSchemaOnly: values.has('schema'),
     },
+    page: {
+      match: values.get('match'),
+      after: values.get('after'),
+      limit: values.has('limit') ? Number(values.get('limit')) : undefined,
+    },
+    only: values.get('only') ?? '',
     backup: {
       format: formatOf(values) ?? 'binary',
       vacuum: values.has('vacuum'),

@@ -163,7 +163,7 @@ export class Positions {
 
   /** A load or a restore makes a new group, and `recover` makes a new cluster. */
   #origin(database: Database): string {
-    const group = this.#databases.known().find(({ name }) => name === POSITIONS)?.id;
+    const group = this.#databases.knownPage({ match: POSITIONS }).databases[0]?.id;
     return `${database.status().clusterId.slice(-16)} ${group}`;
   }
 }

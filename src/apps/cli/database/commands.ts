@@ -1,10 +1,17 @@
 import type { Command } from 'commander';
 
+import { PAGE_MAX } from '../../../base/pure/name-page.ts';
 import type { NodeOperations } from '../../../sdk/api/databases.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
-import { type ClusterOptions, clusterOptions, dropOptions, setOptions } from '../options.ts';
-import { option } from '../options/table.ts';
-import { flag } from '../options/value.ts';
+import {
+  type ClusterOptions,
+  clusterOptions,
+  dropOptions,
+  type ListOptions,
+  setOptions,
+} from '../options.ts';
+import { option, optional } from '../options/table.ts';
+import { count, flag, text } from '../options/value.ts';
 import { addHistoryCommands } from './history-commands.ts';
 import { type ProtocolOptions, protocolOptions, protocolSettings } from './protocol-options.ts';
 import { addTenantCommands } from './tenant-commands.ts';
@@ -16,16 +23,19 @@ const COMMON = {
   envPrefix: 'QUORLITE_DATABASE_',
 } as const;
 
-const LIST: CommandSpec<ClusterOptions & { readonly dropped: boolean }> = {
+const LIST: CommandSpec<ListOptions> = {
   ...COMMON,
   name: 'list',
-  summary: 'Print the names of all databases.',
+  summary: 'Print the names of all databases, or of a page of them.',
   argument: null,
   options: {
     dropped: option(flag(), {
       about: 'list the dropped databases that can be restored',
       default: 'false',
     }),
+    match: optional(text('pattern'), { about: "only names that match, such as 'tenant-*'" }),
+    after: optional(text('name'), { about: 'only names after this one, the last of a page' }),
+    limit: optional(count({ min: 1, max: PAGE_MAX }), { about: 'at most this many names' }),
     ...clusterOptions,
   },
   run: async (options) => (await import('./databases.ts')).list(options),

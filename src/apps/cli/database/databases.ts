@@ -1,8 +1,10 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { DroppedDatabase } from '../../../base/pure/history.ts';
+import { pageOf, type PageOptions } from '../../../base/pure/name-page.ts';
 import type { NodeOperations } from '../../../sdk/api/databases.ts';
 import { confirm } from '../confirm.ts';
 import { connectTo } from '../connect.ts';
-import type { ClusterOptions, DropOptions, SetOptions } from '../options.ts';
+import type { ClusterOptions, DropOptions, ListOptions, SetOptions } from '../options.ts';
 import { durationText, sizeText } from '../options/value.ts';
 import { protocolSettings } from './protocol-options.ts';
 
@@ -17,16 +19,24 @@ export async function withDatabases(
 }
 
 /** `quorlite database list` */
-export function list(options: ClusterOptions & { readonly dropped: boolean }): Promise<number> {
+export function list(options: ListOptions): Promise<number> {
+  const { match, after, limit } = options;
+  const page = { match: match ?? undefined, after: after ?? undefined, limit: limit ?? undefined };
   return withDatabases(options, async (databases) => {
     const lines = options.dropped
-      ? (await databases.dropped()).map(
-          ({ name, droppedAt, keptUntil }) =>
-            `${name}  dropped ${droppedAt}, kept until ${keptUntil}`,
-        )
-      : (await databases.list()).map(({ name }) => name);
+      ? droppedLines(await databases.dropped(), page)
+      : (await databases.list(page)).map(({ name }) => name);
     for (const line of lines) process.stdout.write(`${line}\n`);
   });
+}
+
+function droppedLines(all: readonly DroppedDatabase[], page: PageOptions): string[] {
+  const { covers } = pageOf(new Set(all.map(({ name }) => name)), page);
+  const wanted = all.filter(({ name }) => covers(name));
+  // Pages follow each other by name, and not by time.
+  if ((page.limit ?? page.after) !== undefined)
+    wanted.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+  return wanted.map((one) => `${one.name}  dropped ${one.droppedAt}, kept until ${one.keptUntil}`);
 }
 
 /** `quorlite database set`: changes the given settings, then prints all settings. */
@@ -46,7 +56,9 @@ export function set(given: SetOptions, name: string): Promise<number> {
   const changes = Object.entries(change).filter(([, value]) => value !== null);
   return withDatabases(given, async (databases) => {
     if (changes.length > 0) await databases.configure(name, Object.fromEntries(changes));
-    const found = (await databases.list()).find((database) => database.name === name);
+    const found = (await databases.list({ match: name })).find(
+      (database) => database.name === name,
+    );
     if (found === undefined)
       throw new QuorliteError('unknown-database', `there is no database "${name}"`);
     const { settings, chain } = found;

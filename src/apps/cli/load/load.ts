@@ -12,7 +12,7 @@ export async function load(options: LoadOptions, file: string | null): Promise<n
     throw new QuorliteError('configuration', text);
   }
   await using port = await connectTo(options, db);
-  if (create && !(await port.databases.list()).some(({ name }) => name === db)) {
+  if (create && !(await port.databases.list({ match: db })).some(({ name }) => name === db)) {
     await port.databases.create(db);
   }
   try {

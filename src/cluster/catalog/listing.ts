@@ -1,0 +1,44 @@
+/** The descriptions of databases that clients get. */
+
+import { must } from '../../base/pure/assert.ts';
+import type { HistoryWindow } from '../../base/pure/history.ts';
+import { pageOf, type PageOptions } from '../../base/pure/name-page.ts';
+import { viewOf } from './chains.ts';
+import type { Parts } from './parts.ts';
+import type { DatabaseRecord } from './records.ts';
+import type { DatabaseInfo, DatabasePage, Where } from './registry.ts';
+
+/** Describes a database under `name`. `parts` is null until the node is a member. */
+export function describe(parts: Parts | null, name: string, record: DatabaseRecord): DatabaseInfo {
+  const { id, settings } = record;
+  const layout = parts?.agent.catalog.layouts.get(id);
+  if (layout === undefined) return { name, id, settings };
+  return { name, id, settings, chain: viewOf(layout, parts?.node.coordinator ?? null) };
+}
+
+/** Describes one page of the databases that this node knows. Of the others, it reads the names. */
+export function pageIn(
+  parts: Parts | null,
+  options: PageOptions,
+  where: Where | null,
+): DatabasePage {
+  const recordOf = (name: string): DatabaseRecord =>
+    must(parts?.agent.named.get(name), () => name).record;
+  const all = [...(parts?.agent.named.keys() ?? [])];
+  const wanted = where === null ? all : all.filter((name) => where(name, recordOf(name).settings));
+  const { names, ...page } = pageOf(wanted, options);
+  return { databases: names.map((name) => describe(parts, name, recordOf(name))), ...page };
+}
+
+/** Adds to each database of a page how far back it can be restored. */
+export function withWindows(
+  page: DatabasePage,
+  past: { windows(names: readonly string[]): ReadonlyMap<string, HistoryWindow> },
+): DatabasePage {
+  const windows = past.windows(page.databases.map(({ name }) => name));
+  const databases = page.databases.map((info) => {
+    const history = windows.get(info.name);
+    return history === undefined ? info : { ...info, history };
+  });
+  return { ...page, databases };
+}
