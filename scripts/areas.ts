@@ -10,7 +10,7 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
   database: 'state changes history replicas machine requests+pages session load workers .',
-  cluster: 'discovery catalog+history+clock+users+sinks+backups+archive application',
+  cluster: 'discovery objects catalog+history+clock+users+sinks+backups+archive application',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade . deprecated',
