@@ -13,6 +13,7 @@ export function toDocument(options: Options, outcome: Outcome): string {
     stages: stages.map(stageDocument),
     plain,
     memory: outcome.memory,
+    costs: outcome.costs,
     scan: outcome.scan,
     library,
     transactions,
@@ -24,9 +25,9 @@ export function toDocument(options: Options, outcome: Outcome): string {
   return `${JSON.stringify(document, null, 2)}\n`;
 }
 
-function stageDocument({ ours, rivals, syncDelayMs, rows }: Stage): object {
+function stageDocument({ ours, rivals, condition, rows }: Stage): object {
   return {
-    syncDelayMs,
+    condition,
     ours,
     rivals,
     rows: rows.map((row) => ({

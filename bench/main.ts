@@ -4,6 +4,7 @@
 import { writeFileSync } from 'node:fs';
 
 import { formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatCosts } from './cost/cost.ts';
 import { CRAQ_HELP, type CraqOptions, parseCraqOptions, runCraq } from './craq/command.ts';
 import { toDocument } from './document.ts';
 import { formatLibrary } from './library.ts';
@@ -80,15 +81,15 @@ function print(outcome: Outcome): void {
   const { machine, stages, plain, library, transactions, failovers, wrong } = outcome;
   console.log(formatMachine(machine));
   for (const stage of stages) {
-    const { syncDelayMs, rivals, rows } = stage;
+    const { condition, rivals, rows } = stage;
     if (rows.length === 0) continue;
-    if (syncDelayMs > 0)
-      console.log(`\nWith ${syncDelayMs} ms added to each sync of quorlite only:`);
+    if (condition !== '') console.log(`\n${condition}:`);
     console.log(`\n${formatRows(stage)}`);
     if (rivals.length > 0) console.log(`\n${formatRivals(stage)}`);
     for (const problem of problemsOf(rows)) console.log(problem);
   }
   if (failovers.size > 0) console.log(`\n${formatFailovers(failovers)}`);
+  if (outcome.costs.length > 0) console.log(`\n${formatCosts(outcome.costs)}`);
   if (outcome.memory.length > 0) console.log(`\n${formatMemory(outcome.memory)}`);
   if (outcome.scan !== null) console.log(`\n${formatLongScan(outcome.scan)}`);
   if (plain.length > 0) console.log(`\nPlain SQLite, one caller:\n\n${formatPlain(plain)}`);

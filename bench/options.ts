@@ -55,7 +55,8 @@ npm run bench -- craq [options]    benchmark chain replication; see craq --help
   --floor           also measure servers that only make the system calls
   --quick           run only the main workloads, for a short time
   --rows LIST       run only workloads whose names have one of these prefixes, for example
-                    insert, tx/1000, read/none, scan, failover, memory or large
+                    insert, tx/1000, read/none, scan, failover, start, network, cost,
+                    memory or large
   --nodes N         the size of each cluster (default: 3)
   --minutes N       how long "memory" loads each system (default: 90 seconds)
   --rounds N        how many times each workload is measured on each system (default: 3)

@@ -22,7 +22,7 @@ function rowOf(name: string, rates: Readonly<Record<string, readonly number[]>>)
 const STAGE: Stage = {
   ours: 'now',
   rivals: ['earlier', 'floor'],
-  syncDelayMs: 0,
+  condition: '',
   rows: [
     rowOf('same', { now: [95, 50, 10], earlier: [100, 50, 100], floor: [190, 100, 20] }),
     rowOf('slower', { now: [80, 40, 200], earlier: [100, 50, 100] }),

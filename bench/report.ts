@@ -12,7 +12,8 @@ export interface Stage {
   readonly ours: string;
   /** The names of the systems to compare it with. */
   readonly rivals: readonly string[];
-  readonly syncDelayMs: number;
+  /** How the stage differs from the first, as the heading of its table. Empty for the first. */
+  readonly condition: string;
   readonly rows: readonly RowSamples[];
 }
 

@@ -108,8 +108,9 @@ export async function warmUp(settings: RoundsSettings): Promise<void> {
   }
 }
 
-async function measureRow(
-  { timing, load, signal }: RoundsSettings,
+/** Measures one workload on one cluster. */
+export async function measureRow(
+  { timing, load, signal }: Pick<RoundsSettings, 'timing' | 'load' | 'signal'>,
   contender: Contender,
   { role, clients, operation, ratePerSecond }: Load,
   round: number,

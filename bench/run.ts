@@ -6,6 +6,21 @@ import { bundle } from '../scripts/bundle.ts';
 import { checkout } from '../scripts/release/checkout.ts';
 import { ROOT } from '../scripts/root.ts';
 import { Child } from './child.ts';
+import {
+  type Build,
+  checkRows,
+  type Database,
+  FAST,
+  measure,
+  namesOf,
+  type Progress,
+  rivalsOf,
+  type Run,
+  startAll,
+  variantsOf,
+} from './clusters.ts';
+import { networkStages, startStage } from './conditions.ts';
+import { type Cost, measureCosts } from './cost/cost.ts';
 import { type Failovers, measureFailovers } from './failover.ts';
 import { LibraryComparison, type LibrarySamples } from './library.ts';
 import { measureLongScan, type ScanTimes } from './long-scan.ts';
@@ -15,26 +30,18 @@ import type { Options, Timing } from './options.ts';
 import { PlainBaseline, type PlainSamples } from './plain.ts';
 import type { Stage } from './report.ts';
 import { type FileSamples, measureFiles, readBenchmarkFiles } from './resqlite.ts';
-import {
-  type Contender,
-  type LoadProcess,
-  measureRounds,
-  type RowSamples,
-  warmUp,
-} from './rounds.ts';
+import type { Contender, LoadProcess } from './rounds.ts';
 import { measureSidecar, type SidecarFigure } from './sidecar.ts';
 import { Applications } from './systems/applications.ts';
-import { type Cluster, findRoles, type ServerNode, urlOf } from './systems/cluster.ts';
-import { compareRows, execute, prepareCluster } from './systems/fixture.ts';
+import { type Cluster, findRoles, type ServerNode } from './systems/cluster.ts';
+import { execute } from './systems/fixture.ts';
 import { startFloor } from './systems/floor.ts';
-import { type QuorliteSettings, startQuorlite } from './systems/quorlite.ts';
-import { nameOfRqlite, startRqlite } from './systems/rqlite.ts';
-import { makeCertificate } from './systems/tls.ts';
+import { nameOfRqlite } from './systems/rqlite.ts';
 import { type AgainstSamples, measureAgainst, noSamples } from './transactions/against.ts';
 import { TransactionComparison, type TransactionSamples } from './transactions/comparison.ts';
 import { MIXED } from './workloads/large.ts';
 import { accountStatements, LARGE_ROWS, SMALL_ROWS } from './workloads/schema.ts';
-import { isWrite, type Workload } from './workloads/workload.ts';
+import { isWrite } from './workloads/workload.ts';
 
 /** All results of a benchmark run. */
 export interface Outcome {
@@ -43,6 +50,7 @@ export interface Outcome {
   /** The name of the commit of `--against` in the stages, or null. */
   readonly earlier: string | null;
   readonly plain: readonly PlainSamples[];
+  readonly costs: readonly Cost[];
   readonly memory: readonly MemoryFigures[];
   readonly scan: ScanTimes | null;
   readonly library: readonly LibrarySamples[];
@@ -55,13 +63,6 @@ export interface Outcome {
   /** Messages about lost or duplicated rows. If there are any, the results are invalid. */
   readonly wrong: readonly string[];
 }
-
-/** Receives progress messages. */
-export type Progress = (text: string) => void;
-
-const QUORLITE = 'quorlite';
-/** The read consistency level of the final row count, which must see every acknowledged write. */
-const COUNT_LEVEL = 'strong';
 
 /** Runs the benchmark. Stops all its processes and removes its files, even on failure. */
 export async function runBenchmark(
@@ -84,22 +85,27 @@ export async function runBenchmark(
   // On interruption, kill the load generator instead of waiting for the current measurement.
   signal.addEventListener('abort', () => void load[Symbol.asyncDispose]());
   const found = { failovers: new Map<string, Failovers>(), wrong: [], warm: new Set<Contender>() };
-  const run: Run = { options, signal, progress, load, directory, earlier, ...found };
+  const run: Run = { options, signal, progress, load, directory, earlier, rqlite, ...found };
   const machine = describeMachine(directory);
   const rivals = resources.use(new AsyncDisposableStack());
-  const others = rqlite === null ? [] : [await prepareRqlite(run, rivals, rqlite)];
+  const others = await startAll(rivalsOf(run), rivals);
   const first = await firstStage(run, others);
   const delayed = await delayedStage(run, others);
   for (const each of others) await checkRows(run, each);
   await rivals.disposeAsync();
-  const { memory, large, scan } = await freshStage(run, rqlite);
+  const separate = options.systems.has('quorlite') ? options.selection.separate : new Set();
+  const start = separate.has('start') ? await startStage(run) : null;
+  const networks = separate.has('network') ? await networkStages(run) : [];
+  const costs = separate.has('cost') && process.platform === 'linux' ? await measureCosts(run) : [];
+  const { memory, large, scan } = await freshStage(run);
   const library = options.systems.has('library') ? await compareLibrary(run) : [];
   const transactions = options.systems.has('dqlite') ? await compareTransactions(run) : [];
   return {
     machine,
-    stages: [first.stage, delayed, large].filter((stage) => stage !== null),
+    stages: [first.stage, delayed, start, ...networks, large].filter((stage) => stage !== null),
     earlier: earlier?.name ?? null,
     plain: first.plain,
+    costs,
     memory,
     scan,
     library,
@@ -112,37 +118,6 @@ export async function runBenchmark(
     failovers: run.failovers,
     wrong: run.wrong,
   };
-}
-
-/** State shared by all stages of a run. */
-interface Run {
-  readonly options: Options;
-  readonly signal: AbortSignal;
-  readonly progress: Progress;
-  readonly load: LoadProcess;
-  readonly directory: string;
-  readonly earlier: Build | null;
-  readonly failovers: Map<string, Failovers>;
-  readonly wrong: string[];
-  /** The running clusters that have already been warmed up. */
-  readonly warm: Set<Contender>;
-}
-
-/** A built copy of the repository, and its name in the tables. */
-interface Build {
-  readonly name: string;
-  readonly root: string;
-}
-
-/** rqlite's server program, and its name in the tables. */
-interface Rqlite {
-  readonly name: string;
-  readonly binary: string;
-}
-
-/** A contender that is a real database. Its failover is measured, and its rows are checked. */
-interface Database extends Contender {
-  readonly cluster: Cluster;
 }
 
 /** Builds this checkout and the commit of `--against`, so that both run in the same form. */
@@ -165,7 +140,7 @@ async function firstStage(
     ? resources.use(new PlainBaseline(selection.workloads))
     : null;
   await plain?.open(run.directory);
-  const ours = systems.has('quorlite') ? await startVariants(run, resources, 0) : [];
+  const ours = await startAll(systems.has('quorlite') ? variantsOf(run, FAST) : [], resources);
   const contenders: Contender[] = [...ours, ...others];
   if (floor) contenders.push(await startFloor(run.directory, resources));
   const onRound = async (): Promise<void> => plain?.measure(timing.plainMs);
@@ -175,7 +150,7 @@ async function firstStage(
   }
   for (const each of ours) await checkRows(run, each);
   run.wrong.push(...((await plain?.compareRows()) ?? []));
-  return { stage: { ...namesOf(contenders), syncDelayMs: 0, rows }, plain: plain?.samples ?? [] };
+  return { stage: { ...namesOf(contenders), condition: '', rows }, plain: plain?.samples ?? [] };
 }
 
 /** Runs the write workloads with delayed disk syncs. Returns null if this was not requested. */
@@ -188,28 +163,28 @@ async function delayedStage(run: Run, others: readonly Database[]): Promise<Stag
   );
   if (syncDelayMs === 0 || workloads.length === 0 || !systems.has('quorlite')) return null;
   await using resources = new AsyncDisposableStack();
-  const ours = await startVariants(run, resources, syncDelayMs);
+  const ours = await startAll(variantsOf(run, { syncDelayMs }), resources);
   const contenders = [...ours, ...others];
   const rows = await measure(run, contenders, workloads, async () => undefined);
   for (const each of ours) await checkRows(run, each);
-  return { ...namesOf(contenders), syncDelayMs, rows };
+  const condition = `With ${syncDelayMs} ms added to each sync of quorlite only`;
+  return { ...namesOf(contenders), condition, rows };
 }
 
 /** Measures memory, and then large tables, on clusters that have done nothing else. */
 async function freshStage(
   run: Run,
-  rqlite: Rqlite | null,
 ): Promise<Pick<Outcome, 'memory' | 'scan'> & { readonly large: Stage | null }> {
   const { selection, systems, memoryLoadMs: loadMs } = run.options;
+  const { separate } = selection;
   const none = { memory: [], scan: null, large: null };
-  if (!systems.has('quorlite') || !(selection.memory || selection.large)) return none;
+  if (!systems.has('quorlite') || !(separate.has('memory') || separate.has('large'))) return none;
   await using resources = new AsyncDisposableStack();
-  const all = [...(await startVariants(run, resources, 0))];
-  if (rqlite !== null) all.push(await prepareRqlite(run, resources, rqlite));
+  const all = await startAll([...variantsOf(run, FAST), ...rivalsOf(run)], resources);
   run.progress('measuring memory');
-  const memory = selection.memory ? await measureMemory(all, { ...run, loadMs }) : [];
+  const memory = separate.has('memory') ? await measureMemory(all, { ...run, loadMs }) : [];
   for (const each of all) await checkRows(run, each);
-  if (!selection.large) return { ...none, memory };
+  if (!separate.has('large')) return { ...none, memory };
   const leaders = new Map<string, ServerNode>();
   for (const { name, cluster } of all) {
     run.progress(`filling the large tables of ${name}`);
@@ -220,11 +195,7 @@ async function freshStage(
   }
   const scan = await measureLongScan(leaders, run.directory);
   const rows = await measure(run, all, MIXED, async () => undefined);
-  return { memory, scan, large: { ...namesOf(all), syncDelayMs: 0, rows } };
-}
-
-function namesOf([, ...rivals]: readonly Contender[]): Pick<Stage, 'ours' | 'rivals'> {
-  return { ours: QUORLITE, rivals: rivals.map(({ name }) => name) };
+  return { memory, scan, large: { ...namesOf(all), condition: '', rows } };
 }
 
 /** Compares inserts made inside the leader's process with inserts over HTTP. */
@@ -276,77 +247,6 @@ async function repeat(
   }
 }
 
-/** Starts this checkout's cluster, followed by the other quorlite clusters to compare it with. */
-async function startVariants(
-  run: Run,
-  resources: AsyncDisposableStack,
-  syncDelayMs: number,
-): Promise<readonly Database[]> {
-  const start = async ({ name, root }: Build, tls: QuorliteSettings['tls']): Promise<Database> => {
-    run.progress(`starting ${name}`);
-    const directory = await mkdtemp(path.join(run.directory, 'quorlite-'));
-    const program = path.join(root, 'dist/cli/main.js');
-    const settings = { name, nodes: run.options.nodes, directory, syncDelayMs, tls, program };
-    return prepare(run, resources.use(await startQuorlite(settings)));
-  };
-  const { systems } = run.options;
-  const started = [await start({ name: QUORLITE, root: ROOT }, null)];
-  if (run.earlier !== null) started.push(await start(run.earlier, null));
-  if (systems.has('tls'))
-    started.push(await start({ name: 'quorlite, TLS', root: ROOT }, makeCertificate(resources)));
-  if (systems.has('changes')) {
-    const recording = await start({ name: 'quorlite, changes', root: ROOT }, null);
-    await keepChanges(recording.cluster);
-    started.push(recording);
-  }
-  return started;
-}
-
-async function prepareRqlite(
-  run: Run,
-  resources: AsyncDisposableStack,
-  rqlite: Rqlite,
-): Promise<Database> {
-  run.progress('starting rqlite');
-  const directory = await mkdtemp(path.join(run.directory, 'rqlite-'));
-  const { nodes } = run.options;
-  return prepare(run, resources.use(await startRqlite({ ...rqlite, nodes, directory })));
-}
-
-async function keepChanges({ nodes: [node] }: Cluster): Promise<void> {
-  const answer = await fetch(`${node === undefined ? '' : urlOf(node)}/databases/main`, {
-    method: 'PUT',
-    body: '{"changes":true}',
-  });
-  if (!answer.ok) throw new Error(`Cannot enable change capture: ${await answer.text()}`);
-}
-
-async function prepare(run: Run, cluster: Cluster): Promise<Database> {
-  await prepareCluster(cluster, run.signal);
-  return {
-    cluster,
-    name: cluster.name,
-    acknowledged: { person: 0, batch: 0, uncertain: false },
-    roles: (signal) => findRoles(cluster, signal),
-    runs: () => true,
-  };
-}
-
-async function measure(
-  run: Run,
-  contenders: readonly Contender[],
-  workloads: readonly Workload[],
-  onRound: () => Promise<void>,
-): Promise<readonly RowSamples[]> {
-  if (workloads.length === 0 || contenders.length === 0) return [];
-  const { load, signal, progress } = run;
-  const { timing } = run.options;
-  const settings = { contenders, workloads, timing, load, signal, onRow: progress, onRound };
-  await warmUp({ ...settings, contenders: contenders.filter((each) => !run.warm.has(each)) });
-  for (const each of contenders) run.warm.add(each);
-  return measureRounds(settings);
-}
-
 async function failover(run: Run, cluster: Cluster): Promise<void> {
   run.progress(`killing leaders of ${cluster.name}`);
   const result = await measureFailovers(cluster, run.options.timing.kills, run.signal);
@@ -354,10 +254,4 @@ async function failover(run: Run, cluster: Cluster): Promise<void> {
   if (result.lost.length > 0) {
     run.wrong.push(`${cluster.name} lost ${result.lost.length} acknowledged writes in failovers`);
   }
-}
-
-async function checkRows(run: Run, { cluster, acknowledged }: Database): Promise<void> {
-  run.progress(`counting rows of ${cluster.name}`);
-  await findRoles(cluster, run.signal);
-  run.wrong.push(...(await compareRows(cluster, acknowledged, COUNT_LEVEL)));
 }

@@ -1,6 +1,17 @@
-import { makeLocalCluster } from '../../src/apps/cli/local-cluster.ts';
-import { describeExit, type NodeExit, type NodeProcess } from '../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import {
+  describeExit,
+  localCluster,
+  type NodeEvents,
+  type NodeExit,
+  NodeProcess,
+  type NodeSpec,
+} from '../../src/apps/cli/processes.ts';
 import type { Cluster, ServerNode } from './cluster.ts';
+import type { Network } from './network.ts';
+
+/** How long a node may take to stop before it is killed. */
+const STOP_MS = 5000;
 
 /** The settings of a quorlite cluster. */
 export interface QuorliteSettings {
@@ -15,6 +26,8 @@ export interface QuorliteSettings {
   readonly args?: readonly string[];
   /** The `cli/main.js` of a build. Default: the sources of this checkout. */
   readonly program?: string;
+  /** What the nodes reach each other through. Default: nothing. */
+  readonly network?: Network | undefined;
 }
 
 /** The certificate shared by all nodes, and its CA. */
@@ -26,35 +39,23 @@ export interface BenchCertificate {
 
 /** Starts a cluster. @throws {Error} if a node fails to start */
 export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster> {
-  const { name, nodes, directory, syncDelayMs, tls } = settings;
+  const { name, tls } = settings;
   let problem: string | null = null;
   let stopping = false;
   const expected = new Set<string>();
-  const cluster = await makeLocalCluster({
-    nodes,
-    directory,
-    program: settings.program,
-    args: [
-      ...(settings.args ?? []),
-      '--log-level',
-      'error',
-      '--sync-delay',
-      syncDelayMs === 0 ? '0' : `${syncDelayMs}ms`,
-      ...(tls === null ? [] : ['http', 'peer'].flatMap((kind) => tlsArguments(kind, tls))),
-    ],
-    events: {
-      onLine: () => undefined,
-      onExit(exit) {
-        if (!stopping && !expected.has(exit.id)) problem ??= explain(name, exit);
-      },
+  const events: NodeEvents = {
+    onLine: () => undefined,
+    onExit(exit) {
+      if (!stopping && !expected.has(exit.id)) problem ??= explain(name, exit);
     },
-  });
+  };
+  const nodes = (await specsOf(settings)).map((spec) => new NodeProcess(spec, events));
   const start = async (): Promise<void> => {
-    for (const node of cluster.nodes) node.start();
-    await Promise.all(cluster.nodes.map(async (node) => node.started()));
+    for (const node of nodes) node.start();
+    await Promise.all(nodes.map(async (node) => node.started()));
   };
   const processOf = (node: ServerNode): NodeProcess | undefined =>
-    cluster.nodes.find(({ pid }) => pid === node.pid);
+    nodes.find(({ pid }) => pid === node.pid);
   await start();
   return {
     name,
@@ -63,7 +64,7 @@ export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster
     },
     get nodes() {
       const ca = tls === null ? undefined : { ca: tls.authority };
-      return cluster.nodes
+      return nodes
         .filter(({ running }) => running)
         .map(toServerNode)
         .map(({ target, pid }) => ({ target: { ...target, ...ca }, pid }));
@@ -80,9 +81,30 @@ export async function startQuorlite(settings: QuorliteSettings): Promise<Cluster
     },
     async [Symbol.asyncDispose]() {
       stopping = true;
-      await cluster[Symbol.asyncDispose]();
+      await Promise.all(nodes.map(async (node) => node.stop(STOP_MS)));
     },
   };
+}
+
+async function specsOf(settings: QuorliteSettings): Promise<readonly NodeSpec[]> {
+  const { directory, syncDelayMs, tls, program, network } = settings;
+  const args = [
+    ...(settings.args ?? []),
+    '--log-level',
+    'error',
+    '--sync-delay',
+    syncDelayMs === 0 ? '0' : `${syncDelayMs}ms`,
+    ...(tls === null ? [] : ['http', 'peer'].flatMap((kind) => tlsArguments(kind, tls))),
+  ];
+  const ports = await findFreePorts(2 * settings.nodes);
+  const direct = localCluster({ directory, ports, args }).map((spec) => ({ ...spec, program }));
+  if (network === undefined) return direct;
+  const advertised = await network.advertise(ports);
+  return localCluster({ directory, ports: advertised, args }).map((spec, at) => ({
+    ...spec,
+    ...direct[at],
+    args: [...spec.args, '--peer-advertise', spec.peer],
+  }));
 }
 
 function tlsArguments(kind: string, { files }: BenchCertificate): readonly string[] {

@@ -4,6 +4,7 @@ import path from 'node:path';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import type { Cluster } from './cluster.ts';
+import type { Network } from './network.ts';
 import { problemOf, Program } from './program.ts';
 
 const HOST = '127.0.0.1';
@@ -15,6 +16,8 @@ export interface RqliteSettings {
   readonly directory: string;
   /** Path of rqlited. */
   readonly binary: string;
+  /** What the nodes reach each other through. Default: nothing. */
+  readonly network?: Network | undefined;
 }
 
 /** Versions before this one may treat the read level `linearizable` as `weak`. */
@@ -44,11 +47,13 @@ export async function startRqlite(settings: RqliteSettings): Promise<Cluster> {
   const { name, directory, binary } = settings;
   await mkdir(directory, { recursive: true });
   const ports = await findFreePorts(2 * settings.nodes);
-  const join = ports.filter((_, i) => i % 2 === 1).map((port) => `${HOST}:${port}`);
+  const advertised = (await settings.network?.advertise(ports)) ?? ports;
+  const join = advertised.filter((_, i) => i % 2 === 1).map((port) => `${HOST}:${port}`);
   const nodes = join.map((raft, i) => {
     const target = { host: HOST, port: ports[2 * i] ?? 0 };
     const http = `${target.host}:${target.port}`;
-    const addresses = ['-http-addr', http, '-raft-addr', raft, '-join', join.join(',')];
+    const peer = ['-raft-addr', `${HOST}:${ports[2 * i + 1] ?? 0}`, '-raft-adv-addr', raft];
+    const addresses = ['-http-addr', http, ...peer, '-join', join.join(',')];
     const cluster = ['-node-id', `n${i + 1}`, '-bootstrap-expect', String(join.length)];
     const data = path.join(directory, `n${i + 1}`);
     return { target, program: new Program(binary, [...cluster, ...addresses, data]) };

@@ -13,16 +13,14 @@ export const WORKLOADS: readonly Workload[] = [
 /** The name that selects the failover measurement. */
 export const FAILOVER = 'failover';
 
-/** The names that select the measurements of memory, and of the large tables. */
-const MEMORY = 'memory';
-const LARGE = 'large';
+/** The names of the measurements that have clusters of their own. A quick run has none of them. */
+const SEPARATE = ['start', 'network', 'cost', 'memory', 'large'] as const;
 
 /** The workloads to measure. */
 export interface Selection {
   readonly workloads: readonly Workload[];
   readonly failover: boolean;
-  readonly memory: boolean;
-  readonly large: boolean;
+  readonly separate: ReadonlySet<(typeof SEPARATE)[number]>;
 }
 
 /**
@@ -34,10 +32,10 @@ export interface Selection {
 export function selectRows(names: readonly string[], quick: boolean): Selection {
   if (names.length === 0) {
     const workloads = WORKLOADS.filter((each) => each.quick || !quick);
-    return { workloads, failover: true, memory: !quick, large: !quick };
+    return { workloads, failover: true, separate: new Set(quick ? [] : SEPARATE) };
   }
   const begins = (row: string, name: string): boolean => `${row}/`.startsWith(`${name}/`);
-  const rows = [...WORKLOADS.map((each) => each.name), FAILOVER, MEMORY, LARGE];
+  const rows = [...WORKLOADS.map((each) => each.name), FAILOVER, ...SEPARATE];
   for (const name of names) {
     if (rows.some((row) => begins(row, name))) continue;
     throw new Error(`No workload matches ${name}: choose from ${rows.join(', ')}`);
@@ -45,7 +43,6 @@ export function selectRows(names: readonly string[], quick: boolean): Selection 
   return {
     workloads: WORKLOADS.filter((each) => names.some((name) => begins(each.name, name))),
     failover: names.some((name) => begins(FAILOVER, name)),
-    memory: names.includes(MEMORY),
-    large: names.includes(LARGE),
+    separate: new Set(SEPARATE.filter((name) => names.includes(name))),
   };
 }
