@@ -23,6 +23,7 @@ export function maybeCommit(state: State, leader: Leader): void {
     const reached = quorumValue(state.config, countedOf);
     if (reached <= state.commit || reached < leader.firstOwn) return;
     commitTo(state, reached);
+    if (state.settings.batchesSpares) markSpares(state, leader);
     changed = afterConfigCommitted(state, leader);
   }
 }
@@ -39,4 +40,15 @@ export function commitTo(state: State, index: Index): void {
     () => `Cannot commit entry ${index}: the log ends at ${state.log.last}`,
   );
   state.commit = Math.max(state.commit, index);
+}
+
+/**
+ * Marks the peers that lack a committed entry. There are none while a peer is unfit to lead: if
+ * only that peer had the newest entries, the next election would take longer.
+ */
+function markSpares(state: State, leader: Leader): void {
+  let areFit = true;
+  for (const progress of leader.peers.values()) areFit &&= progress.fit;
+  for (const progress of leader.peers.values())
+    progress.isSpare = areFit && progress.match < state.commit;
 }

@@ -73,6 +73,16 @@ export function postponeFailover(state: State): void {
 }
 
 /**
+ * Starts this node's first early election at once. Called when it has refused a candidate with an
+ * older log, whose turn it was.
+ */
+export function hastenFailover(state: State): void {
+  const { timer } = state;
+  if (timer.failoverArmed) scheduleFailover(state);
+  if (timer.failoverCampaigns === 0 && state.fitness !== 'unfit') timer.dueMs = state.now;
+}
+
+/**
  * Shortens the long election timeout of an "unfit" node, one whose database is damaged or missing.
  * Called when the node refuses to vote for a candidate whose log is older than its own. The unfit
  * node may then be the only one that can win. A short delay remains, so that a healthy node with an

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import {
+  hastenFailover,
   shortenUnfitTimer,
   redrawTimer,
   restartTimer,
@@ -63,6 +64,7 @@ export function onPreVote(state: State, message: PreVote): void {
   if (granted) postponeFailover(state);
   else if (!hearsLeader(state, to) && !isUpToDate(message.last, state.log.lastPosition)) {
     shortenUnfitTimer(state);
+    hastenFailover(state);
   }
   // If the pre-vote is granted, the reply carries the term that the candidate proposed. Otherwise
   // it carries this node's term, so that a candidate with an older term can catch up.

@@ -30,6 +30,13 @@ export interface RaftOptions {
    * message. 0 means no wait. Default: 5.
    */
   readonly commitNoticeDelayMs?: number;
+  /**
+   * Whether a follower that the last commit did not need gets new entries only every
+   * `commitNoticeDelayMs`, in one message. That saves messages and syncs when small writes follow
+   * each other quickly. If another follower stalls, one commit takes that much longer. Default:
+   * false.
+   */
+  readonly batchesSpares?: boolean;
   /** Lets the leader serve reads without a round trip while it holds a lease. Default: false. */
   readonly leases?: boolean;
   /**
@@ -64,6 +71,7 @@ export function completeOptions(options: RaftOptions): Settings {
     windowBytes: options.windowBytes ?? 4 * MEBIBYTE,
     uncommittedBytesMax: options.uncommittedBytesMax ?? 64 * MEBIBYTE,
     commitNoticeDelayMs: options.commitNoticeDelayMs ?? 5,
+    batchesSpares: options.batchesSpares ?? false,
     leases,
     fastFailover: (options.fastFailover ?? true) && !leases,
     failoverDelayMs: options.failoverDelayMs ?? 15,

@@ -78,6 +78,8 @@ export class Progress {
   toldCommit: Index = 0;
   /** Whether to send the commit index without delay, because a read on the peer waits for it. */
   noticeNow = false;
+  /** Whether the last commit did not need the peer. See `RaftOptions.batchesSpares`. */
+  isSpare = false;
   /** Whether to send an empty append, whose reply will show if the peer is missing entries. */
   verifyDue = false;
   /**

@@ -509,6 +509,64 @@ test('the commit index is sent after commitNoticeDelayMs, or with the next appen
   assert.equal(raft.commit, 3);
 });
 
+/** Returns a cluster whose leader n1 has committed an entry before n3 acknowledged it. */
+function withSpare(): Cluster {
+  const cluster = Cluster.of(3, { commitNoticeDelayMs: 5, batchesSpares: true });
+  cluster.elect('n1');
+  cluster.run(10);
+  cluster.propose('n1', 'a');
+  cluster.stabilize();
+  return cluster;
+}
+
+test('a spare follower gets the entries of commitNoticeDelayMs in one append', () => {
+  const cluster = withSpare();
+  for (const text of ['b', 'c', 'd']) {
+    cluster.propose('n1', text);
+    cluster.stabilize();
+  }
+  assert.deepEqual([cluster.get('n1').raft.commit, cluster.get('n3').raft.last], [5, 2]);
+  let appends = 0;
+  cluster.onEffects((_, { sendNow }) => {
+    appends += sendNow.filter(({ kind, to }) => kind === 'append' && to === 'n3').length;
+  });
+  cluster.run(6);
+  assert.deepEqual([cluster.get('n3').raft.commit, appends], [5, 1]);
+});
+
+test('a spare follower takes the place of one that stalls, after commitNoticeDelayMs', () => {
+  const cluster = withSpare();
+  const { raft } = cluster.get('n1');
+  cluster.propose('n1', 'b');
+  assert.equal(cluster.take({ to: 'n2', kind: 'append' }).length, 1);
+  cluster.run(6);
+  assert.equal(raft.commit, 3);
+  cluster.propose('n1', 'c');
+  assert.equal(cluster.take({ to: 'n3', kind: 'append' }).length, 1);
+});
+
+test('every follower gets an entry at once if writes are rare, or it is large', () => {
+  const cluster = withSpare();
+  cluster.propose('n1', 'x'.repeat(40_000));
+  cluster.stabilize();
+  assert.equal(cluster.get('n3').raft.last, 3);
+  cluster.run(6);
+  cluster.propose('n1', 'c');
+  cluster.stabilize();
+  assert.equal(cluster.get('n3').raft.last, 4);
+});
+
+test('a follower with a longer log campaigns as soon as it has refused a pre-vote', () => {
+  const cluster = Cluster.of(3, { failoverDelayMs: 100 });
+  cluster.elect('n1');
+  cluster.propose('n1', 'a');
+  cluster.take({ to: 'n2', kind: 'append' });
+  cluster.stabilize();
+  cluster.crash('n1', true);
+  cluster.run(5);
+  assert.equal(cluster.get('n3').raft.role, 'leader');
+});
+
 test('an unreachable peer is sent no appends until it answers a heartbeat', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');

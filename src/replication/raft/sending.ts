@@ -3,10 +3,13 @@ import type { Progress } from './progress.ts';
 import { isVoter } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
+/** A spare follower gets this many bytes of entries at once, since waiting would save little. */
+const HELD_BYTES_MAX = 32 * 1024;
+
 /**
  * Sends new entries to each peer, as far as flow control allows. These messages also carry the
  * commit index. If a peer has not been sent the new commit index within `commitNoticeDelayMs`, the
- * leader sends it an append message without entries.
+ * leader sends it an append message without entries. Entries for a spare follower wait as long.
  */
 export function sendAppends(state: State, leader: Leader): void {
   const { noticeDueMs } = leader;
@@ -16,9 +19,15 @@ export function sendAppends(state: State, leader: Leader): void {
     (noticeDueMs !== null && noticeDueMs <= state.now);
   let untold = false;
   for (const progress of leader.peers.values()) {
+    const notice = due || progress.noticeNow;
+    if (!notice && leader.transfer === null && mayHold(state, progress)) {
+      untold ||= progress.toldCommit < state.log.last;
+      continue;
+    }
+    // Waiting has saved no message, so the peer competes for the next entry again.
+    if (progress.next >= state.log.last) progress.isSpare = false;
     sendEntries(state, progress);
     if (progress.state === 'replicate') {
-      const notice = due || progress.noticeNow;
       if (progress.verifyDue || (notice && needsCommitNotice(state, progress))) {
         sendAppend(state, progress, progress.next - 1);
       }
@@ -50,6 +59,12 @@ export function sendHeartbeats(state: State, leader: Leader, who: 'all' | 'voter
       sentAtMs: state.now,
     });
   }
+}
+
+function mayHold({ log }: State, progress: Progress): boolean {
+  if (!progress.isSpare || progress.state !== 'replicate' || progress.verifyDue) return false;
+  const after = progress.next - 1;
+  return after >= log.start.index && log.bytes(after, log.last) < HELD_BYTES_MAX;
 }
 
 function sendEntries(state: State, progress: Progress): void {

@@ -74,7 +74,7 @@ export interface Leader {
   timeoutNowSent: boolean;
   heartbeatDueMs: number;
   quorumDueMs: number;
-  /** Deadline for sending the commit index to followers; null if they all have it. */
+  /** Deadline for sending the commit index, and entries that were held back; null if none wait. */
   noticeDueMs: number | null;
   /**
    * True once a membership change that removes this leader is committed. The leader then tells the

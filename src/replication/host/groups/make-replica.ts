@@ -57,6 +57,9 @@ export interface ReplicaParts {
   readonly events: ReplicaEvents;
 }
 
+/** With a smaller window, a write on a slow network would wait for earlier ones to return. */
+const SENDING = { windowMessages: 32, batchesSpares: true };
+
 /** Creates this node's replica in a replication group, using the state recovered from disk. */
 export function makeReplica(parts: ReplicaParts): MadeReplica {
   const { group, machine, options, ports, host, measures, events } = parts;
@@ -107,7 +110,14 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
 
 function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Restored): Core {
   const { id, incarnation, electionTimeoutMs, heartbeatIntervalMs, leases } = options;
-  const settings = completeOptions({ id, group, electionTimeoutMs, heartbeatIntervalMs, leases });
+  const settings = completeOptions({
+    id,
+    group,
+    electionTimeoutMs,
+    heartbeatIntervalMs,
+    leases,
+    ...SENDING,
+  });
   const start = [restored, ports.random, ports.clock.now()] as const;
   if (!chains.has(group)) return new Raft(settings, ...start);
   const timing = { retryMs: heartbeatIntervalMs, patienceMs: 2 * electionTimeoutMs };

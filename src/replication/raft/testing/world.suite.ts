@@ -81,6 +81,7 @@ export class World {
         commitNoticeDelayMs: this.#below(3) * 4,
         failoverDelayMs: 4,
         appendBytesMax: this.#below(2) === 0 ? 60 : 10_000,
+        batchesSpares: this.#below(2) === 0,
         windowMessages: 1 + this.#below(3),
         leases: scenario.leases,
       };
