@@ -74,7 +74,7 @@ export function playerOf(Module: typeof Database, logs: boolean): Player {
     bind: ({ slot, given }) => void at(slot).bind(...given),
     columns: ({ slot }) => at(slot).columns(),
     // Ours shows the subquery that a LIMIT has become.
-    text: ({ slot }) => (at(slot).source.includes('LIMIT') ? null : String(at(slot) as unknown)),
+    text: ({ slot }) => (at(slot).source.includes('LIMIT') ? null : String(at(slot))),
     pluck: ({ slot, isOn }) => void at(slot).pluck(isOn),
     expand: ({ slot, isOn }) => void at(slot).expand(isOn),
     raw: ({ slot, isOn }) => void at(slot).raw(isOn),

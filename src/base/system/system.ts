@@ -3,6 +3,8 @@ import { randomFillSync } from 'node:crypto';
 import type { Clock, Timer } from '../pure/clock.ts';
 import type { Random } from '../pure/prng.ts';
 
+const RESOLVED = Promise.resolve();
+
 /** The system's clocks and timers. `sim/common/clock.ts` is the simulated equivalent. */
 export class SystemClock implements Clock {
   now(): number {
@@ -30,7 +32,8 @@ export class SystemClock implements Clock {
   }
 
   soon(run: () => void): void {
-    process.nextTick(run);
+    // A reaction to a promise costs a fraction of `process.nextTick` or `queueMicrotask`.
+    RESOLVED.then(run).catch(throwUncaught);
   }
 }
 
@@ -49,4 +52,11 @@ export class SystemRandom implements Random {
     }
     return this.#block[this.#at++] ?? 0;
   }
+}
+
+/** Many programs only log an unhandled rejection, and would go on with a broken node. */
+function throwUncaught(error: unknown): void {
+  process.nextTick(() => {
+    throw error;
+  });
 }

@@ -50,6 +50,10 @@ const VERSION_LEAST = 1;
  */
 export const ANSWER_MS = 200;
 
+/** Reused for the bytes before a payload, because a new buffer costs more than the encoding. */
+const START = new ByteWriter();
+const HEADER = new ByteWriter();
+
 /** The request fields for transactions that span several requests. */
 export interface InTransaction {
   /** The token of the transaction to continue, or null. */
@@ -85,7 +89,7 @@ export interface ForwardedReply {
 /** Encodes a forwarded write. */
 export function encodeForwardedWrite(write: ForwardedWrite): Uint8Array {
   const { key, isEarly = false, epoch = 0 } = write;
-  const header = new ByteWriter(64).u32(write.timeoutMs);
+  const header = emptied(HEADER).u32(write.timeoutMs);
   const version = versionOf(write, key !== null || isEarly);
   if (version > VERSION_LEAST) writeTransaction(header, write);
   if (key !== null) writeKey(header.u8(1), key);
@@ -108,7 +112,7 @@ export function decodeForwardedWrite(body: Uint8Array): ForwardedWrite | Quorlit
 
 /** Encodes a forwarded read. */
 export function encodeForwardedRead(read: ForwardedRead): Uint8Array {
-  const header = new ByteWriter(64).u32(read.timeoutMs).u32(read.statementTimeoutMs);
+  const header = emptied(HEADER).u32(read.timeoutMs).u32(read.statementTimeoutMs);
   const { minIndex = 0, epoch = 0 } = read;
   const version = versionOf(read, minIndex > 0);
   header.u8(READ_LEVELS.indexOf(read.level));
@@ -135,7 +139,18 @@ function encode(
 ): Uint8Array {
   const payload = encodeWork(work);
   if (epoch > 0) header.varint(epoch);
-  return new ByteWriter(payload.length + 96).u8(version).blob(header.view()).raw(payload).copy();
+  return joined(emptied(START).u8(version).blobOf(header), payload);
+}
+
+/** A small result comes from Node's pool of buffers. */
+function joined(start: ByteWriter, rest: Uint8Array): Uint8Array {
+  const { buffer, byteOffset, length } = Buffer.concat([start.view(), rest]);
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
+function emptied(writer: ByteWriter): ByteWriter {
+  writer.reset();
+  return writer;
 }
 
 /**
@@ -189,9 +204,9 @@ function decode<Request>(
 /** Encodes the reply to `request`. */
 export function encodeForwardedReply(reply: ForwardedReply, request: InTransaction): Uint8Array {
   const { body, index, transaction } = reply;
-  const writer = new ByteWriter(body.length + 96).u53(index);
+  const writer = emptied(START).u53(index);
   if (isTransactional(request)) writer.text(transaction ?? '');
-  return writer.raw(body).copy();
+  return joined(writer, body);
 }
 
 /** Decodes the reply to `request`. Returns null if it is malformed. */

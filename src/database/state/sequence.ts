@@ -127,10 +127,28 @@ export class Sequence {
 
   /** Encodes the next log entry. The caller must append it to the log and then call `added`. */
   make(body: PackedBody, fields: Fields): Uint8Array {
-    const data = encodeEntry({ ...fields, base: this.#tip.digest }, body);
+    // Here and in `take`, the fields are listed, because spreading them is much slower.
+    const { begins, ends, holds, clockMs, settings, replies, rows, newHeader } = fields;
+    const base = this.#tip.digest;
+    const data = encodeEntry(
+      { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader },
+      body,
+    );
     const isChange = body.bytes.length > 0;
-    const header = fields.newHeader ?? this.#tip.header;
-    const own = { ...fields, header, index: 0, digest: digestOf(data), isChange };
+    const header = newHeader ?? this.#tip.header;
+    const digest = digestOf(data);
+    const own = {
+      index: 0,
+      digest,
+      clockMs,
+      settings,
+      header,
+      ends,
+      holds,
+      replies,
+      rows,
+      isChange,
+    };
     this.#own.push(own);
     this.#tip = own;
     return data;
@@ -162,16 +180,17 @@ export class Sequence {
       assert(own.index === index, () => `Entry ${index} was committed before entry ${own.index}`);
       this.#addedCount--;
       this.#advance(own);
-      return { ...own, body: null, drops: false };
+      const { clockMs, ends, holds, replies, rows, isChange } = own;
+      return { clockMs, ends, holds, replies, rows, isChange, body: null, drops: false };
     }
     const entry = decodeOrThrow(index, data);
-    const { base, body, begins, ends, clockMs, settings } = entry;
+    const { base, body, begins, ends, holds, clockMs, settings, replies, rows } = entry;
     if (base !== this.#last.digest) throw this.#diverged(index, base);
     const drops = begins && this.isOpen;
     const header = entry.newHeader ?? this.#last.header;
     this.#advance({ index, digest: digestOf(data), clockMs, settings, header, ends });
     this.#tip = this.#last;
-    return { ...entry, drops, isChange: body.length > 0 };
+    return { clockMs, ends, holds, replies, rows, isChange: body.length > 0, body, drops };
   }
 
   #advance(state: State): void {

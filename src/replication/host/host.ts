@@ -34,7 +34,8 @@ export class Host {
   readonly #transport: Transport;
   readonly #journal: Flushable;
   readonly #replicas = new Map<GroupId, Replica>();
-  readonly #dirty = new Set<Replica>();
+  /** The replicas that have work, each once: those whose `isDirty` is set. */
+  #dirty: Replica[] = [];
   #scheduled = false;
   #turning = false;
   #timer: Timer | null = null;
@@ -61,7 +62,6 @@ export class Host {
   /** Unregisters and closes a replica. */
   remove(replica: Replica): void {
     this.#replicas.delete(replica.group);
-    this.#dirty.delete(replica);
     replica.close();
   }
 
@@ -69,15 +69,11 @@ export class Host {
   schedule(group: GroupId): void {
     const replica = this.#replicas.get(group);
     if (replica === undefined || this.#closed) return;
-    this.#dirty.add(replica);
+    this.#mark(replica);
     if (this.#scheduled || this.#turning) return;
     this.#scheduled = true;
-    const run = (): void => {
-      this.#scheduled = false;
-      this.#turn();
-    };
-    if (replica.isAlone) this.#clock.soon(run);
-    else this.#clock.defer(run);
+    if (replica.isAlone) this.#clock.soon(this.#onScheduled);
+    else this.#clock.defer(this.#onScheduled);
   }
 
   /** Delivers a consensus message to a group. */
@@ -105,25 +101,36 @@ export class Host {
     for (const replica of this.#replicas.values()) replica.close();
   }
 
+  #mark(replica: Replica): void {
+    if (!replica.isDirty) this.#dirty.push(replica);
+    replica.isDirty = true;
+  }
+
+  readonly #onScheduled = (): void => {
+    this.#scheduled = false;
+    this.#turn();
+  };
+
   #turn(): void {
     if (this.#closed) return;
     this.#turning = true;
-    const turned = new Set<Replica>();
-    for (let round = 0; round < ROUNDS_MAX && this.#dirty.size > 0; round++) {
-      const batch = [...this.#dirty];
-      for (const replica of batch) turned.add(replica);
-      this.#dirty.clear();
+    let tickAt = Infinity;
+    for (let round = 0; round < ROUNDS_MAX && this.#dirty.length > 0; round++) {
+      const batch = this.#dirty;
+      this.#dirty = [];
+      for (const replica of batch) replica.isDirty = false;
       for (const replica of batch) replica.drain();
       this.#transport.flush();
       this.#journal.flush();
       if (this.#stopped()) return;
+      for (const replica of batch) {
+        if (!replica.isClosed) tickAt = Math.min(tickAt, replica.deadline());
+      }
     }
     this.#turning = false;
     this.#transport.flush();
-    if (this.#dirty.size > 0) {
-      for (const replica of this.#dirty) this.schedule(replica.group);
-    }
-    this.#arm(turned);
+    for (const replica of this.#dirty) this.schedule(replica.group);
+    this.#arm(tickAt);
   }
 
   /**
@@ -134,11 +141,9 @@ export class Host {
     return this.#closed;
   }
 
-  /** Sets the timer to the replicas' earliest deadline, unless it already fires sooner. */
-  #arm(replicas: Iterable<Replica>): void {
-    let at = Infinity;
-    for (const replica of replicas) at = Math.min(at, replica.deadline());
-    at = Math.max(at, this.#tickedAt + TICK_MS);
+  /** Sets the timer to `deadline`, unless it already fires sooner. */
+  #arm(deadline: number): void {
+    const at = Math.max(deadline, this.#tickedAt + TICK_MS);
     if (at >= this.#timerAt) return;
     this.#timer?.cancel();
     this.#timerAt = at;
@@ -156,9 +161,12 @@ export class Host {
     for (const replica of this.#replicas.values()) {
       if (replica.deadline() > now) continue;
       replica.tick(now);
-      this.#dirty.add(replica);
+      this.#mark(replica);
     }
     this.#turn();
-    if (!this.#closed) this.#arm(this.#replicas.values());
+    if (this.#stopped()) return;
+    let tickAt = Infinity;
+    for (const replica of this.#replicas.values()) tickAt = Math.min(tickAt, replica.deadline());
+    this.#arm(tickAt);
   }
 }

@@ -125,9 +125,9 @@ export function writeEntries(out: FrameWriter, write: EntriesToWrite, changes: C
     }
     const bytes = out.payloadBytes + FRAME_HEADER_BYTES;
     out.end(at - start);
-    const range = { group, first, last: first + at - start - 1, bytes };
-    if ((flags & FRAME_COPIED) !== 0) changes.push({ kind: 'copied', ...range });
-    else changes.push({ kind: 'entries', ...range, commit });
+    const last = first + at - start - 1;
+    if ((flags & FRAME_COPIED) !== 0) changes.push({ kind: 'copied', group, first, last, bytes });
+    else changes.push({ kind: 'entries', group, first, last, bytes, commit });
   }
 }
 

@@ -89,7 +89,8 @@ export function decodeMessage(
   ends: Ends,
 ): Message | null {
   const { from, to } = ends;
-  const envelope = { from, to, term: reader.varint() };
+  const term = reader.varint();
+  const envelope = { from, to, term };
   switch (kind) {
     case MESSAGE_KINDS['pre-vote']:
       onlyFlags(reader, flags, 0);
@@ -110,10 +111,10 @@ export function decodeMessage(
       return { kind: 'vote-reply', ...envelope, granted: flags === GRANTED };
     case MESSAGE_KINDS.append:
       onlyFlags(reader, flags, 0);
-      return { kind: 'append', ...envelope, ...readAppend(reader) };
+      return readAppend(reader, envelope);
     case MESSAGE_KINDS['append-reply']:
       onlyFlags(reader, flags, RECOVERING | HINT | UNFIT);
-      return { kind: 'append-reply', ...envelope, ...readAppendReply(reader, flags) };
+      return readAppendReply(reader, flags, envelope);
     case MESSAGE_KINDS.heartbeat:
       onlyFlags(reader, flags, 0);
       return { kind: 'heartbeat', ...envelope, commit: reader.varint(), ...readEcho(reader) };
@@ -130,12 +131,14 @@ export function decodeMessage(
       return { kind: 'timeout-now', ...envelope, lastIndex: reader.varint() };
     case MESSAGE_KINDS['read-request']:
       onlyFlags(reader, flags, 0);
-      return { kind: 'read-request', ...envelope, requestId: reader.varint() };
+      return { kind: 'read-request', from, to, term, requestId: reader.varint() };
     case MESSAGE_KINDS['read-reply']:
       onlyFlags(reader, flags, INDEX);
       return {
         kind: 'read-reply',
-        ...envelope,
+        from,
+        to,
+        term,
         requestId: reader.varint(),
         index: flags === INDEX ? reader.varint() : null,
       };
@@ -168,13 +171,15 @@ export function writeEntries(
   }
 }
 
-function readAppend(
-  reader: ByteReader,
-): Pick<Append, 'previous' | 'commit' | 'readSequence' | 'sentAtMs' | 'entries'> {
+type Envelope = Pick<Message, 'from' | 'to' | 'term'>;
+
+// The frequent messages list their fields, because spreading them is much slower.
+function readAppend(reader: ByteReader, { from, to, term }: Envelope): Append {
   const previous = readPosition(reader);
   const commit = reader.varint();
   const { readSequence, sentAtMs } = readEcho(reader);
-  return { previous, commit, readSequence, sentAtMs, entries: readEntries(reader, previous) };
+  const entries = readEntries(reader, previous);
+  return { kind: 'append', from, to, term, previous, commit, readSequence, sentAtMs, entries };
 }
 
 /** Decodes entries written by `writeEntries`. The caller must check `reader.failed`. */
@@ -207,12 +212,23 @@ function encodeAppendReply(writer: ByteWriter, message: AppendReply): number {
 function readAppendReply(
   reader: ByteReader,
   flags: number,
-): Pick<AppendReply, 'index' | 'readSequence' | 'sentAtMs' | 'hint' | keyof Condition> {
+  { from, to, term }: Envelope,
+): AppendReply {
+  const index = reader.varint();
+  const { readSequence, sentAtMs } = readEcho(reader);
+  const hint = (flags & HINT) === 0 ? null : readPosition(reader);
+  const { recovering, fit } = readCondition(flags);
   return {
-    index: reader.varint(),
-    ...readEcho(reader),
-    hint: (flags & HINT) === 0 ? null : readPosition(reader),
-    ...readCondition(flags),
+    kind: 'append-reply',
+    from,
+    to,
+    term,
+    index,
+    readSequence,
+    sentAtMs,
+    hint,
+    recovering,
+    fit,
   };
 }
 

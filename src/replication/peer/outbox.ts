@@ -23,10 +23,8 @@ export class Outbox {
   #capacity = FIRST_BYTES;
   /** Bytes that `flush` has taken from `#writer` but has not yet written to the socket. */
   #rest: Uint8Array = NO_BYTES;
-  #writes = 0;
-  #written = 0;
-  /** The sequence number of the write that is blocked by a full socket buffer; 0 if none is. */
-  #unfinished = 0;
+  /** Whether a write waits for room in the socket's buffer. */
+  #isBlocked = false;
 
   constructor(socket: Writable, bytesMax: number) {
     this.#socket = socket;
@@ -51,16 +49,18 @@ export class Outbox {
 
   /** Writes queued bytes to the socket until the kernel's buffer is full. */
   flush(): void {
-    if (this.#unfinished > 0 || this.#socket.destroyed) return;
+    if (this.#isBlocked || this.#socket.destroyed) return;
     while (this.#rest.length > 0 || this.#writer.length > 0) {
       const fresh = this.#rest.length === 0;
       if (fresh) this.#rest = this.#writer.view();
-      const slice = this.#rest.subarray(0, WRITE_BYTES_MAX);
-      this.#rest = this.#rest.subarray(slice.length);
-      this.#writes++;
-      this.#socket.write(slice, this.#onWritten);
+      const isLast = this.#rest.length <= WRITE_BYTES_MAX;
+      const slice = isLast ? this.#rest : this.#rest.subarray(0, WRITE_BYTES_MAX);
+      this.#rest = isLast ? NO_BYTES : this.#rest.subarray(WRITE_BYTES_MAX);
+      this.#socket.write(slice);
       const taken = this.#socket.writableLength === 0;
-      if (!taken) this.#unfinished = this.#writes;
+      this.#isBlocked = !taken;
+      // A callback makes a write slower, so only a blocked write gets one, by an empty write.
+      if (!taken) this.#socket.write(NO_BYTES, this.#onWritten);
       // The writer's buffer can be reused only if the kernel has taken all of its bytes.
       if (fresh && (!taken || this.#rest.length > 0)) this.#renew(FIRST_BYTES);
       else if (fresh) this.#reuse();
@@ -68,11 +68,8 @@ export class Outbox {
     }
   }
 
-  // Resumes flushing when the blocked write completes. Write callbacks arrive in order.
   readonly #onWritten = (): void => {
-    this.#written++;
-    if (this.#unfinished === 0 || this.#written < this.#unfinished) return;
-    this.#unfinished = 0;
+    this.#isBlocked = false;
     this.flush();
   };
 

@@ -59,7 +59,7 @@ export class TcpTransport implements Transport {
   readonly #acceptor: Acceptor;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #links = new Map<Address, Link>();
-  readonly #unflushed = new Set<Outbox>();
+  readonly #unflushed: Outbox[] = [];
   readonly #deferredEvents: DeferredEvent[] = [];
   #hello: Hello;
   #events: TransportEvents | null = null;
@@ -141,19 +141,17 @@ export class TcpTransport implements Transport {
     const writer = outbox.reserve(bytes + FRAME_HEADER_BYTES);
     if (writer === null) return false;
     encodePacket(writer, packet);
-    this.#unflushed.add(outbox);
+    if (!this.#unflushed.includes(outbox)) this.#unflushed.push(outbox);
     if (!this.#flushSoon) {
       // Schedule a flush in case the caller does not call `flush` itself.
       this.#flushSoon = true;
-      this.#context.clock.defer(this.#onFlushSoon);
+      this.#context.clock.soon(this.#onFlushSoon);
     }
     return true;
   }
 
   flush(): void {
-    if (this.#unflushed.size === 0) return;
-    for (const outbox of this.#unflushed) outbox.flush();
-    this.#unflushed.clear();
+    while (this.#unflushed.length > 0) this.#unflushed.pop()?.flush();
   }
 
   setHello(hello: Hello): void {

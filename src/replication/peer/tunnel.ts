@@ -88,6 +88,7 @@ export class TunnelStream extends Duplex {
   }
 
   override _write(bytes: Buffer, _: string, done: (error?: Error | null) => void): void {
+    if (bytes.length === 0) done();
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES_MAX) {
       const end = at + CHUNK_BYTES_MAX;
       this.#carrier?.send(bytes.subarray(at, end), end < bytes.length ? undefined : done);

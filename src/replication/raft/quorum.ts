@@ -58,11 +58,10 @@ const scratch: number[] = [];
 
 function majorityValue(voters: readonly NodeId[], valueOf: (id: NodeId) => number): number {
   if (voters.length === 0) return 0;
-  scratch.length = 0;
+  let count = 0;
   for (const voter of voters) {
     const value = valueOf(voter);
-    let at = scratch.length;
-    scratch.push(value);
+    let at = count++;
     while (at > 0 && (scratch[at - 1] ?? 0) < value) {
       scratch[at] = scratch[at - 1] ?? 0;
       at--;

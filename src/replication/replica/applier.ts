@@ -57,10 +57,12 @@ export class Applier {
     if (!this.#deferred) this.#next();
   }
 
-  /** Like `advance`, but lets the rest of this turn of the event loop run first. */
+  /** Like `advance`, but lets the current callback end first. */
   advanceLater(through: Index): void {
     this.#target = Math.max(this.#target, through);
-    if (!this.#deferred) this.#defer();
+    if (this.#deferred) return;
+    this.#deferred = true;
+    this.#clock.soon(this.#onDeferred);
   }
 
   /** Applies nothing until `resume`. */
@@ -84,20 +86,18 @@ export class Applier {
     const until = this.#clock.now() + TURN_MS;
     while (!this.#paused && this.#target > this.#applied) {
       if (this.#clock.now() >= until) {
-        this.#defer();
+        this.#deferred = true;
+        this.#clock.defer(this.#onDeferred);
         return;
       }
       this.#applySome();
     }
   }
 
-  #defer(): void {
-    this.#deferred = true;
-    this.#clock.defer(() => {
-      this.#deferred = false;
-      this.#next();
-    });
-  }
+  readonly #onDeferred = (): void => {
+    this.#deferred = false;
+    this.#next();
+  };
 
   #applySome(): void {
     const end = Math.min(this.#target, this.#applied + RANGE_ENTRIES_MAX);

@@ -44,6 +44,8 @@ export class Replica {
   #sweepAt = 0;
   /** Set by `close`. */
   isClosed = false;
+  /** Set by the host while it has to call `drain`. */
+  isDirty = false;
 
   constructor(options: ReplicaOptions) {
     const { core, machine, clock, port, measures } = options;
