@@ -1,13 +1,14 @@
-// node bench/history.ts inserts|restore|requests: measures the cost of history and of an archive.
+// node bench/history.ts inserts|listing|restore|requests: the cost of history and of an archive.
 // `requests` needs SeaweedFS's `weed`, and compares with `litestream` if that is on the PATH.
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -28,8 +29,9 @@ const PHASE_MS = 60_000;
 
 const folder = mkdtempSync(join(tmpdir(), 'quorlite-history-'));
 try {
-  const part = { inserts, one, restore, requests }[process.argv[2] ?? ''];
-  if (part === undefined) console.error('Usage: node bench/history.ts inserts|restore|requests');
+  const part = { inserts, listing, one, restore, requests }[process.argv[2] ?? ''];
+  if (part === undefined)
+    console.error('Usage: node bench/history.ts inserts|listing|restore|requests');
   await part?.();
 } finally {
   rmSync(folder, { recursive: true });
@@ -75,6 +77,48 @@ async function one(): Promise<void> {
   await db.close();
   const { user, system } = process.cpuUsage(before);
   console.log((user + system) / INSERTS);
+}
+
+/** Lists the 10,000 commits of a history of 2 GB, and prints the longest turn of the event loop. */
+async function listing(): Promise<void> {
+  const directory = join(folder, 'node');
+  {
+    await using db = await open({ directory });
+    await db.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, v)');
+    for (let commit = 0; commit < 10_000; commit++)
+      await db.execute('REPLACE INTO t VALUES (?, randomblob(160000))', [commit % 400]);
+  }
+  const files = readdirSync(join(directory, 'history'));
+  const sizes = files.map((name) => statSync(join(directory, 'history', name)).size);
+  console.log(`${(sizes.reduce((a, b) => a + b) / 1e9).toFixed(2)} GB of history`);
+  await using db = await open({ directory });
+  for (const options of [{ limit: 100 }, { limit: 10_000 }, { schema: true }]) {
+    const [delays, start] = [monitorEventLoopDelay({ resolution: 1 }), performance.now()];
+    const longestCpuMs = watchTurns();
+    delays.enable();
+    const { length } = await db.databases.history('main', options);
+    await delay(2);
+    delays.disable();
+    const seconds = ((performance.now() - start) / 1000).toFixed(1);
+    const turn = `${(delays.max / 1e6).toFixed(0)} ms, or ${longestCpuMs().toFixed(0)} ms of CPU`;
+    console.log(
+      `${JSON.stringify(options)}: ${length} commits in ${seconds} s; longest turn ${turn}`,
+    );
+  }
+}
+
+/** Returns a function that ends the watch, and gives the most CPU time between two timers. */
+function watchTurns(): () => number {
+  let [last, longestMs] = [process.threadCpuUsage(), 0];
+  const timer = setInterval(() => {
+    const { user, system } = process.threadCpuUsage(last);
+    last = process.threadCpuUsage();
+    longestMs = Math.max(longestMs, (user + system) / 1000);
+  }, 1);
+  return () => {
+    clearInterval(timer);
+    return longestMs;
+  };
 }
 
 /** A database of 1 GB gets a million updates of random rows, and is restored from a directory. */

@@ -154,10 +154,10 @@ function Dropped({
   const shown = dropped
     .filter(({ name }) => !names.has(name) && names.add(name).has(name))
     .slice(0, SHOWN_MAX);
-  const rows = shown.map(({ name, droppedAt, keptUntil }) => [
+  const rows = shown.map(({ name, droppedAt, keptUntil, mayEndEarly = false }) => [
     name,
     formatDate(droppedAt),
-    formatDate(keptUntil),
+    `${formatDate(keptUntil)}${mayEndEarly ? ', while there is room' : ''}`,
     <div class="row end">
       <button {...guard} onClick={() => onPick(name)}>
         Bring back

@@ -3,6 +3,7 @@
 import { APPLICATION_BUGS } from './application-bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
+import { SPACE_BUGS } from './space/bugs.ts';
 
 /** A replacement of text that occurs once in a file under `src`. */
 export type Edit = readonly [file: string, right: string, wrong: string];
@@ -36,6 +37,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   ...HISTORY_BUGS,
   ...ERA_BUGS,
+  ...SPACE_BUGS,
   ...APPLICATION_BUGS,
   'reconciler: every node judges the maker': [
     [

@@ -32,6 +32,9 @@ const RESTART_MS = 500;
 /** A busy run has several times as much history. */
 const LITTLE_HISTORY_BYTES = 150_000;
 
+/** A few undos of the story of `space/` fit into this. */
+const TIGHT_HISTORY_BYTES = 600_000;
+
 /** How a request ended. With `lost`, its process died meanwhile; with `down`, none ran. */
 export type Outcome<T> =
   | { readonly kind: 'done'; readonly value: T }
@@ -218,6 +221,7 @@ export class Machine {
       ...NODE_DEFAULTS,
       ...bucket.settings,
       ...(this.#world.plan.hasLittleHistory ? { historyBytesMax: LITTLE_HISTORY_BYTES } : {}),
+      ...(this.#world.plan.tight === 'limit' ? { historyBytesMax: TIGHT_HISTORY_BYTES } : {}),
       restoreFrom: this.restores === undefined ? null : 'sim:',
       restoreAt: this.restores?.at ?? null,
       directory: DATA,

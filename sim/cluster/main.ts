@@ -13,6 +13,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
   --seeds N       run this many seeds instead
   --eras          run only the seeds in which one cluster follows another
+  --space         run only the seeds in which the disks are tight
   --until-failure stop at the first seed that fails
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -31,6 +32,7 @@ const { values, positionals } = parseArgs({
     seeds: { type: 'string' },
     'until-failure': { type: 'boolean', default: false },
     eras: { type: 'boolean', default: false },
+    space: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -88,6 +90,7 @@ async function soak(): Promise<void> {
     const plan = drawPlan(next);
     if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
     if (values.eras && plan.disasters.length === 0) continue;
+    if (values.space && plan.tight === null) continue;
     seeds++;
     const report = await run(plan);
     show(plan, report);

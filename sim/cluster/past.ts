@@ -75,7 +75,7 @@ export class Past implements Workload {
       const [{ index: at, sum }, to] = [this.#draw.pick(states.flat()), `past${++this.#newestId}`];
       const what = `fork ${name} at ${at}`;
       const made = await this.#demand(what, mayLack, ({ node }) =>
-        node.databases.fork(name, to, `${at}`),
+        node.databases.fork(name, to, { at: `${at}` }),
       );
       if (made !== null && this.#states.of(made.id)[0]?.sum !== sum)
         this.#cluster.world.violate('past', `the ${what} has other pages`);
@@ -138,8 +138,8 @@ export class Past implements Workload {
   async restore(): Promise<Answer<unknown>> {
     if (this.#known.size === 0) return this.write();
     const [[at, ids], name] = [this.#draw.pick([...this.#known]), this.#name];
-    const before = await this.#read();
-    const answer = await this.#ask(`restore to ${at}`, (all) => all.restore(name, { at }));
+    const [before, force] = [await this.#read(), this.#cluster.world.plan.hasLittleHistory];
+    const answer = await this.#ask(`restore to ${at}`, (all) => all.restore(name, { at, force }));
     this.#cluster.world.count(`restore ${answer.kind}`);
     if (answer.kind === 'unknown') await this.#renew();
     if (answer.kind !== 'done') return answer;

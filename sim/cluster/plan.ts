@@ -92,6 +92,8 @@ export interface Plan {
   readonly aim: string | null;
   /** With any, the run tells the story of `eras/`, in which one cluster follows another. */
   readonly disasters: readonly Disaster[];
+  /** If set, the run tells the story of `space/`, in which the limit or the disk is too small. */
+  readonly tight: 'limit' | 'disk' | null;
 }
 
 const CLUSTERS: readonly (readonly Role[])[] = [
@@ -110,6 +112,7 @@ const CLUSTERS: readonly (readonly Role[])[] = [
 export function drawPlan(seed: number): Plan {
   const draw = new Randomness(seed).stream(STREAM.plan, 0);
   if (seed % 5 === 0) return drawEras(seed, draw);
+  if (seed % 10 === 8) return drawSpace(seed, draw);
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
@@ -135,6 +138,7 @@ export function drawPlan(seed: number): Plan {
     ambushes: faultsUntil(draw.below(8), draw.pick([1, 5, 50, 500])),
     aim: draw.percent(60) ? draw.pick(PHASES) : null,
     disasters: [],
+    tight: null,
   };
   const isConverting = plan.aim?.startsWith('convert') === true && !roles.includes('witness');
   if (!isCalm) return { ...plan, hasChains: plan.hasChains || isConverting };
@@ -186,6 +190,19 @@ function drawEras(seed: number, draw: Draw): Plan {
     ambushes: [],
     aim: draw.percent(30) ? draw.pick(PHASES) : null,
     disasters: Array.from({ length: draw.between(1, 2) }, () => draw.pick(ends)),
+    tight: null,
+  };
+}
+
+function drawSpace(seed: number, draw: Draw): Plan {
+  const plan = drawEras(seed, draw);
+  return {
+    ...plan,
+    roles: draw.pick(CLUSTERS.slice(0, 2)),
+    hasArchive: false,
+    faults: plan.faults.filter(({ kind }) => ERA_FAULTS.includes(kind)),
+    disasters: [],
+    tight: seed % 20 === 8 ? 'limit' : 'disk',
   };
 }
 

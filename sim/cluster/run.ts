@@ -22,6 +22,7 @@ import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
 import { ClientReplicas } from './replicas.ts';
 import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
+import { tellSpace } from './space/story.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
 import { States } from './states.ts';
 import { Swaps } from './swaps.ts';
@@ -62,7 +63,8 @@ export async function run(
     giveUpAtRandom(world),
   ];
   try {
-    await world.run(hasEras ? tellEras(cluster, states) : story(cluster, states));
+    const tell = hasEras ? tellEras : plan.tight === null ? story : tellSpace;
+    await world.run(tell(cluster, states));
   } catch (error) {
     onRejection(error);
   } finally {

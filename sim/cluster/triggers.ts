@@ -32,6 +32,9 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: a recovered log reuses its indexes': hasRecovery,
   'eras: a lost position is accepted': hasRecovery,
   'eras: history never expires': ({ hasArchive }) => !hasArchive,
+  'space: an upload pushes history out': ({ tight }) => tight === 'disk',
+  'space: a restart forgets the undos': ({ faults }) =>
+    faults.some(({ kind }) => /kill|power|blackout|restart/.test(kind)),
   'history: a node lists only its own commits': (plan) => hasOnly(plan, 'add'),
   'history: the last entries before a drop are not synced': (plan) => hasOnly(plan, 'blackout'),
   'archive: a writer ignores that another was first': ({ bucket }) => bucket.conditions === 'obeys',
@@ -70,6 +73,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
 export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
+  if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   const copies = bug.includes('side by side') ? 'all' : 'one';
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;

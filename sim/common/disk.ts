@@ -69,6 +69,8 @@ export class MachineDisk {
     failNext: 'none',
     ignoresSyncs: false,
   };
+  /** If set, the free space is `bytes` minus the size of the files that count. */
+  capacity: { readonly bytes: number; readonly counts: (path: string) => boolean } | null = null;
   readonly events: Events;
   /** Called once, when the next sync starts, with the time at which it will complete. */
   onSync: ((completesAt: number) => void) | null = null;
@@ -103,6 +105,14 @@ export class MachineDisk {
   /** The disk as one process sees it. */
   mount(lifetime: Lifetime): Disk {
     return new MountedDisk(this, lifetime);
+  }
+
+  get freeBytes(): number {
+    if (this.condition.full) return 0;
+    if (this.capacity === null) return 1024 ** 4;
+    let free = this.capacity.bytes;
+    for (const [path, { size }] of this.#names) if (this.capacity.counts(path)) free -= size;
+    return Math.max(0, free);
   }
 
   /** Names of all files, sorted. */

@@ -79,7 +79,7 @@ export class MountedDisk implements Disk {
   }
 
   freeBytes(): number {
-    return this.#machine.condition.full ? 0 : 1024 ** 4;
+    return this.#machine.freeBytes;
   }
 
   #inode(path: string): Inode {

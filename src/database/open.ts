@@ -1,3 +1,5 @@
+import { dirname } from 'node:path';
+
 import type { Disk } from '../base/disk/disk.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
@@ -97,11 +99,12 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     const text = 'The database is unusable until another node sends a copy of it';
     logger.warn?.(text, { reason: main.problem });
   }
+  const spillPath = sql.spillPath(directory);
   return new DatabaseMachine({
     main,
     clock,
     logger,
-    spillPath: sql.spillPath(directory),
+    spillPath,
     memoryBytes: sql.pageMemoryBytes,
     spillBytesMax: SPILL_BYTES_MAX,
     writeTimeoutMs,
@@ -109,6 +112,6 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     makeRecorder: options.makeRecorder,
     freeBytes: () => disk.freeBytes(directory),
     sqlite,
-    makeLongWork: (versions) => longWorkOf(pool, { versions, main, directory }),
+    makeLongWork: (versions) => longWorkOf(pool, { versions, main, directory: dirname(spillPath) }),
   });
 }

@@ -35,9 +35,10 @@ export function databasesOf(databases: NodeDatabases): NodeOperations {
     },
     rename: (name, to) => databases.rename(name, to, CLUSTER_MS),
     fork: async (name, to, { at } = {}) => {
-      await databases.fork(name, to, atText(at));
+      await databases.fork(name, to, { at: atText(at) });
     },
-    restore: (name, { at } = {}) => databases.restore(name, atText(at)),
+    restore: (name, { at, force } = {}) =>
+      databases.restore(name, { at: atText(at), isForced: force }),
     history: (name, { at, limit = 100, schema = false } = {}) =>
       databases.commits(name, { at: atText(at), limit, isSchemaOnly: schema }),
     dropped: async () => {
@@ -48,7 +49,9 @@ export function databasesOf(databases: NodeDatabases): NodeOperations {
       const given = { isForced: options.force, convertsFts: options.convertFts };
       reportWarnings(options, (await databases.load(name, piecesOf(source), given)).warnings);
     },
-    drop: (name, options) => databases.drop(name, CLUSTER_MS, options?.force),
+    drop: async (name, options = {}) =>
+      reportWarnings(options, await databases.drop(name, CLUSTER_MS, options.force)),
+    erase: (name) => databases.erase(name, CLUSTER_MS),
   };
 }
 

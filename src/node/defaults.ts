@@ -45,5 +45,5 @@ export const NODE_DEFAULTS: Tuning = {
   get trailingBytes() {
     return Math.floor(memoryShare('log') / 2);
   },
-  historyBytesMax: 8 * 1024 ** 3,
+  historyBytesMax: null,
 };

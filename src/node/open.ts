@@ -120,7 +120,10 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly autoBackup?: string;
   /** Path of a configuration file that says which backup to restore when a cluster is created. */
   readonly autoRestore?: string;
-  /** Disk space for the earlier states of all databases. 0 keeps none. Default: 8 GiB. */
+  /**
+   * Disk space for the earlier states of all databases. 0 keeps none. Default: 8 GiB, and what the
+   * undos of restores, loads and drops need.
+   */
   readonly historyBytesMax?: number;
   /** Continuously copies all databases and users to `file:///DIRECTORY` or `s3://BUCKET/PREFIX`. */
   readonly archive?: string;

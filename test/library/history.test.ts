@@ -168,3 +168,44 @@ test('the last drop is the one that comes back, even if the clock was set back',
   await databases.restore('x');
   assert.deepEqual(await values(db), [2]);
 });
+
+test('a restore whose undo no node can keep needs force, and a load or a drop warns', async () => {
+  await using cluster = await LibraryCluster.start(1, { historyBytesMax: 1_000_000 });
+  await using remote = connect({ nodes: [`http://${cluster.urls[0]}`] });
+  const { databases } = remote;
+  const [db, warnings] = [remote.database('big'), [] as string[]];
+  await databases.create('big');
+  await db.execute('CREATE TABLE t (a, b); INSERT INTO t VALUES (1, zeroblob(2000000))');
+  const { index: at } = await db.execute('INSERT INTO t VALUES (2, 0)');
+  await db.execute('DELETE FROM t');
+  await assert.rejects(databases.restore('big', { at }), /--history-size allows 0.7 MiB.*"force"/);
+  assert.deepEqual(await values(db), []);
+  const forced = await databases.restore('big', { at, force: true });
+  assert.deepEqual([forced.undo, forced.warnings?.length, await values(db)], [null, 1, [1, 2]]);
+
+  const file = join(await cluster.folder(), 'big.db');
+  await db.backup(file);
+  await databases.load('big', file, { onWarning: (text) => warnings.push(text) });
+  await databases.drop('big', { onWarning: (text) => warnings.push(text) });
+  assert.equal(warnings.filter((text) => text.includes('this may be final')).length, 2);
+  await until('the eviction', async () => (await databases.dropped()).length === 0 || null);
+});
+
+test('erase() deletes the dropped databases of a name, and leaves the present one', async () => {
+  await using cluster = await LibraryCluster.start(1);
+  await using remote = connect({ nodes: [`http://${cluster.urls[0]}`] });
+  const { databases } = remote;
+  await assert.rejects(databases.erase('secret'), { code: 'unknown-database' });
+  await assert.rejects(databases.erase('main'), /Drop it first/);
+  for (const value of [1, 2, 3]) {
+    await databases.create('secret');
+    await remote.database('secret').execute(`CREATE TABLE t AS SELECT ${value} AS a`);
+    if (value < 3) await databases.drop('secret');
+  }
+  const { id } = (await databases.list()).find(({ name }) => name === 'secret') ?? assert.fail();
+  await databases.erase('secret');
+  assert.deepEqual([await databases.dropped(), await values(remote.database('secret'))], [[], [3]]);
+  const isKept = (name: string): boolean => [1, id].includes(Number.parseInt(name, 10));
+  const folder = join(cluster.root, 'n1', 'history');
+  await until('the deletion', async () => (await readdir(folder)).every(isKept) || null);
+});

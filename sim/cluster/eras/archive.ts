@@ -30,7 +30,7 @@ export async function awaitArchive(setting: Setting, owners: readonly Owner[]): 
   const beganMs = world.now;
   const lack = async (): Promise<string | null> => {
     const [writer] = bucket.writers;
-    if (writer === undefined || writer.lagMs > 1500)
+    if (writer?.isHealthy !== true || writer.lagMs > 1500)
       return `its writer says ${JSON.stringify(writer)}`;
     const reader = await bucket.read();
     for (const owner of owners.filter(({ unsure }) => unsure === null)) {

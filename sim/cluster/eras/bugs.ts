@@ -28,7 +28,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'endedMs !== null && isExpired(clock, endedMs, windowMs)',
       'false',
     ],
-    ['database/history/store.ts', 'if (file === kept.files[0])', 'if (false)'],
+    ['database/history/store.ts', 'isOld(file) && file === kept.files[0]', 'false'],
   ],
   'eras: force deletes all databases': [
     [

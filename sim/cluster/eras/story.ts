@@ -171,11 +171,14 @@ class Story {
       await world.sleep(1000);
       world.hasLostEntries = true;
       const endLag = makeLag(setting, survivor, this.#draw.below(3));
+      const beganMs = world.now;
       await this.#work(9000);
       await this.#each(
         async ({ owner, followers }) => void (owner.unsure === null && (await followers?.follow())),
       );
-      if (world.plan.hasArchive && this.#draw.percent(70))
+      // After a forced operation, the writer waits for the node that lags, which may have the end.
+      const mayEnd = this.#owners.every(({ forcedMs }) => forcedMs < beganMs);
+      if (world.plan.hasArchive && mayEnd && this.#draw.percent(70))
         await awaitArchive(setting, this.#owners);
       this.#endEra('recover', survivor);
       endLag();

@@ -3,8 +3,23 @@ import type { Disk } from './disk.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
-/** Free space to keep when writing large files. A node stops if its journal cannot grow. */
-const RESERVE_BYTES = 64 * MEBIBYTE;
+/**
+ * The users of a disk, in the order in which they give way, with the free space that each leaves.
+ * A node stops if its journal cannot grow.
+ */
+export const FREE_BYTES: Readonly<Record<'history' | 'temporary' | 'undos' | 'writes', number>> = {
+  /** History is deleted. Temporary files count as free space here, so they never cause that. */
+  history: 256 * MEBIBYTE,
+  /** Uploads, copies and snapshots are refused. */
+  temporary: 64 * MEBIBYTE,
+  /** Even the undos that were promised are deleted. */
+  undos: 48 * MEBIBYTE,
+  /**
+   * Writes are refused. This must hold all that is written between two checks of the free space, at
+   * up to 64 MiB per second for each of the journal and the database.
+   */
+  writes: 32 * MEBIBYTE,
+};
 
 /**
  * Checks that writing `bytes` to `path` leaves enough free space for the journal and the databases.
@@ -13,8 +28,8 @@ const RESERVE_BYTES = 64 * MEBIBYTE;
  */
 export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
   const free = disk.freeBytes(path);
-  if (free - bytes >= RESERVE_BYTES) return;
-  const needed = Math.ceil((bytes + RESERVE_BYTES) / MEBIBYTE);
+  if (free - bytes >= FREE_BYTES.temporary) return;
+  const needed = Math.ceil((bytes + FREE_BYTES.temporary) / MEBIBYTE);
   const available = Math.floor(free / MEBIBYTE);
   const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
   throw new QuorliteError('disk-full', text);

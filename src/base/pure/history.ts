@@ -24,8 +24,10 @@ export interface HistoryWindow {
 export interface DroppedDatabase {
   readonly name: string;
   readonly droppedAt: string;
-  /** When its history ends. A full disk or the nodes' limit can end it earlier. */
+  /** When its history ends. Only a full or lost disk can end it earlier, unless `mayEndEarly`. */
   readonly keptUntil: string;
+  /** Set if no node that answers has reserved the space, so other history can push it out. */
+  readonly mayEndEarly?: true;
 }
 
 /** The result of a restore. */
@@ -34,6 +36,11 @@ export interface Restored {
   readonly index: number;
   /** When that state was committed. */
   readonly time: string;
-  /** A restore to this log index undoes the restore. Null if a dropped database came back. */
+  /**
+   * A restore to this log index undoes the restore. Null if a dropped database came back, or if the
+   * restore was forced and no node could keep the undo.
+   */
   readonly undo: number | null;
+  /** Says why no node could keep the undo. */
+  readonly warnings?: readonly string[];
 }

@@ -25,6 +25,7 @@ type Share =
   | 'unread'
   | 'connections'
   | 'threads'
+  | 'rebuilds'
   | 'mainHeap'
   | 'workerHeap'
   | 'loadHeap'
@@ -49,6 +50,8 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   connections: [262_144, 10_000],
   /** Worker threads of all databases. Each takes 15 MiB before it does any work. */
   threads: [64 * MIB, 64],
+  /** Restores that run at the same time, and as many listings. Each caches 32 MiB of pages. */
+  rebuilds: [512 * MIB, 4],
   /** SQLite's heap on the main thread, on a worker thread, and for a file that is being loaded. */
   mainHeap: [8, 64 * MIB],
   workerHeap: [8, 256 * MIB],

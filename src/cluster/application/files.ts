@@ -196,7 +196,7 @@ export class ApplicationFiles {
     await this.#save(owners.map((one) => ({ ...one, database, path })));
     const question = { kind: 'load', path, database } as const;
     if (owner.node === node.id) await this.#answer(question);
-    else await this.#peers.ask(owner.node, question, READ_MS);
+    else await this.#peers.ask(owner.node, question, { timeoutMs: READ_MS });
     await agent.catchUp(STEP_MS);
     return true;
   }
@@ -206,7 +206,7 @@ export class ApplicationFiles {
     const question = { kind: 'find', path } as const;
     const ask = async (node: NodeId): Promise<Finding[]> => {
       try {
-        const answer = await this.#peers.ask(node, question, READ_MS);
+        const answer = await this.#peers.ask(node, question, { timeoutMs: READ_MS });
         return [{ ...(JSON.parse(decodeText(answer)) as Finding), node }];
       } catch (error) {
         if (!isWorthRetry(error, 'soon')) throw error;

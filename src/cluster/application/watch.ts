@@ -66,7 +66,7 @@ export class Watch {
     const timeoutMs = HOLD_MS + SILENCE * node.electionTimeoutMs;
     const askedAt = clock.now();
     for (let isFirst = true; ; isFirst = false) {
-      const answer = await this.#peers.ask(holder, term, timeoutMs).catch(() => null);
+      const answer = await this.#peers.ask(holder, term, { timeoutMs }).catch(() => null);
       if (answer !== null) return answer[0] === 1;
       const isSilent = clock.now() >= askedAt + timeoutMs;
       if (isSilent || (!isFirst && clock.now() >= this.#connectedAt)) return false;

@@ -37,7 +37,7 @@ export async function rebuildFrom(
     pages.pageCount = span.pageCount;
     replay = new Replay(pages, span.point, moment, await readReplies(reader.store, span));
     for await (const block of replay.isDone ? [] : reader.blocks(archived.key, span)) {
-      replay.take(block);
+      for (const _ of replay.take(block));
       if (replay.isDone) break;
     }
     if (replay.isDone || replay.read.digest === span.end.digest) return replay.result();

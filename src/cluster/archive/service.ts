@@ -30,7 +30,7 @@ export interface ArchiveSettings {
   readonly restoreFrom?: string | null;
   /** The time to which it is restored, in RFC 3339. Default: its last state. */
   readonly restoreAt?: string | null;
-  readonly historyBytesMax?: number;
+  readonly historyBytesMax?: number | null;
   readonly autoRestore?: string | null;
 }
 

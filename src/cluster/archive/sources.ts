@@ -136,7 +136,9 @@ export class Sources {
     for (const id of [null, ...this.#peers.others]) {
       try {
         return read(
-          await (id === null ? this.#answer(question) : this.#peers.ask(id, question, timeoutMs)),
+          await (id === null
+            ? this.#answer(question)
+            : this.#peers.ask(id, question, { timeoutMs })),
         );
       } catch (error) {
         // A node that is down must not hold the archive up. One that is only busy is asked again.

@@ -100,8 +100,9 @@ export class DatabaseNode {
     const place = { disk, clock, directory: storage.directory.snapshotsPath };
     this.uploads = { ...place, random, work: fileWorkOf(pool, place.directory) };
     this.copiedScriptBytes = (options.ports?.sql ?? THREADED_SQL).copiedScriptBytes;
-    const [path, bytesMax] = [`${storage.directory.path}/history`, options.historyBytesMax ?? 0];
-    this.history = new HistoryStore({ disk, clock, logger: options.logger, path, bytesMax });
+    const { logger, historyBytesMax: bytesMax = 0 } = options;
+    const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
+    this.history = new HistoryStore({ disk, clock, logger, bytesMax, ...paths });
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
     });
@@ -403,7 +404,6 @@ export class DatabaseNode {
 
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
   checkFreeSpace(bytes: number): void {
-    this.history.makeRoom(bytes);
     this.#node.checkFreeSpace(bytes);
   }
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
+import type { Caller } from '../../base/pure/caller.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -10,8 +11,6 @@ import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import { moved } from '../../database/state/failure.ts';
-import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import {
   checkSettings,
   type DatabaseSettings,
@@ -22,13 +21,16 @@ import {
 import { withStamps } from '../../sqlite/request/sink-settings.ts';
 import { publishReadings } from '../clock/publisher.ts';
 import { TimeTravel } from '../history/time-travel.ts';
+import { Undos } from '../history/undos.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
 import { storeForeignKeys } from './ask.ts';
 import { checkMinimum, checkNames } from './chains.ts';
 import type { ClusterParts } from './cluster-parts.ts';
+import { copying } from './copying.ts';
 import type { DatabaseNode } from './database-node.ts';
+import { dropDatabase, dropPlanned, eraseDropped } from './drops.ts';
 import { describe, pageIn, withWindows } from './listing.ts';
 import { Load } from './loads.ts';
 import { INDEX_GAP } from './log-indexes.ts';
@@ -44,11 +46,13 @@ import type {
   DatabasePage,
   DatabaseRegistry,
   LoadOptions,
+  PastRequest,
+  RestoreRequest,
   SinkPosition,
   Where,
 } from './registry.ts';
 import { CatalogTable } from './table.ts';
-import { configure, create, saveSinkPosition, unplan } from './transitions.ts';
+import { configure, create, saveSinkPosition } from './transitions.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** Timeout for catching up with the leader, for example to look up an unknown database. */
@@ -65,6 +69,7 @@ interface Member extends Parts {
   readonly operations: Operations;
   readonly upkeep: Upkeep;
   readonly past: TimeTravel;
+  readonly undos: Undos;
 }
 
 /** The databases of a cluster, as the clients of one node use and manage them. */
@@ -144,15 +149,16 @@ export class NodeDatabases implements DatabaseRegistry {
     const reconciler = new Reconciler(parts);
     const upkeep = new Upkeep(parts, (name) => this.#gateOf(name));
     const operations = new Operations(parts, reconciler);
-    const past = new TimeTravel({ ...parts, operations });
-    this.#member = { ...parts, reconciler, upkeep, operations, past };
+    const undos = new Undos(parts);
+    const past = new TimeTravel({ ...parts, operations, undos });
+    this.#member = { ...parts, reconciler, upkeep, operations, past, undos };
     node.keepMembersUntil((id) => reconciler.knowsGroupsOf(id));
     const jumps = loadJumps(node.opened.disk, node.opened.storage.directory.path);
     if (jumps !== null)
       void noteJumps(parts, jumps).then(this.hold('the recovery has not ended yet'));
     publishReadings(parts);
     agent.start(catalog);
-    return { ...parts, operations, reconciler, catalog };
+    return { ...parts, operations, undos, reconciler, catalog };
   }
 
   /** Stops background work and rejects all further requests with `reason`. */
@@ -191,16 +197,26 @@ export class NodeDatabases implements DatabaseRegistry {
     return withWindows(this.knownPage(options), this.#entered.past);
   }
 
-  dropped(isWanted: (name: string) => boolean = () => true): readonly DroppedDatabase[] {
-    return this.#entered.past.dropped(isWanted);
+  async dropped(
+    isWanted: (name: string) => boolean = () => true,
+  ): Promise<readonly DroppedDatabase[]> {
+    return await this.#entered.undos.dropped(isWanted);
   }
 
-  async commits(name: string, request: CommitsRequest): Promise<readonly Commit[]> {
-    return await this.#entered.past.commits(name, request);
+  async erase(name: string, timeoutMs: number): Promise<void> {
+    await eraseDropped(this.#entered, name, timeoutMs);
   }
 
-  async restore(name: string, at: string | null): Promise<Restored> {
-    const restored = await this.#entered.past.restore(name, at);
+  async commits(
+    name: string,
+    request: CommitsRequest,
+    caller?: Caller,
+  ): Promise<readonly Commit[]> {
+    return await this.#entered.past.commits(name, request, caller);
+  }
+
+  async restore(name: string, request: RestoreRequest): Promise<Restored> {
+    const restored = await this.#entered.past.restore(name, request);
     await this.renewCodes(name);
     return restored;
   }
@@ -304,25 +320,19 @@ export class NodeDatabases implements DatabaseRegistry {
     });
   }
 
-  async drop(name: string, timeoutMs: number, force = false): Promise<void> {
-    const { agent, table } = this.#entered;
-    if (
-      agent.catalog.planned.has(name) &&
-      (await table.change(unplan(name), timeoutMs)).rowsAffected > 0
-    )
-      return agent.catchUp(timeoutMs).catch(() => {});
+  async drop(name: string, timeoutMs: number, force = false): Promise<readonly string[]> {
+    if (await dropPlanned(this.#entered, name, timeoutMs)) return [];
     keepMain(name, 'drop');
-    const { operations } = this.#withData;
-    await operations.run([name], force, async () => {
-      const named = operations.get(name);
-      const isForced = await operations.mustForce(named, force);
-      return { kind: 'drop', old: named.record, name: null, isForced, copy: null };
-    });
+    return dropDatabase(this.#withData, name, force);
   }
 
-  async fork(name: string, to: string, at: string | null = null): Promise<DatabaseInfo> {
+  async fork(
+    name: string,
+    to: string,
+    { at, caller }: PastRequest = { at: null },
+  ): Promise<DatabaseInfo> {
     if (at !== null) {
-      const made = await this.#entered.past.fork(name, to, at);
+      const made = await this.#entered.past.fork(name, { to, at }, caller);
       await this.renewCodes(to);
       return this.#describe(to, made);
     }
@@ -332,7 +342,7 @@ export class NodeDatabases implements DatabaseRegistry {
     const source = operations.get(name);
     const { id: like, settings } = source.record;
     operations.keepFree(to);
-    const { write, isEmpty } = await this.#copying(source, 0);
+    const { write, isEmpty } = await copying(this.#entered, source, 0);
     if (isEmpty) return this.#create(to, like, { protocol: settings.protocol }, FIND_MS);
     this.#entered.node.checkMayFound(settings.protocol === 'chain');
     const copy = { like, patch: {}, write };
@@ -395,29 +405,11 @@ export class NodeDatabases implements DatabaseRegistry {
       const copy = {
         like: named.record.id,
         patch,
-        write: (await this.#copying(named, INDEX_GAP)).write,
+        write: (await copying(this.#entered, named, INDEX_GAP)).write,
       };
       return { kind: 'convert', old: named.record, name, isForced: false, copy };
     });
     return this.#describe(name, made);
-  }
-
-  /** Checks for free disk space, and returns a function that copies the database to a file. */
-  async #copying(
-    { held, epoch }: Named,
-    gap: number,
-  ): Promise<{ write: WriteCopy; isEmpty: boolean }> {
-    const use = <T>(run: (database: ReplicatedDatabase) => Promise<T>): Promise<T> =>
-      held.use(run).catch((error: unknown) => {
-        throw held.isRemoved ? moved() : error;
-      });
-    return use(async (database) => {
-      await database.caughtUp(FIND_MS);
-      const { databaseBytes } = database.status();
-      this.#entered.node.checkFreeSpace(databaseBytes);
-      const write: WriteCopy = (path) => use((source) => source.copy(path, epoch, gap));
-      return { write, isEmpty: databaseBytes === 0 && database.pragmas === 0 };
-    });
   }
 
   /** Waits until the leader of a database has the settings in `record`. */

@@ -15,6 +15,7 @@ import { newMark, type Start } from '../../database/state/import.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
+import { type Undos, warningsOf } from '../history/undos.ts';
 import type { Named } from './agent.ts';
 import { memberWithOldSoundex } from './code-renewal.ts';
 import { farAbove, INDEX_GAP } from './log-indexes.ts';
@@ -27,7 +28,7 @@ import type { LoadOptions } from './registry.ts';
 const ALWAYS_COPY_BYTES = 268_435_456;
 
 /** The parts of a node that a load uses. */
-export type LoadParts = Parts & { readonly operations: Operations };
+export type LoadParts = Parts & { readonly operations: Operations; readonly undos: Undos };
 
 /** Ends the operation for a script that has failed on its copy, or must run on the leader. */
 class Unused extends Error {}
@@ -59,15 +60,17 @@ export class Load implements Disposable {
 
   /** Creates or replaces the database. */
   async replace(): Promise<{ made: DatabaseRecord | null; warnings: readonly string[] }> {
-    const { agent, clock, node, operations } = this.#parts;
+    const { agent, clock, node, operations, undos } = this.#parts;
     const [name, force] = [this.#name, this.#options.isForced === true];
     if (node.isWitness) throw noData(null);
     const warnings = await this.#upload.stage();
+    let ofUndo: readonly string[] = [];
     const made = await operations.run([name], force, async () => {
       const named = agent.named.get(name);
       const old = named?.record ?? null;
       const isForced = named !== undefined && (await operations.mustForce(named, force));
       const state = await after(this.#parts, named, isForced);
+      ofUndo = old === null ? [] : warningsOf(name, await undos.reserve(old, 'load'));
       const write: WriteCopy = async (path) => {
         await this.#upload.publish(path, newMark(clock, state));
         return state.index;
@@ -76,7 +79,7 @@ export class Load implements Disposable {
       const copy = { like: old?.id ?? null, patch, write, caller: this.#caller };
       return { kind: 'load', old, name, isForced, copy };
     });
-    return { made, warnings };
+    return { made, warnings: [...warnings, ...ofUndo] };
   }
 
   /** Runs the script on `database`, which is the gate of the name. */

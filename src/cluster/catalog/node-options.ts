@@ -74,8 +74,8 @@ export interface NodeOptions extends Participation {
   readonly persist: PersistOptions | null;
   /** How much of the log is retained after compaction, so that slow followers can catch up. */
   readonly trailingBytes: number;
-  /** The disk space that the history of all databases may take. 0 keeps none. Default: 0. */
-  readonly historyBytesMax?: number;
+  /** The disk space for the history of all databases; null lets the node choose. Default: 0. */
+  readonly historyBytesMax?: number | null;
   /** Whether the cluster has an archive, which is fed from the history. Default: no. */
   readonly isArchived?: boolean;
   /** For development only. Adds a delay to every disk sync, to simulate a slower disk. */

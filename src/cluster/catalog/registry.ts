@@ -41,6 +41,20 @@ export interface CommitsRequest {
   readonly isSchemaOnly: boolean;
 }
 
+/** The moment of a fork or a restore, and its client. */
+export interface PastRequest {
+  /** A time in RFC 3339, or a log index. Null for the last state. */
+  readonly at: string | null;
+  /** If this client disconnects, the work is given up. */
+  readonly caller?: Caller | undefined;
+}
+
+/** A request for a restore. */
+export interface RestoreRequest extends PastRequest {
+  /** Whether to go ahead even if no node can keep the undo. */
+  readonly isForced?: boolean | undefined;
+}
+
 /** Options of a load. */
 export interface LoadOptions {
   /** If this client disconnects, the load is given up. */
@@ -91,17 +105,19 @@ export interface DatabaseRegistry {
   /** Renames a database. It keeps its change history, its sinks and its stored replies. */
   rename(name: string, to: string, timeoutMs: number): Promise<void>;
   /** Creates the database `to` as an independent copy of `name`, now or as it was `at`. */
-  fork(name: string, to: string, at?: string | null): Promise<DatabaseInfo>;
+  fork(name: string, to: string, request?: PastRequest): Promise<DatabaseInfo>;
   /**
    * Replaces a database with its state at an RFC 3339 time or a log index, or brings back one that
    * was dropped. Only that works without `at`.
    * @throws {QuorliteError} `not-kept` if no node has that state; the message says what they have
    */
-  restore(name: string, at: string | null): Promise<Restored>;
+  restore(name: string, request: RestoreRequest): Promise<Restored>;
   /** Lists commits of a database, which may have been dropped, newest first. */
-  commits(name: string, request: CommitsRequest): Promise<readonly Commit[]>;
-  /** Lists the dropped databases that can be brought back, without contacting other nodes. */
-  dropped(isWanted?: (name: string) => boolean): readonly DroppedDatabase[];
+  commits(name: string, request: CommitsRequest, caller?: Caller): Promise<readonly Commit[]>;
+  /** Lists the dropped databases that can be brought back. Call `list` first. */
+  dropped(isWanted?: (name: string) => boolean): Promise<readonly DroppedDatabase[]>;
+  /** Deletes the history of the dropped databases of a name. @throws {QuorliteError} if none */
+  erase(name: string, timeoutMs: number): Promise<void>;
   /**
    * Creates or replaces the database `name` from a SQLite file or a script. The old content stays
    * in use until the whole file is received and checked.
@@ -120,6 +136,6 @@ export interface DatabaseRegistry {
   ): Promise<{ readonly script: ScriptOutcome | null; readonly warnings: readonly string[] }>;
   /** Returns this node's metrics, or null if it is not in a cluster. */
   report(): NodeReport | null;
-  /** Deletes a database and all its data. With `isForced`, that needs no leader of the database. */
-  drop(name: string, timeoutMs: number, isForced?: boolean): Promise<void>;
+  /** Drops a database, and returns warnings. With `isForced`, it needs no leader. */
+  drop(name: string, timeoutMs: number, isForced?: boolean): Promise<readonly string[]>;
 }

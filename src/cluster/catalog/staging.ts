@@ -47,7 +47,7 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   const current = (): HeldDatabase => {
     const held = node.held.get(id);
     if (agent.isStopped) throw new QuorliteError('stopping', 'the node is stopping');
-    if (!isWanted) throw new QuorliteError('moved', 'the client cancelled the request');
+    if (!isWanted) throw cancelled();
     if (held === undefined) throw aborted();
     return held;
   };
@@ -60,6 +60,11 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
     current();
   }
   return begins;
+}
+
+/** The error of an operation whose client has left. */
+export function cancelled(): QuorliteError {
+  return new QuorliteError('moved', 'the client cancelled the request');
 }
 
 /** The error of an operation that the catalog's leader has ended. */

@@ -121,6 +121,7 @@ export async function moveLogEnds(
     logger,
     path: `${directory.path}/history`,
     bytesMax: Infinity,
+    temporaryPath: null,
   });
   // Without its timer, the store deletes nothing.
   history.close();

@@ -162,7 +162,7 @@ export interface Beginning {
  */
 export function begin({ token, kind, old, name, isForced, revived, copy }: Beginning): Change[] {
   // A lineage has only one last group.
-  const isLast = `(?8 IS NULL OR
+  const isLast = `(?8 IS NULL OR EXISTS (SELECT 1 FROM retired WHERE id = ?8) AND
     NOT EXISTS (SELECT 1 FROM databases WHERE generation = ?9) AND
     NOT EXISTS (SELECT 1 FROM retired WHERE id > ?8 AND generation = ?9))`;
   const isIdle = `(?4 IS NULL OR EXISTS (SELECT 1 FROM databases WHERE id = ?4 AND name = ?7)
@@ -302,6 +302,15 @@ export function finish(token: string, expired: readonly GroupId[]): Change[] {
     ],
     ["UPDATE operations SET phase = 'done' WHERE phase = 'ending'"],
   ];
+}
+
+/** Forgets the dropped databases that ended with a name, with all groups that they have had. */
+export function erase(name: string): Change[] {
+  const last = 'SELECT max(id) FROM retired GROUP BY ifnull(generation, id)';
+  const sql = `DELETE FROM retired WHERE ifnull(generation, id) IN (
+    SELECT ifnull(generation, id) FROM retired WHERE name = ?1 AND id IN (${last})
+    EXCEPT SELECT ifnull(generation, id) FROM databases)`;
+  return [[sql, name]];
 }
 
 /** Reserves names for the restore of the cluster. */

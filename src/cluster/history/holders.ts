@@ -18,6 +18,15 @@ export function holdersIn({ databases, retired }: Catalog): DatabaseRecord[] {
   return all.filter(({ name }) => name !== null).sort((a, b) => a.id - b.id);
 }
 
+/** Returns the retired groups by their lineage, oldest first. */
+export function retiredIn({ retired }: Catalog): Map<GroupId, DatabaseRecord[]> {
+  const all = [...retired.values()].filter(({ name }) => name !== null);
+  return Map.groupBy(
+    all.sort((a, b) => a.id - b.id),
+    ({ lineage }) => lineage,
+  );
+}
+
 /** Returns the timeline of all databases that have had a name. */
 export async function timelineOf(
   { agent, table }: Parts,

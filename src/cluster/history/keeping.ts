@@ -21,7 +21,9 @@ export function followHistory(
 /** Returns how long nodes keep the history of a group; null if the catalog is too old to tell. */
 function keepingIn(catalog: Catalog, group: GroupId, isArchived: boolean): Keeping | null {
   const record = catalog.databases.get(group) ?? catalog.retired.get(group);
-  if (record === undefined) return group > catalog.newestId ? null : { windowMs: 0, endedMs: 0 };
+  const gone = { windowMs: 0, endedMs: 0, isEnding: false, lineage: group };
+  if (record === undefined) return group > catalog.newestId ? null : gone;
+  const isEnding = catalog.operations.some(({ old }) => old === group);
   const windowMs = Math.max(record.settings.historyMs, isArchived ? SPOOL_MS : 0);
-  return { windowMs, endedMs: record.endedMs };
+  return { windowMs, endedMs: record.endedMs, isEnding, lineage: record.lineage };
 }

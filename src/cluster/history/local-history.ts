@@ -4,13 +4,14 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { Moment } from '../../database/history/moment.ts';
+import { Pace } from '../../database/history/pace.ts';
 import { PageFile } from '../../database/history/page-file.ts';
 import {
   openRetired,
+  presentOf,
   rebuild,
   sealOf,
   type Source,
-  startsOf,
 } from '../../database/history/past.ts';
 import type { Rebuilt } from '../../database/history/replay.ts';
 import { moved } from '../../database/state/failure.ts';
@@ -18,19 +19,23 @@ import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 
-/** Calls `use` with this node's history of a group, which includes all acknowledged writes. */
+/**
+ * Calls `use` with this node's history of a group, which includes all acknowledged writes. Reading
+ * it fails once `signal` is aborted.
+ */
 export async function withSource<T>(
-  parts: Parts,
+  parts: Parts & { readonly signal?: AbortSignal },
   { id: group, endedMs, header }: DatabaseRecord,
   use: (source: Source) => Promise<T>,
 ): Promise<T> {
   const { node } = parts;
   const [store, held] = [node.history, node.held.get(group)];
+  const own = { store, group, pace: new Pace(parts.clock, parts.signal ?? null) };
   try {
     if (endedMs !== null) {
       await whenRemoved(parts, group);
       using saved = await openRetired(store, group);
-      return await use({ store, group, saved, end: sealOf(store, group, header.revision) });
+      return await use({ ...own, saved, end: await sealOf(own, header.revision) });
     }
     if (held === undefined) throw moved();
     return await held.use(async (database) => {
@@ -38,7 +43,7 @@ export async function withSource<T>(
       const recorder = node.machines.get(group)?.recorder ?? null;
       if (recorder === null) throw moved();
       recorder.flush();
-      return use({ store, group, saved: recorder.main, end: recorder.last });
+      return use({ ...own, saved: recorder.main, end: recorder.last });
     });
   } catch (error) {
     if (held?.isRemoved === true) throw moved();
@@ -77,7 +82,7 @@ export function sinceMsOf({ node }: Parts, lineage: readonly DatabaseRecord[]): 
     const recorder = node.machines.get(group)?.recorder ?? null;
     if (own === null && recorder !== null) {
       recorder.flush();
-      [own = null] = startsOf({ store, group, saved: recorder.main, end: recorder.last });
+      own = presentOf({ store, group, saved: recorder.main, end: recorder.last });
     }
     if (own === null || own.clockMs === 0) break;
     sinceMs = Math.min(own.clockMs, sinceMs ?? Infinity);

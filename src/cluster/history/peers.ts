@@ -5,22 +5,35 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { rpcOver } from '../../database/requests/rpc.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { DatabaseNode } from '../catalog/database-node.ts';
+import { cancelled } from '../catalog/staging.ts';
+
+/** How long a question may take, and what cancels it. */
+export interface Patience {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+}
 
 /** Lets a node ask the others for history that it lacks. A question `Q` travels as JSON. */
 export class Peers<Q> {
   readonly #node: DatabaseNode;
   readonly #topic: number;
 
-  /** Answers the other nodes with `answer` from now on. */
-  constructor(node: DatabaseNode, topic: number, answer: (question: Q) => Promise<Uint8Array>) {
+  /** Answers the other nodes with `answer` from now on. Its signal says that one has given up. */
+  constructor(
+    node: DatabaseNode,
+    topic: number,
+    answer: (question: Q, signal: AbortSignal) => Promise<Uint8Array>,
+  ) {
     [this.#node, this.#topic] = [node, topic];
     node.opened.calls.handle(CLUSTER_GROUP, topic, (_from, body, respond) => {
+      const asking = new AbortController();
       Promise.resolve(decodeText(body))
-        .then((text) => answer(JSON.parse(text) as Q))
+        .then((text) => answer(JSON.parse(text) as Q, asking.signal))
         .then(
           (result) => respond(null, result),
           (error: unknown) => respond(encodeError(QuorliteError.from(error, 'disk')), NO_BYTES),
         );
+      return () => asking.abort(cancelled());
     });
   }
 
@@ -31,17 +44,20 @@ export class Peers<Q> {
   }
 
   /** @throws {QuorliteError} the node's own error; `unavailable`; `unknown-outcome` */
-  ask(to: NodeId, question: Q, timeoutMs: number): Promise<Uint8Array> {
+  async ask(to: NodeId, question: Q, { timeoutMs, signal }: Patience): Promise<Uint8Array> {
+    signal?.throwIfAborted();
     const body = encodeText(JSON.stringify(question));
     const rpc = rpcOver(this.#node.opened.calls, CLUSTER_GROUP);
     return new Promise((resolve, reject) => {
-      rpc.ask({ to, topic: this.#topic, body, timeoutMs }, (reply) => {
+      const cancel = rpc.ask({ to, topic: this.#topic, body, timeoutMs }, (reply) => {
+        signal?.removeEventListener('abort', cancel);
         if (reply.kind !== 'answered') {
           const code = reply.kind === 'lost' ? 'unknown-outcome' : 'unavailable';
           reject(new QuorliteError(code, `${to} does not answer (${reply.reason})`));
         } else if (reply.error === null) resolve(reply.body);
         else reject(decodeError(reply.error, 'unavailable'));
       });
+      signal?.addEventListener('abort', cancel);
     });
   }
 }

@@ -20,11 +20,12 @@ export interface Publication {
   /** A patch for the settings of the database that is replaced, or for none. */
   readonly settings: Partial<DatabaseSettings>;
   /** Throws unless the name may be taken from `old`, which is null if no database has it. */
-  readonly check: (old: DatabaseRecord | null) => void;
+  readonly check: (old: DatabaseRecord | null) => Promise<void> | void;
   /** The highest log index that the name is known to have had in a database that is gone, or 0. */
   readonly lastIndex: Index;
   /** What is special about the operation. It is a load otherwise. */
-  readonly operation: Partial<Pick<Request, 'kind' | 'revived'>> & Pick<Content, 'confirm'>;
+  readonly operation: Partial<Pick<Request, 'kind' | 'revived'>> &
+    Pick<Content, 'confirm' | 'caller'>;
 }
 
 /** Creates or replaces a database, as a load does. Returns it, and the index at which it begins. */
@@ -39,7 +40,7 @@ export async function publish(
   const made = await operations.run([name], false, async () => {
     const named = agent.named.get(name);
     const old = named?.record ?? null;
-    check(old);
+    await check(old);
     const isForced = named !== undefined && (await operations.mustForce(named, false));
     const start = await after(parts, named, isForced);
     index = lastIndex === 0 ? start.index : farAbove(lastIndex, parts.random);

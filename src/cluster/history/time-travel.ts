@@ -1,9 +1,8 @@
 import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
-import type { GroupId } from '../../base/pure/ids.ts';
-import { ABSORBED_MS } from '../../base/pure/readings.ts';
+import type { Commit, HistoryWindow, Restored } from '../../base/pure/history.ts';
 import { commitsOf } from '../../database/history/commits.ts';
 import {
   LATEST,
@@ -20,12 +19,15 @@ import type { LoadParts } from '../catalog/loads.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import type { CommitsRequest } from '../catalog/registry.ts';
-import { type OwnHolder, timelineOf } from './holders.ts';
+import type { CommitsRequest, RestoreRequest } from '../catalog/registry.ts';
+import { cancelled } from '../catalog/staging.ts';
+import { Admission } from './admission.ts';
+import { type OwnHolder, retiredIn, timelineOf } from './holders.ts';
 import { makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
 import { Peers } from './peers.ts';
 import { publish, settingsAnew } from './publish.ts';
 import type { Timeline } from './timeline.ts';
+import { type Reservation, warningsOf } from './undos.ts';
 
 /** A client's clock may be this far ahead. */
 const AHEAD_MS = 1000;
@@ -40,9 +42,12 @@ const COMMITS_MAX = 10_000;
 const LACKING = new Set(['not-kept', 'corrupt', 'no-data', 'unavailable']);
 
 type Question =
-  | { readonly kind: 'restore'; readonly name: string; readonly at: string | null }
+  | ({ readonly kind: 'restore'; readonly name: string } & Omit<RestoreRequest, 'caller'>)
   | { readonly kind: 'fork'; readonly name: string; readonly at: string; readonly to: string }
   | ({ readonly kind: 'commits'; readonly name: string } & CommitsRequest);
+
+/** The parts of a node, and the signal that the client of a request has left. */
+type Asked = LoadParts & { readonly signal: AbortSignal };
 
 /** The commits that one node has, and whether it is sure to lack none. */
 interface Commits {
@@ -54,35 +59,46 @@ interface Commits {
 export class TimeTravel {
   readonly #parts: LoadParts;
   readonly #peers: Peers<Question>;
+  /** A restore may take an hour, and a listing must not wait for that. */
+  readonly #admissions = { restores: new Admission(), listings: new Admission() };
 
   constructor(parts: LoadParts) {
     this.#parts = parts;
-    this.#peers = new Peers(parts.node, TOPIC.history, async (question) =>
-      encodeText(JSON.stringify(await this.#answer(question))),
+    this.#peers = new Peers(parts.node, TOPIC.history, async (question, signal) =>
+      encodeText(JSON.stringify(await this.#admit(question, signal))),
     );
   }
 
-  restore(name: string, at: string | null): Promise<Restored> {
-    return this.#anywhere({ kind: 'restore', name, at });
+  restore(name: string, { caller, ...request }: RestoreRequest): Promise<Restored> {
+    return this.#anywhere({ kind: 'restore', name, ...request }, caller);
   }
 
-  async fork(name: string, to: string, at: string): Promise<DatabaseRecord> {
+  async fork(
+    name: string,
+    { to, at }: { to: string; at: string },
+    caller?: Caller,
+  ): Promise<DatabaseRecord> {
     checkName(to);
-    const made = await this.#anywhere<DatabaseRecord>({ kind: 'fork', name, at, to });
+    const made = await this.#anywhere<DatabaseRecord>({ kind: 'fork', name, at, to }, caller);
     // The fork has succeeded, even if this node cannot see it yet.
     await this.#parts.agent.catchUp(STEP_MS).catch(() => {});
     return made;
   }
 
   /** A node that joined late or was down lacks some commits, so the others add theirs. */
-  async commits(name: string, request: CommitsRequest): Promise<readonly Commit[]> {
+  async commits(
+    name: string,
+    request: CommitsRequest,
+    caller?: Caller,
+  ): Promise<readonly Commit[]> {
     const { limit } = request;
     if (!Number.isInteger(limit) || limit < 1 || limit > COMMITS_MAX) {
       const text = `Cannot list commits: the limit must be from 1 to ${COMMITS_MAX}`;
       throw new QuorliteError('invalid-request', text);
     }
     const found = new Map<number, Commit>();
-    await this.#anywhere<Commits>({ kind: 'commits', name, ...request }, ({ commits, isAll }) => {
+    const question = { kind: 'commits', name, ...request } as const;
+    await this.#anywhere<Commits>(question, caller, ({ commits, isAll }) => {
       for (const commit of commits) found.set(commit.index, commit);
       return isAll;
     });
@@ -92,7 +108,7 @@ export class TimeTravel {
   /** Returns the window of each of `names` that has one on this node. */
   windows(names: readonly string[]): ReadonlyMap<string, HistoryWindow> {
     const windows = new Map<string, HistoryWindow>();
-    const retired = this.#retired();
+    const retired = retiredIn(this.#parts.agent.catalog);
     for (const name of names) {
       const record = this.#parts.agent.named.get(name)?.record;
       if (record === undefined || record.settings.historyMs === 0) continue;
@@ -105,45 +121,15 @@ export class TimeTravel {
     return windows;
   }
 
-  /** Lists the dropped databases that are within their windows, newest first. */
-  dropped(isWanted: (name: string) => boolean): DroppedDatabase[] {
-    const { clock } = this.#parts.node;
-    const nowMs = clock.calendar();
-    const ended = this.#retired();
-    for (const { name, lineage } of this.#parts.agent.catalog.databases.values())
-      if (name !== null) ended.delete(lineage);
-    const all = [...ended.values()].flatMap((lineage) => {
-      const { name, settings, endedMs } = lineage.at(-1) as DatabaseRecord;
-      if (name === null || !isWanted(name)) return [];
-      const { historyMs } = settings;
-      if (endedMs === null || historyMs === 0 || clock.isOlder(endedMs, historyMs)) return [];
-      // If the clock was ahead, the window may end at any time.
-      const untilMs = endedMs > nowMs + ABSORBED_MS ? nowMs : endedMs + historyMs;
-      return { name, endedMs, untilMs, rank: untilMs - historyMs };
-    });
-    return all
-      .sort((a, b) => b.rank - a.rank)
-      .map(({ name, endedMs, untilMs }) => ({
-        name,
-        droppedAt: timeText(endedMs),
-        keptUntil: timeText(untilMs),
-      }));
-  }
-
-  /** Returns the retired groups by their lineage, oldest first. */
-  #retired(): Map<GroupId, DatabaseRecord[]> {
-    const all = [...this.#parts.agent.catalog.retired.values()].filter(({ name }) => name !== null);
-    return Map.groupBy(
-      all.sort((a, b) => a.id - b.id),
-      ({ lineage }) => lineage,
-    );
-  }
-
   /** Asks one node after another until an answer is enough, and returns the last answer. */
   async #anywhere<T>(
     question: Question,
+    caller: Caller | undefined,
     isEnough: (answer: T) => boolean = () => true,
   ): Promise<T> {
+    const asking = new AbortController();
+    caller?.onDisconnect(() => asking.abort(cancelled()));
+    const patience = { timeoutMs: FORWARDED_MS, signal: asking.signal };
     let answer: T | null = null;
     const failures = new Map<string, QuorliteError>();
     const { id: self } = this.#parts.node;
@@ -151,8 +137,8 @@ export class TimeTravel {
       try {
         answer = (
           id === self
-            ? await this.#answer(question)
-            : JSON.parse(decodeText(await this.#peers.ask(id, question, FORWARDED_MS)))
+            ? await this.#admit(question, asking.signal)
+            : JSON.parse(decodeText(await this.#peers.ask(id, question, patience)))
         ) as T;
         if (isEnough(answer)) break;
       } catch (error) {
@@ -176,8 +162,13 @@ export class TimeTravel {
     throw new QuorliteError(code ?? 'not-kept', `Cannot ${what}: ${reasons.join('; ')}`);
   }
 
-  async #answer(question: Question): Promise<unknown> {
-    const { node, operations } = this.#parts;
+  #admit(question: Question, signal: AbortSignal): Promise<unknown> {
+    const admission = this.#admissions[question.kind === 'commits' ? 'listings' : 'restores'];
+    return admission.run(signal, () => this.#answer({ ...this.#parts, signal }, question));
+  }
+
+  async #answer(parts: Asked, question: Question): Promise<unknown> {
+    const { node, operations } = parts;
     const { name } = question;
     const asked = momentOf(question.at);
     if (node.isWitness) throw noData(null);
@@ -185,9 +176,10 @@ export class TimeTravel {
     operations.checkNotPlanned(name);
     const timeline = await timelineOf(this.#parts, name);
     const moment = { ...asked, clocks: node.clock.clocks };
-    if (question.kind === 'commits') return this.#commits(timeline, { ...question, until: moment });
+    if (question.kind === 'commits')
+      return this.#commits(parts, timeline, { ...question, until: moment });
     try {
-      return await this.#goBack(timeline, question, moment);
+      return await this.#goBack(parts, timeline, { ...question, moment });
     } catch (error) {
       if (!(error instanceof QuorliteError) || error.code !== 'invalid-request') throw error;
       throw new QuorliteError(
@@ -198,12 +190,12 @@ export class TimeTravel {
   }
 
   async #goBack(
+    parts: Asked,
     timeline: Timeline<OwnHolder>,
-    question: Exclude<Question, { kind: 'commits' }>,
-    moment: Moment,
+    question: Exclude<Question, { kind: 'commits' }> & { readonly moment: Moment },
   ): Promise<DatabaseRecord | Restored | null> {
-    const { node, operations } = this.#parts;
-    const { name } = question;
+    const { node, operations, signal } = parts;
+    const { name, moment } = question;
     const newest = timeline.lastHolders(name)[0]?.record ?? null;
     const isInPlace = question.kind === 'restore' && newest?.endedMs === null;
     if (question.kind === 'fork') operations.keepFree(question.to);
@@ -215,18 +207,24 @@ export class TimeTravel {
     const { record, last, within } = this.#find(timeline, name, moment);
     const model = question.kind === 'fork' ? last : (newest ?? last);
     node.checkMayFound(model.settings.protocol === 'chain');
-    const rebuilt = await withSource(this.#parts, record, (source) => {
+    const isForced = question.kind === 'restore' && question.isForced === true;
+    const rebuilt = await withSource(parts, record, async (source) => {
       this.#checkExists(record, moment);
+      // Now, so that a refusal comes before the work. `check` renews the reservation.
+      if (isInPlace) await this.#reserveUndo(newest, isForced);
       return rebuildIn(this.#parts, source, within);
     });
     using pages = rebuilt.pages;
     const { point } = rebuilt;
     const to = question.kind === 'fork' ? question.to : name;
     const revived = question.kind === 'restore' && !isInPlace ? (newest ?? undefined) : undefined;
-    const check = (old: DatabaseRecord | null): void => {
+    let warnings: readonly string[] = [];
+    const check = async (old: DatabaseRecord | null): Promise<void> => {
+      signal.throwIfAborted();
       if (!isInPlace) operations.keepFree(to);
       else if (old?.lineage !== newest.lineage) throw moved();
-      if (revived !== undefined && this.#hasSuccessor(revived)) throw moved();
+      else warnings = warningsOf(name, await this.#reserveUndo(old, isForced));
+      if (revived !== undefined && !this.#isLast(revived)) throw moved();
     };
     const { sinks: _sinks, ...copied } = settingsAnew(model);
     // Only a database that comes back takes its sinks along.
@@ -242,14 +240,27 @@ export class TimeTravel {
       settings,
       check,
       lastIndex,
-      operation: { revived },
+      operation: { revived, caller: callerOf(signal) },
     };
     const { index, made } = await publish(this.#parts, publication);
     if (question.kind === 'fork') return made;
-    const undo = isInPlace ? index - 1 : null;
+    const undo = isInPlace && warnings.length === 0 ? index - 1 : null;
     // An empty database has no commit.
     const clockMs = point.clockMs || Math.min(moment.clockMs, node.clock.calendar());
-    return { index: point.index, time: timeText(clockMs), undo };
+    const restored = { index: point.index, time: timeText(clockMs), undo };
+    return warnings.length === 0 ? restored : { ...restored, warnings };
+  }
+
+  /** @throws {QuorliteError} unless the undo is reserved, or the restore is forced */
+  async #reserveUndo(record: DatabaseRecord, isForced: boolean): Promise<Reservation> {
+    const found = await this.#parts.undos.reserve(record, 'undo');
+    if (found.kind === 'reserved') return found;
+    const reason = 'reason' in found ? found.reason : 'it keeps no history';
+    if (isForced) return { kind: 'refused', reason };
+    const text = `no node could keep the present content for an undo (${reason})`;
+    if (found.kind === 'failed') throw new QuorliteError('moved', `${text}: try again`);
+    const remedy = 'Make room, fork it instead, or restore with the option "force"';
+    throw new QuorliteError('invalid-request', `${text}. ${remedy}`);
   }
 
   /** Returns the group that has a moment, the last group of its database, and the moment in it. */
@@ -282,9 +293,13 @@ export class TimeTravel {
     return newest;
   }
 
-  #hasSuccessor({ id, lineage }: DatabaseRecord): boolean {
-    const retired = [...this.#parts.agent.catalog.retired.values()];
-    return retired.some((one) => one.lineage === lineage && one.id > id);
+  /** Whether a dropped group is not erased, and has no successor that has ended too. */
+  #isLast({ id, lineage }: DatabaseRecord): boolean {
+    const { retired } = this.#parts.agent.catalog;
+    return (
+      retired.has(id) &&
+      ![...retired.values()].some((one) => one.lineage === lineage && one.id > id)
+    );
   }
 
   /** Returns the record of the last group of a database. @throws {QuorliteError} `not-kept` */
@@ -328,6 +343,7 @@ export class TimeTravel {
   }
 
   async #commits(
+    parts: Asked,
     timeline: Timeline<OwnHolder>,
     { name, limit, isSchemaOnly, until }: CommitsRequest & { name: string; until: Moment },
   ): Promise<Commits> {
@@ -342,7 +358,7 @@ export class TimeTravel {
       const began = { index: begins, clockMs: at === 0 ? 0 : (namedMs ?? 0) };
       if (placeOf(began, until) === 'after') continue;
       const selection = { until, limit: limit - commits.length, isSchemaOnly };
-      const { commits: own, since } = await withSource(this.#parts, record, (source) =>
+      const { commits: own, since } = await withSource(parts, record, (source) =>
         commitsOf(source, selection, () => makePages(this.#parts, 0)),
       );
       commits.push(...own);
@@ -354,6 +370,12 @@ export class TimeTravel {
     }
     return { commits: commits.filter(({ time }) => !isOld(Date.parse(time))), isAll };
   }
+}
+
+function callerOf(signal: AbortSignal): Caller {
+  return {
+    onDisconnect: (left) => (signal.aborted ? left() : signal.addEventListener('abort', left)),
+  };
 }
 
 function momentOf(at: string | null): Moment {

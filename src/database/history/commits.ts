@@ -4,7 +4,7 @@ import { decodeEntry } from '../state/entry.ts';
 import { type Checkpoint, entriesOf } from './block.ts';
 import { isWithin, type Moment, placeOf, timeText } from './moment.ts';
 import type { PageFile } from './page-file.ts';
-import { forward, rewind, type Source, startsOf, undo } from './past.ts';
+import { blocksOf, forward, rewind, type Source, startsOf, undo } from './past.ts';
 import { Replay } from './replay.ts';
 import { changesOf, readSchema } from './schema.ts';
 
@@ -57,8 +57,9 @@ async function list(
   makePages: () => PageFile,
   goBack: Rewind,
 ): Promise<Listing> {
-  const starts = startsOf(source).filter((one) => placeOf(one, selection.until) !== 'after');
-  const first = firstIndex(source, selection);
+  const all = await startsOf(source);
+  const starts = all.filter((one) => placeOf(one, selection.until) !== 'after');
+  const first = await firstIndex(source, selection);
   const commits: Commit[] = [];
   // Each round goes on until a gap, and the next one begins after it.
   let start = starts.findLast(({ index }) => index <= first) ?? starts[0];
@@ -85,9 +86,13 @@ async function list(
 }
 
 /** Returns a log index after which there are enough commits. */
-function firstIndex({ store, group }: Source, { until, limit, isSchemaOnly }: Selection): number {
+async function firstIndex(
+  source: Source,
+  { until, limit, isSchemaOnly }: Selection,
+): Promise<number> {
   let [count, below] = [0, Infinity];
-  for (const stored of isSchemaOnly ? [] : [...store.blocks(group)].toReversed()) {
+  for (const stored of isSchemaOnly ? [] : (await blocksOf(source)).toReversed()) {
+    if (source.pace.isDue) await source.pace.pause();
     const block = stored.kind === 'entries' && isWithin(stored.from, until) ? stored.read() : null;
     if (block === null) continue;
     for (const { index, data } of entriesOf(block)) {

@@ -1,6 +1,6 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { type BlockHead, decodeHead, HEAD_BYTES, isIntact } from './block.ts';
+import { type BlockHead, type Checkpoint, decodeHead, HEAD_BYTES, isIntact } from './block.ts';
 
 /** A block on disk. */
 export interface StoredBlock extends BlockHead {
@@ -92,6 +92,19 @@ export class HistoryFile {
       file.close();
     }
     return isIntact(block) ? block : null;
+  }
+}
+
+/** Yields the checkpoints from which the entries are kept, except for the present one. */
+export function* checkpointsIn(blocks: Iterable<BlockHead>): Generator<Checkpoint> {
+  let [first, last] = [null as BlockHead | null, -1];
+  for (const block of blocks) {
+    if (block.kind === 'entries') first ??= block;
+    else if (first !== null && block.from.index >= Math.max(first.from.index, last + 1)) {
+      last = block.from.index;
+      // The empty state has no time of its own.
+      yield { ...block.from, clockMs: block.from.clockMs || first.to.clockMs };
+    }
   }
 }
 

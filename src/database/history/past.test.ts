@@ -18,14 +18,20 @@ import {
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { encodeEntry, packBody } from '../state/entry.ts';
 import { encodeEntries } from './block.ts';
+import { Pace } from './pace.ts';
 import { openRetired, sealOf } from './past.ts';
 import { HistoryStore } from './store.ts';
 
-test('sealOf() finds a seal behind which a restart has written earlier entries again', () => {
+test('sealOf() finds a seal behind which a restart has written earlier entries again', async () => {
   const [disk, clock] = [new MemoryDisk(), new ManualClock()];
   disk.makeDirectory('/data');
   const place = { disk, clock, path: '/data/history' };
-  const store = new HistoryStore({ ...place, logger: silentLogger, bytesMax: 2 ** 30 });
+  const store = new HistoryStore({
+    ...place,
+    logger: silentLogger,
+    bytesMax: null,
+    temporaryPath: null,
+  });
   const point = { clockMs: 1, digest: '0'.repeat(32), settings: 0 };
   const seal = { revision: 1, epoch: 0, isSealed: true, limits: DEFAULT_SETTINGS };
   const fields = { ...point, base: point.digest, begins: true, ends: true, holds: false };
@@ -35,7 +41,8 @@ test('sealOf() finds a seal behind which a restart has written earlier entries a
     const [from, to] = [index - 1, index].map((at) => ({ ...point, index: at }));
     store.append(7, encodeEntries(from ?? assert.fail(), to ?? assert.fail(), [{ index, data }]));
   }
-  assert.deepEqual([sealOf(store, 7, 1)?.index, sealOf(store, 7, 2)], [2, null]);
+  const source = { store, group: 7, pace: new Pace(place.clock, null) };
+  assert.deepEqual([(await sealOf(source, 1))?.index, await sealOf(source, 2)], [2, null]);
 });
 
 test('openRetired() gives a whole state wherever a removal interrupts a checkpoint', async () => {
@@ -50,7 +57,12 @@ test('openRetired() gives a whole state wherever a removal interrupts a checkpoi
   const found = new Set<number>();
   for (const fork of forks) {
     const place = { disk: fork, clock: new ManualClock(), path: '/data/history' };
-    const store = new HistoryStore({ ...place, logger: silentLogger, bytesMax: 2 ** 30 });
+    const store = new HistoryStore({
+      ...place,
+      logger: silentLogger,
+      bytesMax: null,
+      temporaryPath: null,
+    });
     const point = { index: 0, clockMs: 1, digest: '0'.repeat(32), settings: 0 };
     store.append(7, encodeEntries(point, { ...point, index: 1 }, []));
     store.retire(7, DIRECTORY);

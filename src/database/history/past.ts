@@ -9,7 +9,7 @@
 import { finished } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { nextTurn } from '../../base/system/waiting.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { recover } from '../../sqlite/pages/recovery.ts';
 import { StateDirectory } from '../../sqlite/pages/state-directory.ts';
@@ -17,7 +17,9 @@ import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
 import { decodeEntry } from '../state/entry.ts';
 import { stateOf } from '../state/metadata.ts';
 import { type Checkpoint, entriesOf, payloadOf, type Point } from './block.ts';
+import { checkpointsIn, type StoredBlock } from './history-file.ts';
 import { isWithin, type Moment, momentText, placeOf } from './moment.ts';
+import type { Pace } from './pace.ts';
 import type { PageFile } from './page-file.ts';
 import { checkpointOf, type SavedPages } from './recorder.ts';
 import { type Rebuilt, Replay } from './replay.ts';
@@ -32,24 +34,42 @@ export interface Source {
   readonly saved: SavedPages;
   /** The last entry of the database, or null if this node may have missed it. */
   readonly end: Pick<Point, 'index' | 'digest'> | null;
+  readonly pace: Pace;
+}
+
+/** Lists the blocks that go beyond the log index `after`, as they were written. */
+export async function blocksOf(
+  { store, group, pace }: Pick<Source, 'store' | 'group' | 'pace'>,
+  after: Index = -1,
+): Promise<StoredBlock[]> {
+  const blocks: StoredBlock[] = [];
+  for (const block of store.blocks(group, after)) {
+    blocks.push(block);
+    if (pace.isDue) await pace.pause();
+  }
+  return blocks;
 }
 
 /** Returns the checkpoints from which a replay can start, oldest first. */
-export function startsOf({ store, group, saved, end }: Source): Checkpoint[] {
+export async function startsOf(source: Source): Promise<Checkpoint[]> {
+  const [{ index }, present] = [checkpointOf(source.saved), presentOf(source)];
+  const earlier = [...checkpointsIn(await blocksOf(source))].filter((one) => one.index < index);
+  return present === null ? earlier : [...earlier, present];
+}
+
+/** Returns the present checkpoint, if a replay can start from it. */
+export function presentOf({ store, group, saved, end }: Omit<Source, 'pace'>): Checkpoint | null {
   const present = checkpointOf(saved);
-  const earlier = [...store.checkpoints(group)].filter(({ index }) => index < present.index);
   // After a restart, the entries that follow may come after later ones.
-  const next = [...store.blocks(group, present.index)].find(
-    ({ kind, from }) => kind === 'entries' && from.index <= present.index,
-  );
-  if (next === undefined && end?.index !== present.index) return earlier;
-  const clockMs = present.clockMs || (next?.to.clockMs ?? 0);
-  return [...earlier, { ...present, clockMs }];
+  for (const { kind, from, to } of store.blocks(group, present.index))
+    if (kind === 'entries' && from.index <= present.index)
+      return { ...present, clockMs: present.clockMs || to.clockMs };
+  return end?.index === present.index ? present : null;
 }
 
 /** Returns the last checkpoint within `moment`. @throws {QuorliteError} `not-kept` */
-export function startOf(source: Source, moment: Moment): Checkpoint {
-  const starts = startsOf(source);
+async function startOf(source: Source, moment: Moment): Promise<Checkpoint> {
+  const starts = await startsOf(source);
   const start =
     starts.findLast((one) => isWithin(one, moment)) ??
     starts.find((one) => placeOf(one, moment) === 'unknown');
@@ -64,31 +84,28 @@ export function startOf(source: Source, moment: Moment): Checkpoint {
 
 /** Makes `pages` the state `start`. @throws {QuorliteError} `corrupt` if they differ from it */
 export async function rewind(source: Source, start: Checkpoint, pages: PageFile): Promise<void> {
-  const { saved, store } = source;
+  const { saved, pace } = source;
   const piece = new Uint8Array(PAGES_PER_TURN * PAGE_BYTES);
   for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
     const count = Math.min(PAGES_PER_TURN, Math.min(start.pageCount, saved.pageCount) - first + 1);
     for (let at = 0; at < count; at++) saved.read(first + at, piece, at * PAGE_BYTES);
     if (count > 0) pages.fill(first, piece.subarray(0, count * PAGE_BYTES));
-    await nextTurn(store.options.clock);
+    await pace.pause();
   }
   await undo(source, start, pages);
   let sum = 0;
   for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
     sum = pages.sum(first, Math.min(PAGES_PER_TURN, start.pageCount - first + 1), sum);
-    await nextTurn(store.options.clock);
+    await pace.pause();
   }
   if (sum !== start.sum)
     throw new QuorliteError('corrupt', `the history after ${momentText(start)} is damaged`);
 }
 
 /** Applies the undo blocks back to `start`, and returns whether all of them were intact. */
-export async function undo(
-  { store, group }: Source,
-  start: Checkpoint,
-  pages: PageFile,
-): Promise<boolean> {
-  const blocks = [...store.blocks(group, start.index)].filter(
+export async function undo(source: Source, start: Checkpoint, pages: PageFile): Promise<boolean> {
+  const { pace } = source;
+  const blocks = (await blocksOf(source, start.index)).filter(
     ({ kind, from }) => kind === 'undo' && from.index >= start.index,
   );
   let isComplete = true;
@@ -97,14 +114,14 @@ export async function undo(
     const block = stored.read();
     if (block === null) isComplete = false;
     else pages.change(payloadOf(block), start.pageCount);
-    await nextTurn(store.options.clock);
+    await pace.pause();
   }
   pages.pageCount = start.pageCount;
   return isComplete;
 }
 
 /** Feeds `replay` until it is done. @throws {QuorliteError} `not-kept` at a gap; `corrupt` */
-export async function forward({ store, group, end }: Source, replay: Replay): Promise<void> {
+export async function forward({ store, group, end, pace }: Source, replay: Replay): Promise<void> {
   const isAtEnd = (): boolean => replay.isDone || replay.read.index >= (end?.index ?? Infinity);
   for (const stored of store.blocks(group, replay.read.index)) {
     if (isAtEnd()) return;
@@ -112,9 +129,8 @@ export async function forward({ store, group, end }: Source, replay: Replay): Pr
     // After a restart, the entries since the last checkpoint are written again.
     const fits = stored.kind === 'entries' && stored.from.index <= index && index < stored.to.index;
     const block = fits ? stored.read() : null;
-    if (block === null) continue;
-    replay.take(block);
-    await nextTurn(store.options.clock);
+    if (block !== null) for (const _ of replay.take(block)) if (pace.isDue) await pace.pause();
+    if (block !== null || pace.isDue) await pace.pause();
   }
   if (isAtEnd()) return;
   throw new QuorliteError('not-kept', `the history has a gap after ${momentText(replay.point)}`);
@@ -122,7 +138,7 @@ export async function forward({ store, group, end }: Source, replay: Replay): Pr
 
 /** Rebuilds the state at `moment` in `pages`. @throws {QuorliteError} `not-kept`, `corrupt` */
 export async function rebuild(source: Source, moment: Moment, pages: PageFile): Promise<Rebuilt> {
-  const start = startOf(source, moment);
+  const start = await startOf(source, moment);
   await rewind(source, start, pages);
   const replay = new Replay(pages, start, moment, stateOf(source.saved.mark).replies);
   await forward(source, replay);
@@ -130,8 +146,11 @@ export async function rebuild(source: Source, moment: Moment, pages: PageFile): 
 }
 
 /** Returns the last entry of a removed group, if this node has its seal with that `revision`. */
-export function sealOf(store: HistoryStore, group: GroupId, revision: number): Source['end'] {
-  const blocks = [...store.blocks(group)].filter(({ kind }) => kind === 'entries');
+export async function sealOf(
+  source: Pick<Source, 'store' | 'group' | 'pace'>,
+  revision: number,
+): Promise<Source['end']> {
+  const blocks = (await blocksOf(source)).filter(({ kind }) => kind === 'entries');
   // After a restart, earlier entries may have been written again behind the seal.
   for (const stored of blocks.sort((a, b) => b.to.index - a.to.index)) {
     const block = stored.read();

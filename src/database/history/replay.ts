@@ -49,11 +49,12 @@ export class Replay {
   }
 
   /**
-   * Takes an intact block, and skips the entries that it has read before.
+   * Takes an intact block, and skips the entries that it has read before. It yields wherever the
+   * caller may pause.
    *
    * @throws {QuorliteError} `corrupt` if an entry does not fit; `wrong-version`
    */
-  take(block: Uint8Array): void {
+  *take(block: Uint8Array): Generator<void> {
     for (const { index, data } of entriesOf(block)) {
       if (index <= this.read.index || this.isDone) continue;
       const entry = decodeEntry(data);
@@ -74,7 +75,7 @@ export class Replay {
       if (entry.begins) this.#bodies = [];
       if (body.length > 0) this.#bodies.push(body);
       if (entry.ends)
-        this.#commit({ index, digest, clockMs, settings: withCloser(entry.settings, 0) });
+        yield* this.#commit({ index, digest, clockMs, settings: withCloser(entry.settings, 0) });
       this.isDone = index === this.#moment.index;
     }
   }
@@ -87,15 +88,16 @@ export class Replay {
     throw new QuorliteError('invalid-request', `${text}. Give a log index instead`);
   }
 
-  #commit(point: Point): void {
+  *#commit(point: Point): Generator<void> {
     let bytes = 0;
     for (const body of this.#bodies.splice(0)) {
       this.pages.change(body, Infinity);
       bytes += body.length;
+      yield;
     }
     this.point = point;
     if (bytes === 0) return;
-    this.pages.commit();
+    yield* this.pages.commit();
     this.onCommit(bytes);
   }
 }

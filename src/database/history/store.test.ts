@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
@@ -10,14 +11,20 @@ import { HistoryStore } from './store.ts';
 
 const MINUTE_MS = 60_000;
 
-function setUp(bytesMax: number) {
+function setUp(bytesMax: number | null) {
   const [disk, clock] = [new MemoryDisk(), new ManualClock()];
   const space = { free: 2 ** 40 };
   disk.freeBytes = () => space.free;
   disk.makeDirectory('/data');
-  const options = { disk, clock, logger: silentLogger, path: '/data/history', bytesMax };
+  const paths = { path: '/data/history', temporaryPath: '/data' };
+  const options = { disk, clock, logger: silentLogger, bytesMax, ...paths };
   const store = new HistoryStore(options);
-  store.keepingOf = () => ({ windowMs: 24 * MINUTE_MS, endedMs: null });
+  store.keepingOf = (lineage) => ({
+    windowMs: 24 * MINUTE_MS,
+    endedMs: null,
+    isEnding: false,
+    lineage,
+  });
   const append = (group: number, index: number): void => {
     const point = { clockMs: Math.floor(clock.calendar()), digest: '0'.repeat(32), settings: 0 };
     const entries = [{ index, data: randomBytes(1000) }];
@@ -47,13 +54,44 @@ test('HistoryStore gives up everything before the disk is full', () => {
   assert.deepEqual(disk.list('/data/history'), []);
 });
 
-test('HistoryStore makes no room for a file that cannot fit anyway', () => {
-  const { space, store, append, indexes } = setUp(2 ** 30);
+test('HistoryStore deletes nothing for a temporary file', () => {
+  const { disk, clock, space, append, indexes } = setUp(2 ** 30);
   append(1, 1);
-  store.makeRoom(2 * space.free);
+  const upload = disk.open('/data/upload-1.tmp', 'create');
+  upload.write(new Uint8Array(5000), 0);
+  space.free = FREE_BYTES.history - 4000;
+  clock.advance(5000);
   assert.deepEqual(indexes(1), [1]);
-  store.makeRoom(space.free);
+  disk.remove('/data/upload-1.tmp');
+  clock.advance(5000);
   assert.deepEqual(indexes(1), []);
+});
+
+test('HistoryStore keeps a reserved undo beyond the default limit, until the disk is full', () => {
+  const { clock, space, store, options, append, indexes } = setUp(null);
+  const undo = { kind: 'undo', index: 1, bytes: 20e9 } as const;
+  append(1, 1);
+  space.free = 15e9;
+  assert.match(store.reserve(1, undo) ?? '', /free disk space allows/);
+  space.free = 100e9;
+  assert.equal(store.reserve(1, undo), null);
+  store.close();
+  const next = new HistoryStore(options);
+  next.keepingOf = store.keepingOf;
+  space.free = FREE_BYTES.undos;
+  clock.advance(5000);
+  assert.deepEqual([next.standingOf(1), indexes(1)], ['reserved', [1]]);
+  space.free--;
+  clock.advance(5000);
+  assert.equal(next.standingOf(1), 'none');
+});
+
+test('HistoryStore releases the undo of an operation that never began', () => {
+  const { clock, store, append } = setUp(2 ** 30);
+  append(1, 1);
+  store.reserve(1, { kind: 'undo', index: 1, bytes: 1000 });
+  clock.advance(11 * MINUTE_MS);
+  assert.equal(store.standingOf(1), 'kept');
 });
 
 test('HistoryStore keeps the whole window, and little more, also after a restart', () => {

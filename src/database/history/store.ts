@@ -4,6 +4,7 @@
  */
 
 import type { Disk } from '../../base/disk/disk.ts';
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { synced, type Task, TaskMutex } from '../../base/disk/task.ts';
 import { type Clock, isExpired, type Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
@@ -11,10 +12,18 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Checkpoint } from './block.ts';
-import { HistoryFile, type StoredBlock } from './history-file.ts';
-
-/** History leaves this much of the disk free, which is well above what writes need. */
-const RESERVE_BYTES = 268_435_456;
+import {
+  bytesOf,
+  excessOf,
+  HISTORY_BYTES,
+  type Holding,
+  lackOfRoom,
+  largestOf,
+  nextToGo,
+  type Space,
+  type Undo,
+} from './budget.ts';
+import { checkpointsIn, HistoryFile, type StoredBlock } from './history-file.ts';
 
 /** A file is closed at this size. Deleting a larger one would not free its space at once. */
 const FILE_BYTES = 4_194_304;
@@ -30,13 +39,19 @@ const SWEEP_MS = 2000;
 /** A lack of space is logged at most this often. */
 const WARN_MS = 3_600_000;
 
-/** How many files of an earlier process one sweep reads. */
-const READ_PER_SWEEP = 128;
+/** For how long one sweep reads files of an earlier process. */
+const READ_MS = 10;
+
+/** The undo of a group stays reserved this long if no operation on it begins. */
+const UNUSED_MS = 120_000;
 
 /** The files of a removed database. The last two exist if the removal interrupted a checkpoint. */
 const RETIRED_KINDS = ['db', 'state', 'state.next', 'db-wal'];
 
 const NAME = /^(\d+)(?:-(\d+)\.log|\.db|\.state|\.state\.next|\.db-wal)$/;
+
+/** An empty file that reserves an undo. */
+const MARKER = /^(\d+)-(\d+)\.(undo|load)$/;
 
 /** How long the history of a database is kept. */
 export interface Keeping {
@@ -44,7 +59,14 @@ export interface Keeping {
   readonly windowMs: number;
   /** When the database was dropped or replaced, or null. */
   readonly endedMs: number | null;
+  /** Whether an operation is about to drop or replace it. */
+  readonly isEnding: boolean;
+  /** The database that pays for the group. */
+  readonly lineage: GroupId;
 }
+
+/** What a node has of a group that has ended. */
+export type Standing = 'reserved' | 'kept' | 'none';
 
 /** Options of `HistoryStore`. */
 export interface HistoryStoreOptions {
@@ -53,17 +75,21 @@ export interface HistoryStoreOptions {
   readonly logger: Logger;
   /** The folder of the files. It is created with the first one. */
   readonly path: string;
-  readonly bytesMax: number;
+  /** Null for the default; see `budget.ts`. */
+  readonly bytesMax: number | null;
+  /** The folder of the node's temporary files, or null. */
+  readonly temporaryPath: string | null;
 }
 
-interface Kept {
-  /** Oldest first. */
+interface Kept extends Holding {
   readonly files: HistoryFile[];
   readonly unsynced: Set<HistoryFile>;
   /** The file to which this process appends, and when it was created. */
   open: { readonly file: HistoryFile; readonly sinceMs: number } | null;
-  /** The size of the database's last `main.db`, if it was dropped or replaced. */
   retiredBytes: number | null;
+  undo: Undo | null;
+  /** When the undo was last asked for, on the monotonic clock. */
+  reservedAt: number;
   /** The cached result of `oldest`. */
   oldest: Checkpoint | null;
 }
@@ -89,6 +115,9 @@ export class HistoryStore {
     this.options = options;
     this.opening = new TaskMutex(options.clock);
     for (const name of disk.exists(path) ? disk.list(path) : []) {
+      const [, owner, index, kind] = MARKER.exec(name) ?? [];
+      if (kind === 'undo' || kind === 'load')
+        this.#setUndo(this.#keptOf(Number(owner)), { kind, index: Number(index), bytes: 0 });
       const [, group, serial] = NAME.exec(name) ?? [];
       if (group === undefined) continue;
       const kept = this.#keptOf(Number(group));
@@ -105,7 +134,7 @@ export class HistoryStore {
 
   /** Whether a database records its history. */
   records(group: GroupId): boolean {
-    return this.options.bytesMax > 0 && (this.keepingOf(group)?.windowMs ?? 1) > 0;
+    return this.options.bytesMax !== 0 && (this.keepingOf(group)?.windowMs ?? 1) > 0;
   }
 
   /** Appends a block, but does not sync it. */
@@ -113,7 +142,8 @@ export class HistoryStore {
     const { disk, clock, path } = this.options;
     const kept = this.#keptOf(group);
     const spanMs = (this.keepingOf(group)?.windowMs ?? Infinity) / FILES_PER_WINDOW;
-    const fileBytes = Math.min(FILE_BYTES, this.options.bytesMax / FILES_PER_WINDOW);
+    const bytesMax = this.options.bytesMax ?? HISTORY_BYTES;
+    const fileBytes = Math.min(FILE_BYTES, bytesMax / FILES_PER_WINDOW);
     try {
       const isOld = clock.now() - (kept.open?.sinceMs ?? 0) > spanMs;
       if (kept.open === null || isOld || kept.open.file.summary.bytes >= fileBytes) {
@@ -124,7 +154,7 @@ export class HistoryStore {
       }
       kept.open.file.append(block);
       kept.unsynced.add(kept.open.file);
-      if (block.length > fileBytes || kept.open.file.summary.bytes >= fileBytes) this.makeRoom(0);
+      if (block.length > fileBytes || kept.open.file.summary.bytes >= fileBytes) this.#makeRoom();
     } catch (error) {
       this.giveUp(group, error);
     }
@@ -171,25 +201,50 @@ export class HistoryStore {
     for (const file of files.slice()) if (files.includes(file)) yield* file.blocks(after);
   }
 
-  /** Yields the checkpoints from which the entries are kept, except for the present one. */
-  *checkpoints(group: GroupId): Generator<Checkpoint> {
-    let [first, last] = [null as StoredBlock | null, -1];
-    for (const block of this.blocks(group)) {
-      if (block.kind === 'entries') first ??= block;
-      else if (first !== null && block.from.index >= Math.max(first.from.index, last + 1)) {
-        last = block.from.index;
-        // The empty state has no time of its own.
-        yield { ...block.from, clockMs: block.from.clockMs || first.to.clockMs };
-      }
-    }
-  }
-
-  /** Returns the first of `checkpoints`, or null. */
+  /** Returns the first checkpoint from which the entries are kept, or null. */
   oldest(group: GroupId): Checkpoint | null {
     const kept = this.#groups.get(group);
     if (kept === undefined) return null;
-    if (kept.oldest === null) [kept.oldest = null] = this.checkpoints(group);
+    if (kept.oldest === null) [kept.oldest = null] = checkpointsIn(this.blocks(group));
     return kept.oldest;
+  }
+
+  /** Returns the log index up to which the entries after `index` are kept without a gap. */
+  reachFrom(group: GroupId, index: Index): Index {
+    let reached = index;
+    for (const { kind, from, to } of this.blocks(group, index))
+      if (kind === 'entries' && from.index <= reached) reached = Math.max(reached, to.index);
+    return reached;
+  }
+
+  /**
+   * Makes sure that the last state of a group outlasts its end by its window, also across a
+   * restart. Returns why there is no room for that, or null. @throws {QuorliteError} `disk`
+   */
+  reserve(group: GroupId, asked: Undo): string | null {
+    const { disk, clock, path } = this.options;
+    if (!disk.exists(path)) this.#makeFolder();
+    const kept = this.#keptOf(group);
+    // Of two operations that compete for the group, either may win.
+    const undo: Undo = kept.undo?.kind === 'undo' ? { ...asked, kind: 'undo' } : asked;
+    const lineage = this.#lineageOf(group);
+    const isReplaced = (one: Kept): boolean =>
+      undo.kind === 'load' && one.undo?.kind === 'load' && this.#lineageOf(one.group) === lineage;
+    const others = [...this.#groups.values()].filter((one) => one !== kept && !isReplaced(one));
+    const lack = undo.bytes === 0 ? null : lackOfRoom({ ...kept, undo }, others, this.#space());
+    if (lack !== null) return lack;
+    const marker = this.#markerOf(group, undo);
+    if (!disk.exists(marker)) disk.open(marker, 'create').close();
+    disk.syncDirectory(path);
+    this.#setUndo(kept, undo);
+    kept.reservedAt = clock.now();
+    return null;
+  }
+
+  standingOf(group: GroupId): Standing {
+    const kept = this.#groups.get(group);
+    if (kept === undefined) return 'none';
+    return kept.undo === null ? 'kept' : 'reserved';
   }
 
   /** Takes over the files of a database that is being removed from `directory`. */
@@ -217,39 +272,22 @@ export class HistoryStore {
     this.#clear(group);
   }
 
-  /** Deletes old history until the limit holds, and `bytes` more fit on the disk. */
-  makeRoom(bytes: number): void {
-    const { disk, clock, logger, path, bytesMax } = this.options;
-    if (this.#groups.size === 0 || !disk.exists(path)) return;
-    const [used, free] = [this.bytes, disk.freeBytes(path)];
-    // What cannot fit anyway is refused, and must not cost the history.
-    const wanted = bytes > used + free ? 0 : bytes;
-    let excess = Math.max(used - bytesMax, wanted + RESERVE_BYTES - free);
-    if (excess > 0 && clock.now() >= this.#warnAt) {
-      this.#warnAt = clock.now() + WARN_MS;
-      const fields = { usedBytes: used, bytesMax, freeBytes: free };
-      logger.warn?.('This node deletes history early, for its limit or for free space', fields);
-    }
-    while (excess > 0 && this.#groups.size > 0) {
-      // A busy database must not push out the history of the quiet ones.
-      const [group, kept] = [...this.#groups].reduce((a, b) =>
-        bytesOf(b[1]) > bytesOf(a[1]) ? b : a,
-      );
-      const before = bytesOf(kept);
-      this.#removeOldest(group, kept);
-      excess -= before - bytesOf(kept);
-      this.givenUp++;
-    }
-  }
-
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
   }
 
   #keptOf(group: GroupId): Kept {
-    const empty = { files: [], open: null, retiredBytes: null, oldest: null };
-    const kept = this.#groups.get(group) ?? { ...empty, unsynced: new Set() };
+    const kept = this.#groups.get(group) ?? {
+      group,
+      files: [],
+      unsynced: new Set(),
+      open: null,
+      retiredBytes: null,
+      undo: null,
+      reservedAt: this.options.clock.now(),
+      oldest: null,
+    };
     this.#groups.set(group, kept);
     this.#sweepLater();
     return kept;
@@ -270,7 +308,7 @@ export class HistoryStore {
 
   #sweep(): void {
     const { clock } = this.options;
-    let reads = READ_PER_SWEEP;
+    const readUntil = clock.now() + READ_MS;
     for (const [group, kept] of this.#groups) {
       const { windowMs, endedMs } = this.keepingOf(group) ?? { windowMs: Infinity, endedMs: null };
       if (windowMs === 0 || (endedMs !== null && isExpired(clock, endedMs, windowMs))) {
@@ -280,20 +318,92 @@ export class HistoryStore {
       const ageMs = windowMs + Math.min(windowMs, CHECKPOINT_MS);
       const isOld = ({ summary }: HistoryFile): boolean =>
         isExpired(clock, summary.newestMs, ageMs) && isExpired(clock, summary.lastMs, ageMs);
-      const read = kept.files.filter((file) => file.isKnown || reads-- > 0);
-      for (const file of read.filter(isOld))
-        if (file === kept.files[0]) this.#removeOldest(group, kept);
+      for (const file of kept.files.slice()) {
+        if (!file.isKnown && clock.now() > readUntil) break;
+        if (isOld(file) && file === kept.files[0]) this.#removeOldest(kept);
+      }
     }
-    this.makeRoom(0);
+    this.#releaseUndos();
+    this.#makeRoom();
   }
 
-  #removeOldest(group: GroupId, kept: Kept): void {
+  /** Ends the reservations of operations that have failed, and of loads before the last one. */
+  #releaseUndos(): void {
+    const { clock } = this.options;
+    const loaded = new Set<GroupId>();
+    const reserved = [...this.#groups.values()].filter(({ undo }) => undo !== null);
+    for (const kept of reserved.sort((a, b) => b.group - a.group)) {
+      const keeping = this.keepingOf(kept.group);
+      if (keeping === null || keeping.isEnding) continue;
+      if (keeping.endedMs === null) {
+        if (clock.now() > kept.reservedAt + UNUSED_MS) this.#setUndo(kept, null);
+      } else if (kept.undo?.kind === 'load') {
+        if (loaded.has(keeping.lineage)) this.#setUndo(kept, null);
+        loaded.add(keeping.lineage);
+      }
+    }
+  }
+
+  /** Deletes history until the limit holds, and the databases have the space that they need. */
+  #makeRoom(): void {
+    const { disk, clock, logger, path } = this.options;
+    if (this.#groups.size === 0 || !disk.exists(path)) return;
+    const space = this.#space();
+    const excess = excessOf([...this.#groups.values()], space);
+    for (let freed = 0; freed < excess.bytes;) {
+      const all = [...this.#groups.values()];
+      const loose = nextToGo(all, (group) => this.#lineageOf(group));
+      const kept = loose ?? (freed < excess.urgentBytes ? largestOf(all) : null);
+      if (kept === null) return;
+      if (loose === null) {
+        const fields = { group: kept.group, freeBytes: space.freeBytes };
+        logger.error?.('The disk is full, so this node deletes an undo that it reserved', fields);
+        this.#setUndo(kept, null);
+      } else if (clock.now() >= this.#warnAt) {
+        this.#warnAt = clock.now() + WARN_MS;
+        const fields = { usedBytes: this.bytes, ...space };
+        logger.warn?.('This node deletes history early, for its limit or for free space', fields);
+      }
+      const before = bytesOf(kept);
+      this.#removeOldest(kept);
+      freed += before - bytesOf(kept);
+      this.givenUp++;
+    }
+  }
+
+  #space(): Space {
+    const { disk, path, bytesMax, temporaryPath } = this.options;
+    const freeBytes = disk.freeBytes(path);
+    const matters = freeBytes < FREE_BYTES.history && temporaryPath !== null;
+    const temporaryBytes = (matters ? disk.list(temporaryPath) : [])
+      .filter((name) => name.includes('.tmp'))
+      .reduce((sum, name) => sum + this.#sizeOf(`${temporaryPath}/${name}`), 0);
+    return { bytesMax, freeBytes, temporaryBytes };
+  }
+
+  #lineageOf(group: GroupId): GroupId {
+    return this.keepingOf(group)?.lineage ?? group;
+  }
+
+  /** Call it when the marker of `undo` exists. */
+  #setUndo(kept: Kept, undo: Undo | null): void {
+    const [old, marker] = [kept.undo, undo].map((one) => one && this.#markerOf(kept.group, one));
+    if (typeof old === 'string' && old !== marker) this.#remove(old);
+    kept.undo = undo;
+  }
+
+  #markerOf(group: GroupId, { index, kind }: Undo): string {
+    return `${this.options.path}/${group}-${index}.${kind}`;
+  }
+
+  #removeOldest(kept: Kept): void {
+    const { group } = kept;
     const file = kept.files.shift();
     kept.oldest = null;
     if (file === kept.open?.file) kept.open = null;
     if (file !== undefined) kept.unsynced.delete(file);
     if (file !== undefined) this.#remove(file.path);
-    if (kept.files.length > 0) return;
+    if (kept.files.length > 0 || kept.undo !== null) return;
     for (const kind of RETIRED_KINDS) this.#remove(`${this.options.path}/${group}.${kind}`);
     kept.retiredBytes = null;
     this.#groups.delete(group);
@@ -301,7 +411,9 @@ export class HistoryStore {
 
   #clear(group: GroupId): void {
     const kept = this.#groups.get(group);
-    while (kept !== undefined && this.#groups.has(group)) this.#removeOldest(group, kept);
+    if (kept === undefined) return;
+    this.#setUndo(kept, null);
+    while (this.#groups.has(group)) this.#removeOldest(kept);
   }
 
   #remove(path: string): void {
@@ -327,8 +439,4 @@ export class HistoryStore {
     file.close();
     return bytes;
   }
-}
-
-function bytesOf({ files, retiredBytes }: Kept): number {
-  return files.reduce((sum, one) => sum + (one.isKnown ? one.summary.bytes : 0), retiredBytes ?? 0);
 }

@@ -1,4 +1,5 @@
 import type { Disk } from '../../base/disk/disk.ts';
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -9,13 +10,6 @@ import type { Logger } from '../../base/pure/logger.ts';
  */
 const CHECK_INTERVAL_MS = 250;
 const LOOK_MS_MAX = 5000;
-
-/**
- * Writes are rejected when less than this much space is free. Free space is checked only
- * periodically, so this reserve must hold everything written between two checks. It assumes that
- * the journal and the database each grow by at most 64 MiB per second.
- */
-const RESERVE_BYTES = 32 * 1024 * 1024;
 
 /** Extra free space required before writes resume, to avoid flapping. */
 const MARGIN_BYTES = 4 * 1024 * 1024;
@@ -98,7 +92,7 @@ export class SpaceWatch {
     const { disk, path } = this.#options;
     const before = this.low;
     this.#freeBytes = disk.freeBytes(path);
-    this.#diskLow = this.#freeBytes < RESERVE_BYTES + (this.#diskLow ? MARGIN_BYTES : 0);
+    this.#diskLow = this.#freeBytes < FREE_BYTES.writes + (this.#diskLow ? MARGIN_BYTES : 0);
     this.#tell(before);
   }
 

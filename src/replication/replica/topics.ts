@@ -43,6 +43,8 @@ export const TOPIC = {
   header: 26,
   /** Asks a node to list, fork or restore from its own history. */
   history: 27,
+  /** Asks a node to reserve the undo of an operation, or which ones it has. */
+  undo: 42,
   /** Asks a node whether it still runs the active copy of the application. */
   activeCopy: 40,
   /** Asks a node about the application's own SQLite files, or to load one. */

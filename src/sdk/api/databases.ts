@@ -26,6 +26,12 @@ export interface PastOptions {
   readonly at?: At;
 }
 
+/** Options of `Databases.restore`. */
+export interface RestoreOptions extends PastOptions {
+  /** Goes ahead even if no node has room to keep the present content for an undo. */
+  readonly force?: boolean;
+}
+
 /** Options of `Databases.history`. */
 export interface HistoryOptions {
   /** Leaves out the commits after this moment. */
@@ -105,7 +111,8 @@ export interface Databases {
    * Replaces a database with an earlier state, or brings back a dropped one. Only that works
    * without `at`. The result has the log index that undoes the restore.
    *
-   * @throws {QuorliteError} `not-kept` if no node has that state; the message says what they have
+   * @throws {QuorliteError} `not-kept` if no node has that state; the message says what they have.
+   *   `invalid-request` if no node could keep the undo
    *
    * @example
    * await db.databases.create('notes');
@@ -113,7 +120,7 @@ export interface Databases {
    * await db.database('notes').execute`DROP TABLE note`;
    * await db.databases.restore('notes', { at: index });
    */
-  restore(name: string, options?: PastOptions): Promise<Restored>;
+  restore(name: string, options?: RestoreOptions): Promise<Restored>;
 
   /**
    * Lists the commits of a database, newest first.
@@ -154,7 +161,19 @@ export interface Databases {
    * @example
    * await db.databases.drop('shop');
    */
-  drop(name: string, options?: ForceOptions): Promise<void>;
+  drop(name: string, options?: DropOptions): Promise<void>;
+
+  /**
+   * Deletes the history of all dropped databases with this name from the nodes, for good.
+   *
+   * @throws {QuorliteError} `unknown-database`; `invalid-request` if it is not dropped
+   *
+   * @example
+   * await db.databases.create('secret');
+   * await db.databases.drop('secret');
+   * await db.databases.erase('secret');
+   */
+  erase(name: string): Promise<void>;
 
   /**
    * Applies the SQL files of `folder` to many databases, as `Quorlite.migrate` does to one. It
@@ -223,11 +242,20 @@ export interface ForceOptions {
   readonly force?: boolean;
 }
 
+/** Options of `Databases.drop`. */
+export interface DropOptions extends ForceOptions {
+  /** Is told if no node has room to keep the content. Default: a process warning. */
+  readonly onWarning?: (message: string) => void;
+}
+
 /** Options of `Databases.load`. */
 export interface LoadOptions extends ForceOptions {
   /** Turns FTS3 and FTS4 tables, which quorlite cannot use, into FTS5 tables. */
   readonly convertFts?: boolean;
-  /** Is told about each part of the file that quorlite cannot use. Default: a process warning. */
+  /**
+   * Is told about each part of the file that quorlite cannot use, and if no node has room to keep
+   * the earlier content. Default: a process warning.
+   */
   readonly onWarning?: (message: string) => void;
 }
 
@@ -237,8 +265,8 @@ export function atText(at: At | undefined): string | null {
   return at instanceof Date && !Number.isNaN(at.getTime()) ? at.toISOString() : String(at);
 }
 
-/** Passes the warnings of a load to its caller. */
-export function reportWarnings(options: LoadOptions, warnings: readonly string[] = []): void {
+/** Passes the warnings of a load or a drop to its caller. */
+export function reportWarnings(options: DropOptions, warnings: readonly string[] = []): void {
   for (const warning of warnings)
     if (options.onWarning === undefined) process.emitWarning(warning, 'QuorliteWarning');
     else options.onWarning(warning);

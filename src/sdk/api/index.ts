@@ -13,6 +13,7 @@ export type {
   MigrationProgress,
   MigrationReport,
   PastOptions,
+  RestoreOptions,
 } from './databases.ts';
 export type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 export type { PageOptions } from '../../base/pure/name-page.ts';

@@ -10,6 +10,7 @@ import {
   type LoadOptions,
   piecesOf,
   reportWarnings,
+  type RestoreOptions,
 } from '../api/databases.ts';
 import type { Send, Task } from './sender.ts';
 
@@ -71,10 +72,8 @@ export function databasesOf(send: Send): NodeOperations {
       const target = `/databases/${encodeURIComponent(name)}/history?${query}`;
       return (await get<{ commits: Commit[] }>(target, COPY_LIMITS.timeoutMs)).commits;
     },
-    restore: async (name, { at } = {}) =>
-      JSON.parse(
-        await request('POST', name, `/restore${atOf('?', at)}`, { copies: true }),
-      ) as Restored,
+    restore: async (name, options = {}) =>
+      JSON.parse(await request('POST', name, restoreOf(options), { copies: true })) as Restored,
     create: (name, settings) =>
       settings === undefined ? change('PUT', name) : change('POST', name, '/create', { settings }),
     configure: (name, settings) =>
@@ -86,7 +85,11 @@ export function databasesOf(send: Send): NodeOperations {
     load: async (name, source, options = {}) => {
       await upload(send, `/databases/${encodeURIComponent(name)}/load`, piecesOf(source), options);
     },
-    drop: (name, { force = false } = {}) => change('DELETE', name, force ? '?force' : ''),
+    drop: async (name, options = {}) => {
+      const text = await request('DELETE', name, options.force === true ? '?force' : '');
+      reportWarnings(options, (JSON.parse(text || '{}') as Loaded).warnings);
+    },
+    erase: (name) => change('POST', name, '/erase'),
   };
 }
 
@@ -95,6 +98,10 @@ function queryOf(options: PageOptions): string {
   return given.length === 0
     ? ''
     : `?${new URLSearchParams(given as [string, string][]).toString()}`;
+}
+
+function restoreOf({ at, force = false }: RestoreOptions): string {
+  return force ? `/restore?force${atOf('&', at)}` : `/restore${atOf('?', at)}`;
 }
 
 function atOf(separator: '?' | '&', at: At | undefined): string {

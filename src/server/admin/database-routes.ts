@@ -13,7 +13,7 @@ export function databaseRoutes(
 ): Readonly<Record<string, Route>> {
   const list: Handler = async ({ response, parameters }) => {
     const page = await databases.listPage(parameters.page, parameters.timeoutMs);
-    const dropped = databases.dropped(page.covers);
+    const dropped = await databases.dropped(page.covers);
     const body = {
       databases: page.databases,
       next: page.next,
@@ -39,9 +39,10 @@ export function databaseRoutes(
     answers.json(response, info, pretty);
   };
   const drop: Handler = async (exchange) => {
-    const { timeoutMs, force } = exchange.parameters;
-    await databases.drop(nameIn(exchange), timeoutMs, force);
-    answers.empty(exchange.response, 200);
+    const { timeoutMs, force, pretty } = exchange.parameters;
+    const warnings = await databases.drop(nameIn(exchange), timeoutMs, force);
+    if (warnings.length === 0) answers.empty(exchange.response, 200);
+    else answers.json(exchange.response, { warnings }, pretty);
   };
   const history: Handler = async (exchange) => {
     const { response, parameters, target } = exchange;
@@ -50,7 +51,7 @@ export function databaseRoutes(
       const text = `Unknown resource ${target.path}: use GET /databases/NAME/history`;
       throw new QuorliteError('invalid-request', text);
     }
-    const commits = await databases.commits(name, parameters.past);
+    const commits = await databases.commits(name, parameters.past, response);
     answers.json(response, { commits }, parameters.pretty);
   };
   const change = changeOf(databases, answers);
@@ -68,7 +69,8 @@ export function databaseRoutes(
 function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
   return async (exchange) => {
     const { response, parameters, target } = exchange;
-    const { to, past, timeoutMs, pretty } = parameters;
+    const { to, past, force, timeoutMs, pretty } = parameters;
+    const request = { at: past.at, isForced: force, caller: response };
     const [, name = '', action] = /^([^/]*)\/(\w+)$/.exec(nameIn(exchange)) ?? [];
     switch (action) {
       case 'rename':
@@ -76,10 +78,14 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
         answers.empty(response, 200);
         return;
       case 'fork':
-        answers.json(response, await databases.fork(name, to, past.at), pretty);
+        answers.json(response, await databases.fork(name, to, request), pretty);
         return;
       case 'restore':
-        answers.json(response, await databases.restore(name, past.at), pretty);
+        answers.json(response, await databases.restore(name, request), pretty);
+        return;
+      case 'erase':
+        await databases.erase(name, timeoutMs);
+        answers.empty(response, 200);
         return;
       case 'create': {
         const settings = parseObject(await bodyOf(exchange));
@@ -99,7 +105,7 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
       default: {
         const text =
           'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /restore?at=TIME, /create, ' +
-          '/settings or /load';
+          '/settings, /load or /erase';
         throw new QuorliteError('invalid-request', `Unknown action ${target.path}: ${text}`);
       }
     }

@@ -94,6 +94,17 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
     },
     onExit,
   );
+  addCommand(
+    database,
+    {
+      ...COMMON,
+      name: 'erase',
+      summary: 'Delete the history of a dropped database from all nodes, for good.',
+      options: { yes: dropOptions.yes, ...clusterOptions },
+      run: async (options, name) => (await import('./databases.ts')).erase(options, name ?? ''),
+    },
+    onExit,
+  );
 }
 
 /** Builds the `run` function of a command. Commander has already checked required arguments. */

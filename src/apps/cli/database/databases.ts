@@ -4,6 +4,7 @@ import { pageOf, type PageOptions } from '../../../base/pure/name-page.ts';
 import type { NodeOperations } from '../../../sdk/api/databases.ts';
 import { confirm } from '../confirm.ts';
 import { connectTo } from '../connect.ts';
+import { WARNS } from '../load/file.ts';
 import type { ClusterOptions, DropOptions, ListOptions, SetOptions } from '../options.ts';
 import { durationText, sizeText } from '../options/value.ts';
 import { protocolSettings } from './protocol-options.ts';
@@ -36,7 +37,10 @@ function droppedLines(all: readonly DroppedDatabase[], page: PageOptions): strin
   // Pages follow each other by name, and not by time.
   if ((page.limit ?? page.after) !== undefined)
     wanted.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
-  return wanted.map((one) => `${one.name}  dropped ${one.droppedAt}, kept until ${one.keptUntil}`);
+  return wanted.map(({ name, droppedAt, keptUntil, mayEndEarly = false }) => {
+    const kept = mayEndEarly ? 'kept while there is room, at most' : 'kept';
+    return `${name}  dropped ${droppedAt}, ${kept} until ${keptUntil}`;
+  });
 }
 
 /** `quorlite database set`: changes the given settings, then prints all settings. */
@@ -80,9 +84,19 @@ export function set(given: SetOptions, name: string): Promise<number> {
 
 /** `quorlite database drop`: asks for confirmation unless `--yes` is given. */
 export async function drop({ yes, force, ...options }: DropOptions, name: string): Promise<number> {
-  if (!yes && !(await confirm(`Drop ${name} with all of its data?`))) {
-    const text = `Cannot drop ${name}: not confirmed; use --yes to skip the confirmation`;
-    throw new QuorliteError('invalid-request', text);
-  }
-  return withDatabases(options, (databases) => databases.drop(name, { force }));
+  if (!yes && !(await confirm(`Drop ${name} with all of its data?`)))
+    throw unconfirmed(`drop ${name}`);
+  return withDatabases(options, (databases) => databases.drop(name, { force, ...WARNS }));
+}
+
+/** `quorlite database erase`: asks for confirmation unless `--yes` is given. */
+export async function erase(options: Omit<DropOptions, 'force'>, name: string): Promise<number> {
+  if (!options.yes && !(await confirm(`Erase ${name}, so that it cannot be brought back?`)))
+    throw unconfirmed(`erase ${name}`);
+  return withDatabases(options, (databases) => databases.erase(name));
+}
+
+function unconfirmed(what: string): QuorliteError {
+  const text = `Cannot ${what}: not confirmed; use --yes to skip the confirmation`;
+  return new QuorliteError('invalid-request', text);
 }

@@ -12,6 +12,11 @@ export interface PastOptions extends ClusterOptions {
   readonly at: string | null;
 }
 
+/** Options of `quorlite database restore`. */
+export interface RestoreOptions extends PastOptions {
+  readonly force: boolean;
+}
+
 /** Options of `quorlite database history`. */
 export interface HistoryOptions extends PastOptions {
   readonly limit: number;
@@ -75,7 +80,7 @@ export function addHistoryCommands(database: Command, onExit: (code: number) => 
     },
     onExit,
   );
-  addCommand<PastOptions>(
+  addCommand<RestoreOptions>(
     database,
     {
       ...COMMON,
@@ -84,6 +89,7 @@ export function addHistoryCommands(database: Command, onExit: (code: number) => 
       notes: `${MOMENT_NOTES}The command prints how to undo the restore.\n`,
       options: {
         at: atOption('the moment; without it, a dropped database gets its last state'),
+        force: option(flag(), { about: 'even if no node has room for the undo', default: 'false' }),
         ...clusterOptions,
       },
       run: async (options, name) => (await import('./history.ts')).restore(options, name ?? ''),

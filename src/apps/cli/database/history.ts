@@ -1,8 +1,10 @@
 import { stripVTControlCharacters } from 'node:util';
 
 import type { Commit } from '../../../base/pure/history.ts';
+import { reportWarnings } from '../../../sdk/api/databases.ts';
+import { WARNS } from '../load/file.ts';
 import { withDatabases } from './databases.ts';
-import type { HistoryOptions, PastOptions } from './history-commands.ts';
+import type { HistoryOptions, PastOptions, RestoreOptions } from './history-commands.ts';
 
 /** How many changes of the schema one line shows. */
 const SHOWN_MAX = 4;
@@ -13,9 +15,11 @@ export function fork({ at, ...options }: PastOptions, name: string, to: string):
 }
 
 /** `quorlite database restore` */
-export function restore({ at, ...options }: PastOptions, name: string): Promise<number> {
+export function restore({ at, force, ...options }: RestoreOptions, name: string): Promise<number> {
   return withDatabases(options, async (databases) => {
-    const { index, time, undo } = await databases.restore(name, at === null ? {} : { at });
+    const restored = await databases.restore(name, at === null ? { force } : { at, force });
+    const { index, time, undo, warnings } = restored;
+    reportWarnings(WARNS, warnings);
     process.stdout.write(`Restored ${name} to its commit of ${time} (index ${index}).\n`);
     if (undo !== null)
       process.stdout.write(`To undo this: quorlite database restore ${name} --at ${undo}\n`);

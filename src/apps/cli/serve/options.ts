@@ -78,7 +78,7 @@ export interface ServeOptions {
   readonly peerVerifyName: string | null;
   readonly peerNoVerify: boolean;
   readonly functions: string | null;
-  readonly historySize: number;
+  readonly historySize: number | null;
   readonly archive: string | null;
   readonly archiveKey: string | null;
   readonly archiveRetention: number;
@@ -281,10 +281,11 @@ export const serveOptions: OptionTable<ServeOptions> = {
   functions: optional(filePath('file'), {
     about: 'JavaScript module with user-defined SQL functions; set it on all nodes',
   }),
-  historySize: option(size({ min: '0', max: '64TiB' }), {
+  historySize: optional(size({ min: '0', max: '64TiB' }), {
     group: BACKUPS,
-    about: 'disk space for the earlier states of all databases; 0 keeps none on this node',
-    default: sizeText(NODE_DEFAULTS.historyBytesMax),
+    about:
+      'disk space for the earlier states of all databases; 0 keeps none on this node. ' +
+      'Without it, 8GiB and the undos of restores, loads and drops',
   }),
   archive: optional(text('url'), {
     group: BACKUPS,

@@ -1,0 +1,156 @@
+/**
+ * An undo is reserved before it is promised. Each node decides for its own disk, and one node that
+ * keeps it is enough.
+ */
+
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import type { DroppedDatabase } from '../../base/pure/history.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import { ABSORBED_MS } from '../../base/pure/readings.ts';
+import { withTimeout } from '../../base/system/waiting.ts';
+import type { Undo } from '../../database/history/budget.ts';
+import { timeText } from '../../database/history/moment.ts';
+import { checkpointOf } from '../../database/history/recorder.ts';
+import type { Standing } from '../../database/history/store.ts';
+import { moved } from '../../database/state/failure.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import type { Parts } from '../catalog/parts.ts';
+import type { DatabaseRecord } from '../catalog/records.ts';
+import { retiredIn } from './holders.ts';
+import { checkpoint } from './local-history.ts';
+import { Peers } from './peers.ts';
+
+/** How long a node may take to reserve an undo, and to say what it has. */
+const RESERVE_MS = 10_000;
+const TELL_MS = 1000;
+
+type Question =
+  | { readonly kind: 'reserve'; readonly group: GroupId; readonly undo: Undo['kind'] }
+  | { readonly kind: 'tell'; readonly groups: readonly GroupId[] };
+
+/** Whether an undo will be kept. With `off`, the settings ask for no history. */
+export type Reservation =
+  | { readonly kind: 'reserved' | 'off' }
+  /** With `failed`, no node has refused, so another attempt may succeed. */
+  | { readonly kind: 'refused' | 'failed'; readonly reason: string };
+
+/** Reserves undos on all nodes, and finds out which of them exist. */
+export class Undos {
+  readonly #parts: Parts;
+  readonly #peers: Peers<Question>;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#peers = new Peers(parts.node, TOPIC.undo, async (question) => {
+      const answer =
+        question.kind === 'reserve'
+          ? await this.#reserveHere(question.group, question.undo)
+          : question.groups.map((group) => parts.node.history.standingOf(group));
+      return encodeText(JSON.stringify(answer));
+    });
+  }
+
+  /** Asks all nodes to keep the last state of a group. Resolves once one will. Never rejects. */
+  async reserve({ id: group, settings }: DatabaseRecord, undo: Undo['kind']): Promise<Reservation> {
+    if (settings.historyMs === 0) return { kind: 'off' };
+    const { node, clock } = this.#parts;
+    const ask = (id: NodeId): Promise<Reservation> =>
+      id === node.id
+        ? withTimeout({ clock, timeoutMs: RESERVE_MS }, () => this.#reserveHere(group, undo))
+        : this.#ask(id, { kind: 'reserve', group, undo }, RESERVE_MS);
+    const nodes = [node.id, ...this.#peers.others];
+    const first = Promise.withResolvers<Reservation>();
+    const answers = nodes.map(async (id): Promise<Reservation> => {
+      const answer = await ask(id).catch(
+        (error: unknown) => ({ kind: 'failed', reason: messageOf(error) }) as const,
+      );
+      if (answer.kind === 'reserved') first.resolve(answer);
+      return 'reason' in answer ? { ...answer, reason: `on ${id}, ${answer.reason}` } : answer;
+    });
+    return Promise.race([first.promise, Promise.all(answers).then(summaryOf)]);
+  }
+
+  /** Lists the dropped databases that are within their windows, and that some node may have. */
+  async dropped(isWanted: (name: string) => boolean): Promise<DroppedDatabase[]> {
+    const { node, agent } = this.#parts;
+    const { clock } = node;
+    const nowMs = clock.calendar();
+    const ended = retiredIn(agent.catalog);
+    for (const { name, lineage } of agent.catalog.databases.values())
+      if (name !== null) ended.delete(lineage);
+    const all = [...ended.values()].flatMap((lineage) => {
+      const { id, name, settings, endedMs } = lineage.at(-1) as DatabaseRecord;
+      if (name === null || !isWanted(name)) return [];
+      const { historyMs } = settings;
+      if (endedMs === null || historyMs === 0 || clock.isOlder(endedMs, historyMs)) return [];
+      // If the clock was ahead, the window may end at any time.
+      const untilMs = endedMs > nowMs + ABSORBED_MS ? nowMs : endedMs + historyMs;
+      return { id, name, endedMs, untilMs, rank: untilMs - historyMs };
+    });
+    const standings = await this.#standingsOf(all.map(({ id }) => id));
+    return all
+      .filter(({ id }) => standings.get(id) !== 'none')
+      .sort((a, b) => b.rank - a.rank)
+      .map(({ id, name, endedMs, untilMs }) => ({
+        name,
+        droppedAt: timeText(endedMs),
+        keptUntil: timeText(untilMs),
+        ...(standings.get(id) === 'reserved' ? {} : { mayEndEarly: true as const }),
+      }));
+  }
+
+  /** Returns the best that any node has of each group. A node that does not answer may have it. */
+  async #standingsOf(all: readonly GroupId[]): Promise<Map<GroupId, Standing>> {
+    const { history } = this.#parts.node;
+    const best = new Map(all.map((group) => [group, history.standingOf(group)]));
+    const groups = all.filter((group) => best.get(group) !== 'reserved');
+    const asking = (groups.length === 0 ? [] : this.#peers.others).map((id) =>
+      this.#ask<Standing[]>(id, { kind: 'tell', groups }, TELL_MS).catch(() => null),
+    );
+    for (const told of await Promise.all(asking))
+      for (const [at, group] of groups.entries()) {
+        const standing = told?.[at] ?? 'kept';
+        if (standing === 'reserved' || best.get(group) === 'none') best.set(group, standing);
+      }
+    return best;
+  }
+
+  async #ask<T>(id: NodeId, question: Question, timeoutMs: number): Promise<T> {
+    return JSON.parse(decodeText(await this.#peers.ask(id, question, { timeoutMs }))) as T;
+  }
+
+  async #reserveHere(group: GroupId, kind: Undo['kind']): Promise<Reservation> {
+    const { history, held, machines } = this.#parts.node;
+    if (history.options.bytesMax === 0) return { kind: 'off' };
+    const own = held.get(group);
+    if (own === undefined) throw moved();
+    return own.use(async (database) => {
+      const recorder = machines.get(group)?.recorder ?? null;
+      if (recorder === null || own.isRemoved) throw moved();
+      recorder.flush();
+      const { index } = checkpointOf(recorder.main);
+      const bytes = database.status().databaseBytes;
+      const reason = history.reserve(group, { kind, index, bytes });
+      if (reason !== null) return { kind: 'refused', reason };
+      // The entries since the checkpoint may have given way already.
+      if (history.reachFrom(group, index) < recorder.last.index)
+        await checkpoint(this.#parts, group);
+      return { kind: 'reserved' };
+    });
+  }
+}
+
+/** Returns what a load or a drop must tell its client about its undo. */
+export function warningsOf(name: string, reservation: Reservation): string[] {
+  if (!('reason' in reservation)) return [];
+  const text = `The earlier content of ${name} may be deleted at any time, so this may be final`;
+  return [`${text}: ${reservation.reason}`];
+}
+
+function summaryOf(answers: readonly Reservation[]): Reservation {
+  const reserved = answers.find(({ kind }) => kind === 'reserved');
+  const reason = answers.flatMap((one) => ('reason' in one ? one.reason : [])).join('; ');
+  if (reserved !== undefined || reason === '') return reserved ?? { kind: 'off' };
+  return { kind: answers.some(({ kind }) => kind === 'refused') ? 'refused' : 'failed', reason };
+}

@@ -1,0 +1,139 @@
+/**
+ * Who owns each byte of a node's history, and what gives way first. Nothing here does I/O.
+ *
+ * An *undo* is the last state of a group that is dropped or replaced: its `main.db`, and the files
+ * with the entries since that checkpoint. A reserved undo never gives way to the limit. All other
+ * bytes belong to their database, with all groups that it has had, and the largest gives way first.
+ */
+
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { HistoryFile } from './history-file.ts';
+
+/** Without a limit, history takes this much, besides the reserved undos. */
+export const HISTORY_BYTES: number = 8 * 1024 ** 3;
+
+/** Reserved undos leave the rest of a limit to the entries. */
+const UNDO_SHARE = 3 / 4;
+
+const MIB = 1_048_576;
+
+/** The reservation of an undo. */
+export interface Undo {
+  /** That of a `load` lasts only until the next load, so frequent loads reserve one file. */
+  readonly kind: 'undo' | 'load';
+  /** A checkpoint of the group. The entries from there on are needed. */
+  readonly index: Index;
+  /** The size of the database. */
+  readonly bytes: number;
+}
+
+/** What a node has of one group. */
+export interface Holding {
+  readonly group: GroupId;
+  /** Oldest first. */
+  readonly files: readonly HistoryFile[];
+  /** The size of its last `main.db`, if it was dropped or replaced. */
+  readonly retiredBytes: number | null;
+  readonly undo: Undo | null;
+}
+
+/** The state of a disk. */
+export interface Space {
+  /** The limit that the operator has set, or null. */
+  readonly bytesMax: number | null;
+  readonly freeBytes: number;
+  /** The size of uploads and other files that will soon be deleted. */
+  readonly temporaryBytes: number;
+}
+
+/** Returns the disk space that a group takes. It lacks the files that were not read yet. */
+export function bytesOf({ files, retiredBytes }: Holding): number {
+  return sum(files, sizeOf) + (retiredBytes ?? 0);
+}
+
+/** Returns how much of `bytesOf` is reserved. */
+export function reservedBytesOf({ files, retiredBytes, undo }: Holding): number {
+  if (undo === null) return 0;
+  return sum(files, (file) => (isNeeded(file, undo) ? sizeOf(file) : 0)) + (retiredBytes ?? 0);
+}
+
+/** Returns how many bytes must be deleted, and how many of them even if they are reserved. */
+export function excessOf(
+  all: readonly Holding[],
+  { bytesMax, freeBytes, temporaryBytes }: Space,
+): { readonly bytes: number; readonly urgentBytes: number } {
+  const reserved = sum(all, reservedBytesOf);
+  // A database that is written to until its end makes its undo larger than it was reserved.
+  const allowed =
+    bytesMax === null
+      ? HISTORY_BYTES + reserved
+      : Math.max(bytesMax, reserved + bytesMax * (1 - UNDO_SHARE));
+  const urgentBytes = FREE_BYTES.undos - freeBytes;
+  const forDatabases = FREE_BYTES.history - freeBytes - temporaryBytes;
+  return { bytes: Math.max(sum(all, bytesOf) - allowed, forDatabases, urgentBytes), urgentBytes };
+}
+
+/** Returns the group whose oldest file goes next, or null if all that is left is reserved. */
+export function nextToGo<T extends Holding>(
+  all: readonly T[],
+  lineageOf: (group: GroupId) => GroupId,
+): T | null {
+  const looseBytesOf = (one: T): number => bytesOf(one) - reservedBytesOf(one);
+  const loose = all.filter(
+    ({ files: [oldest], undo }) => undo === null || (oldest && !isNeeded(oldest, undo)),
+  );
+  const lineages = [...Map.groupBy(loose, ({ group }) => lineageOf(group)).values()];
+  const largest = greatest(lineages, (groups) => sum(groups, looseBytesOf));
+  return greatest(largest ?? [], ({ group }) => -group);
+}
+
+/** Returns the reserved undo that goes first when the disk is full, or null. */
+export function largestOf<T extends Holding>(all: readonly T[]): T | null {
+  return greatest(all, bytesOf);
+}
+
+/** Says why the undo of `wanted` does not fit beside those of `others`, or returns null. */
+export function lackOfRoom(
+  wanted: Holding,
+  others: readonly Holding[],
+  { bytesMax, freeBytes, temporaryBytes }: Space,
+): string | null {
+  const promisedBytesOf = (one: Holding): number =>
+    reservedBytesOf(one) + (one.retiredBytes === null ? (one.undo?.bytes ?? 0) : 0);
+  const [own, taken] = [promisedBytesOf(wanted), sum(others, promisedBytesOf)];
+  const beside = taken > 0 ? `, other undos have ${sizeText(taken)}` : '';
+  const text = `it needs ${sizeText(own)}${beside}`;
+  const byLimit = (bytesMax ?? Infinity) * UNDO_SHARE;
+  if (own + taken > byLimit) return `${text}, and --history-size allows ${sizeText(byLimit)}`;
+  // Undos take at most as much as stays free, so that the databases have room to grow.
+  const byDisk = freeBytes + temporaryBytes - FREE_BYTES.temporary;
+  if (own + taken > byDisk) return `${text}, and the free disk space allows ${sizeText(byDisk)}`;
+  return null;
+}
+
+function isNeeded(file: HistoryFile, { index }: Undo): boolean {
+  return !file.isKnown || file.summary.through >= index;
+}
+
+function sizeOf(file: HistoryFile): number {
+  return file.isKnown ? file.summary.bytes : 0;
+}
+
+function sizeText(bytes: number): string {
+  return `${(Math.max(0, bytes) / MIB).toFixed(1)} MiB`;
+}
+
+function sum<T>(items: readonly T[], valueOf: (item: T) => number): number {
+  return items.reduce((total, item) => total + valueOf(item), 0);
+}
+
+function greatest<T>(items: readonly T[], valueOf: (item: T) => number): T | null {
+  let best: { readonly item: T; readonly value: number } | null = null;
+  for (const item of items) {
+    const value = valueOf(item);
+    if (best === null || value > best.value) best = { item, value };
+  }
+  return best?.item ?? null;
+}
