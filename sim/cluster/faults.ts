@@ -237,7 +237,8 @@ export class Faults {
   }
 }
 
-function jumpOf({ other }: Fault): number {
+/** Returns by how much a fault of a clock shifts it. */
+export function jumpOf({ other }: Fault): number {
   return (JUMPS[other % JUMPS.length] as number) * HOUR_MS;
 }
 

@@ -1,5 +1,6 @@
 /** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
 
+import { jumpOf } from './faults.ts';
 import type { Fault, FaultKind, Plan } from './plan.ts';
 import { hasReplicas, movesReplicas, replacesPositions } from './replicas.ts';
 
@@ -15,6 +16,8 @@ const hasRestore: Trigger = ({ disasters, roles }) =>
 const hasRecovery: Trigger = ({ disasters, roles }) =>
   roles.length > 1 && disasters.includes('recover');
 const hasJump: Trigger = ({ faults }) => faults.some(({ kind }) => kind === 'all-clocks');
+const jumpsBack: Trigger = ({ faults }) =>
+  faults.some((one) => one.kind === 'all-clocks' && jumpOf(one) < 0);
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: a node trusts its own clock': (plan) =>
@@ -23,6 +26,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: a stamp is taken at its word': hasJump,
   'eras: a jump of the clock expires history': hasJump,
   'eras: the archive knows no jumps': (plan) => hasJump(plan) && plan.hasArchive,
+  'eras: a stamp tells which cluster made a name': (plan) => plan.hasArchive && jumpsBack(plan),
   'eras: clients may use a cluster before its plan': hasRestore,
   'eras: a planned name is free': hasRestore,
   'eras: a restored log begins at 1': hasRestore,

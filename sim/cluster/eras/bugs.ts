@@ -59,9 +59,12 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'eras: a takeover ends the earlier cluster late': [
     [
       'cluster/archive/writer.ts',
-      'sinceMs: this.#sinceMs',
-      'sinceMs: this.#sinceMs && timeMs + 20_000',
+      'start: this.#start',
+      'start: this.#start && { sinceMs: timeMs + 20_000, lastRow: Infinity }',
     ],
+  ],
+  'eras: a stamp tells which cluster made a name': [
+    ['cluster/archive/catalog-changes.ts', 'row.id <= start.lastRow', 'true'],
   ],
   'eras: clients may use a cluster before its plan': [
     ['node/assemble.ts', 'archive?.mayRestore ?', 'false ?'],

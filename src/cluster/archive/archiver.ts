@@ -12,7 +12,7 @@ import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Shared } from './backlogs.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
-import { readNotes } from './owner.ts';
+import { readNotes, startIn } from './owner.ts';
 import { type Access, SealedStore } from './sealed-store.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
@@ -188,9 +188,8 @@ export class Archiver {
     const isLeading = (): boolean => node.isLeader && catalog.status().term === term;
     const store = withDeadlines(this.#options.store, clock);
     const log = await takeOver(parts, { ...this.#options, store, cluster, isLeading, onLoss });
-    const { since } = await readNotes(parts.table);
-    const sinceMs = since === undefined ? null : Number(since);
-    return new ArchiveWriter(shared, log, { ...this.#options, cluster, sinceMs });
+    const start = startIn(await readNotes(parts.table));
+    return new ArchiveWriter(shared, log, { ...this.#options, cluster, start });
   }
 
   #share(parts: Parts): Shared {

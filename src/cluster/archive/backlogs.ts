@@ -223,14 +223,25 @@ export class Backlogs {
       if (base !== null) followed.base = { kind: 'uploaded', begunMs, base, renews };
       else if (renews !== null)
         followed.base = { kind: 'none', copyAt: 0, renewAt: clock.now() + RENEW_AGAIN_MS };
-      else if (!agent.catalog.databases.has(followed.group)) followed.base = { kind: 'lost' };
-      else throw new Error('no node can copy the database');
+      else if (agent.catalog.databases.has(followed.group))
+        throw new Error('no node can copy the database');
+      else this.#giveUp(followed, archived);
     } catch (error) {
       followed.base = { kind: 'none', copyAt: clock.now() + COPY_AGAIN_MS, renewAt: 0 };
       this.#fail(error);
     } finally {
       running.copying--;
     }
+  }
+
+  /** Notes that no node can copy a group that has ended. */
+  #giveUp(followed: Followed, { name }: Archived): void {
+    const { parts, onGap } = this.#shared;
+    followed.base = { kind: 'lost' };
+    if (followed.entries.kind === 'gap') return;
+    onGap();
+    const text = 'The archive has a gap: no node has the content that was dropped or replaced';
+    parts.logger.warn?.(text, { database: name });
   }
 
   /** Notes that the archive has all that a group had at `asOf`, or with null all that it has. */

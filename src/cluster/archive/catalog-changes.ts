@@ -9,6 +9,7 @@ import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { namesIn } from '../history/holders.ts';
 import { settingsAnew } from '../history/publish.ts';
 import { type Archived, groupOf, keyOf, type Manifest, type Step } from './manifest.ts';
+import type { Start } from './owner.ts';
 import { copied } from './sources.ts';
 
 /** How many earlier names of a database are kept. */
@@ -27,8 +28,8 @@ export interface Goal {
   readonly matched: Catalog | null;
   /** The rows in the catalog's `names` of `groupsToCompare`, by group. */
   readonly names: ReadonlyMap<GroupId, readonly NameRow[]>;
-  /** When this cluster took the place of an earlier one, or null. */
-  readonly sinceMs: number | null;
+  /** Set if this cluster took the place of an earlier one. */
+  readonly start: Start | null;
   /** The time of the next log object. */
   readonly timeMs: number;
   /** Whether a stamp is before the retention. */
@@ -47,23 +48,20 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
   const isOwn = manifest.cluster === cluster;
   const follows = isOwn ? null : manifest.cluster;
   // What ended before a takeover is in the archive under the earlier cluster.
-  const startMs =
-    follows !== null || manifest.takenMs > 0
-      ? (goal.sinceMs ?? (follows === null ? manifest.takenMs : timeMs))
-      : null;
+  const takeover = { sinceMs: follows === null ? manifest.takenMs : timeMs, lastRow: Infinity };
+  const start = follows !== null || manifest.takenMs > 0 ? (goal.start ?? takeover) : null;
+  const startMs = start?.sinceMs ?? null;
   for (const key of keysToCompare(manifest, goal)) {
     const known = manifest.databases[key];
     const group = groupOf(key);
     const record = key === keyOf(cluster, group) ? holderIn(catalog, group) : null;
     if (record !== null) {
       const { endedMs } = record;
-      if (
-        known === undefined &&
-        endedMs !== null &&
-        (endedMs < (startMs ?? 0) || goal.isOld(endedMs))
-      )
+      const isEarlier = (stampMs: number): boolean =>
+        stampMs < (startMs ?? 0) && isInherited(goal.names.get(group)?.at(-1), start);
+      if (known === undefined && endedMs !== null && (isEarlier(endedMs) || goal.isOld(endedMs)))
         continue;
-      const archived = describe(record, known, { ...goal, sinceMs: startMs });
+      const archived = describe(record, known, { ...goal, start });
       if (!isDeepStrictEqual(archived, known)) databases[key] = archived;
     } else if (known?.ending === null) {
       if (isOwn && group > catalog.newestId) throw copied();
@@ -130,22 +128,32 @@ function describe(record: DatabaseRecord, known: Archived | undefined, goal: Goa
 function namesOf(
   known: Pick<Archived, 'renames' | 'namedMs' | 'order'>,
   { name, rows }: { readonly name: string; readonly rows: readonly NameRow[] },
-  { sinceMs }: Goal,
+  { start }: Goal,
 ): Pick<Archived, 'renames' | 'namedMs' | 'order'> {
   const added = namesIn(
     rows.filter(({ id }) => id >= (known.order ?? 0)),
     name,
   );
-  const isOwn = ({ untilMs }: { untilMs: number }): boolean => untilMs > (sinceMs ?? -Infinity);
   const isFirst = known.order === undefined;
-  const renames = [...known.renames, ...added.renames.filter((one) => !isFirst || isOwn(one))];
   // A recovered cluster has the rows of the earlier one, whose names the archive has already.
+  const sinceMs = (row: NameRow | undefined): number | null =>
+    start !== null && isInherited(row, start) ? start.sinceMs : null;
+  const isOwn = ({ untilMs }: { untilMs: number }, at: number): boolean =>
+    !isFirst || untilMs > (sinceMs(rows[at + 1]) ?? -Infinity);
+  const renames = [...known.renames, ...added.renames.filter(isOwn)];
   const times =
-    isFirst && known.renames.length === 0 ? [added.namedMs ?? [], sinceMs ?? []].flat() : [];
+    isFirst && known.renames.length === 0
+      ? [added.namedMs ?? [], sinceMs(rows[0]) ?? []].flat()
+      : [];
   const namedMs = known.namedMs ?? (times.length === 0 ? undefined : Math.max(...times));
   return {
     renames: renames.slice(-RENAMES_MAX),
     ...(namedMs === undefined ? {} : { namedMs }),
     order: Math.max(added.order, known.order ?? 0),
   };
+}
+
+/** Whether a row may be from before the cluster's start. A clock that was behind cannot tell. */
+function isInherited(row: NameRow | undefined, start: Start | null): boolean {
+  return start !== null && (row === undefined || row.since === null || row.id <= start.lastRow);
 }

@@ -14,14 +14,15 @@ const TABLE =
  * `cluster` is the cluster whose archive this one may continue: itself, the one that it was before
  * `quorlite recover`, or the one from which it was restored. In the last case, `number` is the
  * newest log object at that time, `at` the time to which it was restored, and `restore` is
- * `planned` or `done`, or `begun` by release 0.3. `since` is when this cluster took its place.
+ * `planned` or `done`, or `begun` by release 0.3. `since` is when this cluster took its place,
+ * and `names` the last row of the table `names` at that time.
  *
  * `keys` is a copy of the archive's newest keys object. Up to `reserved`, a writer may upload
  * objects without a condition. `revision` counts the changes of these two.
  */
 export type Notes = Partial<
   Record<
-    'cluster' | 'number' | 'at' | 'restore' | 'since' | 'keys' | 'reserved' | 'revision',
+    'cluster' | 'number' | 'at' | 'restore' | 'since' | 'names' | 'keys' | 'reserved' | 'revision',
     string
   >
 >;
@@ -37,7 +38,26 @@ export function noted(notes: Notes): Change[] {
   return [[TABLE], ...Object.entries(notes).map(set)];
 }
 
-/** The same, but it changes no row unless the table still has `revision`. */
+/** Returns the statements which note that this cluster takes the place of another one now. */
+export function notedStart(nowMs: number): Change[] {
+  const names: Change = ["REPLACE INTO archive SELECT 'names', ifnull(max(id), 0) FROM names"];
+  return [...noted({ since: String(nowMs) }), names];
+}
+
+/** When a cluster took the place of an earlier one, and its last row of `names` then. */
+export interface Start {
+  readonly sinceMs: number;
+  readonly lastRow: number;
+}
+
+/** Reverses `notedStart`. */
+export function startIn({ since, names }: Notes): Start | null {
+  return since === undefined
+    ? null
+    : { sinceMs: Number(since), lastRow: Number(names ?? Infinity) };
+}
+
+/** The same as `noted`, but it changes no row unless the table still has `revision`. */
 export function claimed(notes: Notes, revision: number): Change[] {
   const sql = `REPLACE INTO archive SELECT key, value FROM json_each(?1)
     WHERE ifnull((SELECT value FROM archive WHERE key = 'revision'), '0') = ?2`;

@@ -25,7 +25,7 @@ import { publish } from '../history/publish.ts';
 import { USERS_TABLE } from '../users/catalog-users.ts';
 import { chooseAll, type ClusterChoice, momentIn } from './choose.ts';
 import { lastWritten } from './manifest.ts';
-import { noted, type Notes, readNotes } from './owner.ts';
+import { noted, notedStart, type Notes, readNotes } from './owner.ts';
 import type { Reader } from './reader.ts';
 import { explained, openArchive, rebuildFrom } from './restore.ts';
 import { type Access, NoArchive } from './sealed-store.ts';
@@ -178,7 +178,7 @@ export class ClusterRestore {
     const { agent, table, clock } = this.#parts;
     await agent.catchUp(STEP_MS);
     if (agent.catalog.planned.size > 0) return;
-    await table.change(noted({ restore: 'done', since: String(clock.calendar()) }), STEP_MS);
+    await table.change([...noted({ restore: 'done' }), ...notedStart(clock.calendar())], STEP_MS);
     await agent.catchUp(STEP_MS);
   }
 

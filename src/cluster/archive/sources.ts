@@ -143,7 +143,10 @@ export class Sources {
       } catch (error) {
         // A node that is down must not hold the archive up. One that is only busy is asked again.
         const isAway = error instanceof QuorliteError && /^(unavailable|no-data)$/.test(error.code);
-        if (error instanceof QuorliteError && /^(timeout|disk-full)$/.test(error.code))
+        if (
+          error instanceof QuorliteError &&
+          /^(timeout|unknown-outcome|disk-full)$/.test(error.code)
+        )
           delay ??= error;
         else if (!isAway && !isLacking(error)) throw error;
         else if (!isLacking(failure)) failure = error;

@@ -11,7 +11,7 @@ import type { IsOld } from './inventory.ts';
 import { type LogObject, type LogWriter, Outdated } from './log-writer.ts';
 import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts';
 import type { Output } from './objects.ts';
-import { noted, readNotes } from './owner.ts';
+import { noted, readNotes, type Start } from './owner.ts';
 import type { Entries } from './sources.ts';
 import { damaged, type Findings, isOvertaken } from './upkeep.ts';
 
@@ -38,8 +38,7 @@ export interface WriterOptions {
   readonly retentionMs: number;
   /** The least pause between two checks. */
   readonly checkMs: number;
-  /** When this cluster took the place of an earlier one, or null. */
-  readonly sinceMs: number | null;
+  readonly start: Start | null;
 }
 
 /** Writes the archive, until this node loses the lead of the catalog or is `Outdated`. */
@@ -51,7 +50,7 @@ export class ArchiveWriter {
   readonly #checks: Checks;
   readonly #cluster: ClusterId;
   readonly #retentionMs: number;
-  readonly #sinceMs: number | null;
+  readonly #start: Start | null;
   /** The catalog that the manifest is known to match. Null until the first log object. */
   #matched: Catalog | null = null;
   /** The log object that is being uploaded, or must be again, and what follows its arrival. */
@@ -60,7 +59,7 @@ export class ArchiveWriter {
   #expireAt = 0;
 
   constructor(shared: Shared, log: LogWriter, options: WriterOptions) {
-    const { cluster, retentionMs, checkMs, sinceMs } = options;
+    const { cluster, retentionMs, checkMs, start } = options;
     this.#parts = shared.parts;
     this.#shared = shared;
     this.#log = log;
@@ -68,7 +67,7 @@ export class ArchiveWriter {
     this.#checks = new Checks(shared, log, checkMs);
     this.#cluster = cluster;
     this.#retentionMs = retentionMs;
-    this.#sinceMs = sinceMs;
+    this.#start = start;
   }
 
   get output(): Output {
@@ -134,7 +133,7 @@ export class ArchiveWriter {
       catalog,
       matched,
       names,
-      sinceMs: this.#sinceMs,
+      start: this.#start,
       timeMs,
       isOld: this.#isOld,
     };

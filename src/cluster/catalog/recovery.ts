@@ -12,7 +12,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { noted } from '../archive/owner.ts';
+import { notedStart } from '../archive/owner.ts';
 import type { Change } from './ask.ts';
 import { farAbove } from './log-indexes.ts';
 import { type Parts, STEP_MS } from './parts.ts';
@@ -66,7 +66,7 @@ export async function noteJumps(
       const columns = await table.readPairs(
         "SELECT name, type FROM pragma_table_info('databases')",
       );
-      const since = noted({ since: String(clock.calendar()) });
+      const since = notedStart(clock.calendar());
       await table.change([...changesFor(jumps, columns.has('jumps')), ...since], STEP_MS);
       await agent.catchUp(STEP_MS);
       disk.remove(pathIn(storage.directory.path));
