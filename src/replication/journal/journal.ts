@@ -309,9 +309,11 @@ export class Journal {
           this.#end.hints.set(change.group, change.commit);
           break;
         case 'hard-state':
+          this.#meta.set(change.group, change.hardState);
           this.#metaStale = true;
           break;
         case 'forgotten':
+          this.#meta.set(change.group, null);
           this.#metaStale = true;
           this.#collect = true;
           this.#end.hints.delete(change.group);
@@ -343,7 +345,6 @@ export class Journal {
       identity: this.#identity,
       segment: this.#end.active.seq,
       durableSeq: this.#end.durableSeq,
-      groups: this.#ledger.summaries(),
     });
   }
 

@@ -75,6 +75,8 @@ export class Ledger {
   /** Keyed by segment number, in ascending order. */
   readonly #segments = new Map<number, SegmentLedger>();
 
+  #liveBytes = 0;
+
   /** Numbers of all segments, oldest first. */
   get segments(): number[] {
     return [...this.#segments.keys()];
@@ -89,14 +91,7 @@ export class Ledger {
 
   /** An upper bound on the size of the entries that are not compacted yet. */
   get liveBytes(): number {
-    let bytes = 0;
-    for (const { ranges } of this.#segments.values()) {
-      for (const [group, list] of ranges) {
-        const start = this.#start(group);
-        for (const range of list) if (range.last >= start) bytes += range.bytes;
-      }
-    }
-    return bytes;
+    return this.#liveBytes;
   }
 
   /** Registers a segment of size `bytes`, keeping any entry ranges already recorded for it. */
@@ -116,6 +111,7 @@ export class Ledger {
   }
 
   removeSegment(seq: number): void {
+    this.#empty(seq);
     this.#segments.delete(seq);
   }
 
@@ -138,6 +134,7 @@ export class Ledger {
   adopt(summary: GroupSummary): void {
     const { group, ...rest } = summary;
     this.#groups.set(group, { ...rest });
+    this.#keep(group, (range) => range.last >= this.#start(group));
   }
 
   /** Applies a change whose frames are stored in `segment`. */
@@ -171,7 +168,7 @@ export class Ledger {
         this.#groups.delete(change.group);
         break;
       case 'emptied':
-        this.#segments.get(change.segment)?.ranges.clear();
+        this.#empty(change.segment);
         break;
     }
   }
@@ -191,7 +188,7 @@ export class Ledger {
 
   /** Whether a segment has no live entries and can be deleted. */
   isFree(segment: number): boolean {
-    return this.live(segment).length === 0;
+    return this.#segment(segment).ranges.size === 0;
   }
 
   #entries(change: Extract<Change, { kind: 'entries' }>, segment: number): void {
@@ -205,7 +202,8 @@ export class Ledger {
 
   #addRange(change: Extract<Change, { first: Index }>, segment: number): void {
     const { group, first, last, bytes } = change;
-    if (last < first) return;
+    if (last < first || last <= (this.#groups.get(group)?.mark?.index ?? 0)) return;
+    this.#liveBytes += bytes;
     const { ranges } = this.#segment(segment);
     const list = ranges.get(group);
     const newest = list?.at(-1);
@@ -218,19 +216,35 @@ export class Ledger {
 
   /** Trims the group's entry ranges in every segment, so that only indexes below `first` remain. */
   #cut(group: GroupId, first: Index): void {
+    for (const { ranges } of this.#segments.values())
+      for (const range of ranges.get(group) ?? []) range.last = Math.min(range.last, first - 1);
+    const start = this.#start(group);
+    this.#keep(group, (range) => range.last >= Math.max(range.first, start));
+  }
+
+  /** Removes the other ranges of a group. So a segment lists only ranges with live entries. */
+  #keep(group: GroupId, isLive: (range: Range) => boolean): void {
     for (const { ranges } of this.#segments.values()) {
-      const list = ranges.get(group);
-      if (list === undefined) continue;
-      for (const range of list) range.last = Math.min(range.last, first - 1);
-      const kept = list.filter((range) => range.last >= range.first);
+      const { kept = [], gone = [] } = Object.groupBy(ranges.get(group) ?? [], (range) =>
+        isLive(range) ? 'kept' : 'gone',
+      );
+      for (const { bytes } of gone) this.#liveBytes -= bytes;
       if (kept.length === 0) ranges.delete(group);
       else ranges.set(group, kept);
     }
   }
 
+  #empty(segment: number): void {
+    const { ranges } = this.#segments.get(segment) ?? {};
+    for (const { bytes } of ranges?.values().flatMap((list) => list) ?? [])
+      this.#liveBytes -= bytes;
+    ranges?.clear();
+  }
+
   #mark(group: GroupId, mark: SnapshotMark): void {
     const state = this.#group(group);
     state.mark = mark;
+    this.#keep(group, (range) => range.last > mark.index);
     state.last = Math.max(state.last, mark.index);
     this.#commit(group, mark.index);
   }

@@ -10,8 +10,8 @@ const PATH = '/data/meta';
 
 /** Saves and syncs `count` groups that all have `hardState`. */
 function save(file: MetaFile, count: number, hardState: HardState): void {
-  const groups = Array.from({ length: count }, (_, group) => ({ group, hardState }));
-  file.save({ identity: IDENTITY, segment: 1, durableSeq: 1, groups });
+  for (let group = 0; group < 5000; group++) file.set(group, group < count ? hardState : null);
+  file.save({ identity: IDENTITY, segment: 1, durableSeq: 1 });
   file.sync();
 }
 

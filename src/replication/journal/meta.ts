@@ -54,6 +54,9 @@ export interface Meta {
   readonly complete: boolean;
 }
 
+/** What every block of a slot repeats. */
+type Head = Omit<Meta, 'groups' | 'complete'>;
+
 /** A decoded slot, or the reason why it cannot be used. */
 export type Slot =
   | { readonly kind: 'valid'; readonly meta: Meta; readonly blocks: readonly Uint8Array[] }
@@ -61,23 +64,31 @@ export type Slot =
   | { readonly kind: 'damaged' }
   | { readonly kind: 'newer'; readonly format: number };
 
-/** Reads and writes the `meta` file. */
+/** The groups that share a block, and their encoding unless one has changed. */
+interface Page {
+  readonly states: Map<GroupId, HardState>;
+  bodies: readonly Uint8Array[] | null;
+}
+
+/** Reads and writes the `meta` file. A change encodes only the groups of its block again. */
 export class MetaFile {
   readonly #file: DiskFile;
-  #meta: Meta;
+  readonly #pages = new Set<Page>();
+  readonly #pageOf = new Map<GroupId, Page>();
+  #version: number;
+  /** The room in a block for which the pages are encoded. */
+  #room = 0;
+  /** The contents of the newest slot when the file was opened. */
+  readonly meta: Meta;
   /** The number of slots that were found damaged when the file was opened. */
   readonly damagedSlots: number;
 
   /** Internal. Call `MetaFile.create` or `MetaFile.open` instead. */
   constructor(file: DiskFile, meta: Meta, damagedSlots: number) {
     this.#file = file;
-    this.#meta = meta;
+    this.meta = meta;
+    this.#version = meta.version;
     this.damagedSlots = damagedSlots;
-  }
-
-  /** The contents of the most recently written slot. */
-  get meta(): Meta {
-    return this.#meta;
   }
 
   /** Creates and syncs the meta file of a new data directory. */
@@ -153,12 +164,26 @@ export class MetaFile {
     return new MetaFile(file, meta, damaged);
   }
 
+  /** Sets what the next `save` says about a group. Null removes it. At first there are none. */
+  set(group: GroupId, hardState: HardState | null): void {
+    const page = this.#pageOf.get(group) ?? this.#pageWithRoom();
+    page.bodies = null;
+    if (hardState === null) {
+      page.states.delete(group);
+      this.#pageOf.delete(group);
+    } else {
+      page.states.set(group, hardState);
+      this.#pageOf.set(group, page);
+    }
+    if (page.states.size === 0) this.#pages.delete(page);
+  }
+
   /**
    * Writes `fields` to the older of the meta file's two slots. The caller must sync the file before
    * calling `save` again.
    */
-  save(fields: Pick<Meta, 'identity' | 'segment' | 'durableSeq' | 'groups'>): void {
-    this.#write({ ...fields, version: this.#meta.version + 1, complete: true });
+  save(fields: Omit<Head, 'version'>): void {
+    this.#write({ ...fields, version: this.#version + 1 });
   }
 
   sync(): void {
@@ -173,14 +198,29 @@ export class MetaFile {
     this.#file.close();
   }
 
-  #write(meta: Meta): void {
-    // Allocate the space for any terms now, so that an election needs none on a full disk.
-    const blocks = Math.max(1, Math.ceil(meta.groups.length / BLOCK_GROUPS_MIN));
+  #pageWithRoom(): Page {
+    const found = this.#pages.values().find(({ states }) => states.size < BLOCK_GROUPS_MIN);
+    const page = found ?? { states: new Map(), bodies: null };
+    this.#pages.add(page);
+    return page;
+  }
+
+  #write(head: Head): void {
+    const room = roomBeside(head);
+    // The head grows when the node gets its cluster.
+    if (room !== this.#room) for (const page of this.#pages) page.bodies = null;
+    this.#room = room;
+    const bodies = [...this.#pages].flatMap((page) => {
+      const groups = page.states.entries().map(([group, hardState]) => ({ group, hardState }));
+      return (page.bodies ??= bodiesOf([...groups], room));
+    });
+    const blocks = blocksWith(head, bodies.length === 0 ? bodiesOf([], 0) : bodies);
+    // A block has room for any terms, so an election needs no space on a full disk.
     const size = this.#file.size();
-    const missing = 2 * blocks * META_BLOCK_BYTES - size;
+    const missing = 2 * blocks.length * META_BLOCK_BYTES - size;
     if (missing > 0) this.#file.write(new Uint8Array(missing), size);
-    this.#meta = meta;
-    writeBlocks(this.#file, meta.version, encodeSlot(meta));
+    this.#version = head.version;
+    writeBlocks(this.#file, head.version, blocks);
   }
 }
 
@@ -197,47 +237,64 @@ function writeBlocks(file: DiskFile, version: number, blocks: readonly Uint8Arra
     file.write(block, (2 * at + (version % 2)) * META_BLOCK_BYTES);
 }
 
-/**
- * Encodes `meta` as the blocks of a slot. The checksum of each block seeds that of the next, so
- * blocks of different writes never form a valid slot.
- */
+/** Encodes `meta` as the blocks of a slot. */
 export function encodeSlot(meta: Omit<Meta, 'complete'>): Uint8Array[] {
-  const { node, incarnation, cluster } = meta.identity;
-  const blocks: Uint8Array[] = [];
+  return blocksWith(meta, bodiesOf(meta.groups, roomBeside(meta)));
+}
+
+/** The checksum of each block seeds that of the next, so different writes never form a slot. */
+function blocksWith(head: Head, bodies: readonly Uint8Array[]): Uint8Array[] {
+  const start = encodeHead(head);
+  const all = new Uint8Array(bodies.length * META_BLOCK_BYTES);
   let crc = 0;
+  return bodies.map((body, at) => {
+    const block = all.subarray(at * META_BLOCK_BYTES, (at + 1) * META_BLOCK_BYTES);
+    block.set(start);
+    block[start.length] = at + 1 < bodies.length ? REST.nextBlock : REST.none;
+    block.set(body, start.length + 1);
+    crc = checksum(block.subarray(0, CRC_AT), crc);
+    new DataView(all.buffer).setUint32(block.byteOffset + CRC_AT, crc, true);
+    return block;
+  });
+}
+
+function encodeHead({ version, segment, durableSeq, identity }: Head): Uint8Array {
+  const out = new ByteWriter(256).raw(MAGIC).u32(META_VERSION);
+  out.u53(version).u53(segment).u53(durableSeq);
+  out.text(identity.node).text(identity.incarnation);
+  return out.text(identity.cluster ?? '').view();
+}
+
+/** The bytes for the groups of a block, beside the flag and the two counts. */
+function roomBeside(head: Head): number {
+  return CRC_AT - encodeHead(head).length - 5;
+}
+
+/** Encodes groups for as many blocks as they need, and at least one. */
+function bodiesOf(groups: readonly MetaGroup[], available: number): Uint8Array[] {
+  const bodies: Uint8Array[] = [];
   let next = 0;
   do {
     const out = new ByteWriter(META_BLOCK_BYTES);
-    out.raw(MAGIC).u32(META_VERSION).u53(meta.version).u53(meta.segment).u53(meta.durableSeq);
-    out
-      .text(node)
-      .text(incarnation)
-      .text(cluster ?? '');
-    next = writeGroups(out, meta.groups, next);
-    const block = new Uint8Array(META_BLOCK_BYTES);
-    block.set(out.view());
-    crc = checksum(block.subarray(0, CRC_AT), crc);
-    new DataView(block.buffer).setUint32(CRC_AT, crc, true);
-    blocks.push(block);
-  } while (next < meta.groups.length);
-  return blocks;
+    next = writeGroups(out, groups.slice(next), available) + next;
+    bodies.push(out.copy());
+  } while (next < groups.length);
+  return bodies;
 }
 
-/** Fills a block with the groups from position `first` on. Returns the position after the last. */
-function writeGroups(out: ByteWriter, groups: readonly MetaGroup[], first: number): number {
+/** Writes the first groups, as many as fit. Returns their number. */
+function writeGroups(out: ByteWriter, groups: readonly MetaGroup[], available: number): number {
   // To save space, each node id is stored once, in `names`. A group's vote is an index into it.
   const names: string[] = [];
   const nameBytes = new ByteWriter(META_BLOCK_BYTES);
   const list = new ByteWriter(META_BLOCK_BYTES);
-  // Leave room for the flag and the two counts.
-  const available = CRC_AT - out.length - 5;
-  let next = first;
+  let next = 0;
   for (let one = groups[next]; one !== undefined; one = groups[++next]) {
     const { term, vote } = one.hardState;
     const isNew = vote !== null && !names.includes(vote);
     // A UTF-16 code unit takes at most three bytes, and the length two.
     const needed = GROUP_BYTES_MAX + (isNew ? 2 + 3 * vote.length : 0);
-    if (next > first && list.length + nameBytes.length + needed > available) break;
+    if (next > 0 && list.length + nameBytes.length + needed > available) break;
     if (isNew) {
       names.push(vote);
       nameBytes.text(vote);
@@ -247,12 +304,7 @@ function writeGroups(out: ByteWriter, groups: readonly MetaGroup[], first: numbe
       .varint(term)
       .varint(vote === null ? 0 : names.indexOf(vote) + 1);
   }
-  out.u8(next < groups.length ? REST.nextBlock : REST.none);
-  out
-    .varint(names.length)
-    .raw(nameBytes.view())
-    .varint(next - first)
-    .raw(list.view());
+  out.varint(names.length).raw(nameBytes.view()).varint(next).raw(list.view());
   return next;
 }
 

@@ -142,7 +142,8 @@ function startWriting(
     if (writer.frames > 0) end.writeAtStart(writer);
     const segment = end.active.seq;
     for (const change of changes) ledger.apply(change, segment);
-    meta.save({ identity, segment, durableSeq: end.durableSeq, groups: ledger.summaries() });
+    for (const { group, hardState } of ledger.summaries()) meta.set(group, hardState);
+    meta.save({ identity, segment, durableSeq: end.durableSeq });
     meta.sync();
     return { spares, end };
   } catch (error) {
