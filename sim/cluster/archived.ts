@@ -107,8 +107,8 @@ async function leftOver({ bucket }: Cluster): Promise<string | null> {
 
 /** Describes the users, and each database with its settings and its first or last state. */
 function contentOf(machine: Machine, states: States, at: 0 | -1): string {
-  const { users = [] } =
-    machine.running === null ? {} : states.partsOf(machine.running).agent.catalog;
+  const users =
+    machine.running === null ? [] : states.partsOf(machine.running).agent.catalog.users.entries();
   const databases = databasesOf(machine).map(
     ({ name, id, settings }) =>
       `${name} ${settings.maxBytes} ${settings.changes} ${states.of(id).at(at)?.sum ?? 0}`,

@@ -60,7 +60,22 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [ACTIONS, 'maker === null && !isAligned', 'maker === null && !record.name && !isAligned'],
   ],
   'agent: keeps a removed database': [
-    [AGENT, 'id <= catalog.newestId &&', 'id % 5 > 0 && id <= catalog.newestId &&'],
+    [AGENT, '|| id > newestId', '|| id % 5 === 0 || id > newestId'],
+  ],
+  'catalog: misses deleted rows': [['cluster/catalog/touched.ts', ", DELETE: 'old' }", ' }']],
+  'catalog: reads all rows after each change': [
+    [
+      'cluster/catalog/reader.ts',
+      'this.#known ?? (await this.#readPages())',
+      'await this.#readPages()',
+    ],
+  ],
+  'survey: leaves out groups that have gone to sleep': [
+    [
+      'replication/host/groups/groups.ts',
+      'this.#awake.delete(hosted);\n      this.repairs.onClosed(hosted);',
+      'this.#awake.delete(hosted);',
+    ],
   ],
   'agent: lets others wake a copy that it still writes': [[AGENT, ', awaitsCopy }', ' }']],
   'header: ignores the seal': [[MACHINE, ' && !this.isSealed;', ';']],

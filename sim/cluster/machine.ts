@@ -232,6 +232,8 @@ export class Machine {
       join,
       bootstrapExpect,
       sleepAfterMs,
+      // Otherwise the limit would depend on the memory of the machine that runs the simulator.
+      awakeMax: this.#world.plan.seed % 3 === 1 ? 4 : Infinity,
       transactionLimits: { idleMs: 1000, totalMs: 10_000 },
       journal: { segmentBytes: 65_536, sync },
       // A node that was away must often take a snapshot of the database that replicas follow.

@@ -6,6 +6,7 @@ import { Application } from './application.ts';
 import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';
+import { watchCatalogViews } from './catalog-views.ts';
 import { Cluster } from './cluster.ts';
 import { Connection, PAIR_TABLE } from './connection.ts';
 import { tellEras } from './eras/story.ts';
@@ -58,6 +59,7 @@ export async function run(
   const states = new States();
   const patches = [
     watchPhases(world),
+    watchCatalogViews(world),
     delayCatalogs(cluster),
     states.watch(world),
     giveUpAtRandom(world),
@@ -69,7 +71,7 @@ export async function run(
     onRejection(error);
   } finally {
     ban.lift();
-    for (const undo of patches) undo();
+    for (const undo of patches.toReversed()) undo();
     process.off('unhandledRejection', onRejection);
   }
   const { violations, counts, hash, now: ranMs } = world;

@@ -16,6 +16,7 @@ import type { Plan } from './plan.ts';
 export type Invariant =
   | 'answers'
   | 'application'
+  | 'catalog'
   | 'archive'
   | 'available'
   | 'calm'

@@ -26,6 +26,7 @@ type Share =
   | 'connections'
   | 'threads'
   | 'rebuilds'
+  | 'awake'
   | 'mainHeap'
   | 'workerHeap'
   | 'loadHeap'
@@ -52,6 +53,8 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   threads: [64 * MIB, 64],
   /** Restores that run at the same time, and as many listings. Each caches 32 MiB of pages. */
   rebuilds: [512 * MIB, 4],
+  /** The databases in memory. Each also has open files, and sends heartbeats. */
+  awake: [2 * MIB, 1000],
   /** SQLite's heap on the main thread, on a worker thread, and for a file that is being loaded. */
   mainHeap: [8, 64 * MIB],
   workerHeap: [8, 256 * MIB],

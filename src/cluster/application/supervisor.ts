@@ -146,10 +146,12 @@ export class Supervisor {
   }
 
   #lacksData(): boolean {
-    return [...this.#parts.agent.named.values()].some(
-      ({ record, held }) =>
-        record.header.writer !== undefined && held.inside?.readiness().store === false,
-    );
+    const { agent, node } = this.#parts;
+    return node.awake
+      .entries()
+      .some(
+        ([id, held]) => agent.catalog.fenced.has(id) && held.inside?.readiness().store === false,
+      );
   }
 
   async #runCopy(term: Term, signal: AbortSignal): Promise<Ending> {

@@ -43,8 +43,10 @@ export class Term {
   /** Makes this node the leader of the copy's databases that are in memory. */
   lead(): void {
     const { agent, node } = this.#parts;
-    for (const { record, held } of agent.named.values()) {
-      const { id, header, settings } = record;
+    for (const [id, held] of node.awake) {
+      const record = agent.catalog.fenced.get(id);
+      if (record === undefined) continue;
+      const { header, settings } = record;
       const isOwn = header.writer === this.number && settings.protocol === 'raft';
       const leader = isOwn ? held.inside?.leader() : null;
       if (!leader || leader.id === node.id || this.#moving.has(id)) continue;
@@ -77,14 +79,12 @@ export class Term {
   }
 
   /** The first database that the copy uses waits for all others too. */
-  #isFenced({ active, databases }: Catalog, id: GroupId): boolean {
+  #isFenced({ active, databases, fenced }: Catalog, id: GroupId): boolean {
     const own = databases.get(id);
     if (active.term < this.number) return false;
     // A request to a database that is gone looks for its successor.
     if (own !== undefined && (own.header.writer === undefined || !isAligned(own))) return false;
-    const others = this.#fenced.size === 0 ? [...databases.values()] : [];
-    return others.every(
-      (record) => record.header.writer === undefined || record.name === null || isAligned(record),
-    );
+    const others = this.#fenced.size === 0 ? [...fenced.values()] : [];
+    return others.every((record) => record.name === null || isAligned(record));
   }
 }

@@ -69,14 +69,14 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
       databases[key] = { ...known, endedMs, ending: isOwn ? 'lost' : 'whole' };
     }
   }
-  const users = [...catalog.users];
+  const users = catalog.users === matched?.users ? null : [...catalog.users.entries()];
   const clocks = Object.entries(catalog.clocks).filter(
     ([node, readings]) => !isDeepStrictEqual(readings, manifest.clocks?.[node]),
   );
   return {
     databases,
     ...(clocks.length === 0 ? {} : { clocks: Object.fromEntries(clocks) }),
-    ...(isDeepStrictEqual(users, manifest.users) ? {} : { users }),
+    ...(users === null || isDeepStrictEqual(users, manifest.users) ? {} : { users }),
     ...(follows === null ? {} : { follows }),
   };
 }
@@ -86,14 +86,12 @@ export function groupsToCompare({
   catalog,
   matched,
 }: Pick<Goal, 'catalog' | 'matched'>): GroupId[] {
-  const groups = new Set<GroupId>();
-  if (catalog === matched) return [];
-  for (const { databases, retired } of matched === null ? [catalog] : [matched, catalog])
-    for (const records of [databases, retired])
-      for (const group of records.keys())
-        if (matched === null || !isSame(holderIn(matched, group), holderIn(catalog, group)))
-          groups.add(group);
-  return [...groups].sort((a, b) => a - b);
+  const groups = (['databases', 'retired'] as const).flatMap((table) =>
+    matched === null ? [...catalog[table].keys()] : catalog[table].changedSince(matched[table]),
+  );
+  const differs = (group: GroupId): boolean =>
+    matched === null || !isSame(holderIn(matched, group), holderIn(catalog, group));
+  return [...new Set(groups)].filter(differs).sort((a, b) => a - b);
 }
 
 function keysToCompare(manifest: Manifest, goal: Goal): Set<string> {

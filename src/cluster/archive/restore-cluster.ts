@@ -22,7 +22,7 @@ import { STEP_MS } from '../catalog/parts.ts';
 import { plan } from '../catalog/transitions.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
-import { USERS_TABLE } from '../users/catalog-users.ts';
+import { USERS_TABLE } from '../users/table.ts';
 import { chooseAll, type ClusterChoice, momentIn } from './choose.ts';
 import { lastWritten } from './manifest.ts';
 import { noted, notedStart, type Notes, readNotes } from './owner.ts';

@@ -39,10 +39,11 @@ async function backUpOnce(
     backup: () => ({ index: 1, pieces: Readable.from([Buffer.from('data')]) }),
   };
   const known = () => [...others, { name: 'main' }];
+  const knownAs = (name) => known().find((one) => one.name === name);
   const end = new AbortController();
   await new BackupSchedule({
     plan: { place: { type: 'file', directory }, name: 'db', intervalMs: 1000, databases: ['*'] },
-    databases: { main, find: () => main, known },
+    databases: { main, find: () => main, known, knownAs },
     self,
     file: join(directory, 'backup.tmp'),
     logger: { ...silentLogger, info: () => end.abort(), warn: () => end.abort() },

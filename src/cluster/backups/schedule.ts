@@ -132,9 +132,9 @@ export class BackupSchedule {
     const { plan, databases, self } = this.#options;
     const wanted = plan.databases ?? ['main'];
     const leader = databases.main.leader()?.id;
-    const heads = new Map(databases.known().map(({ name, chain }) => [name, chain?.order[0]]));
-    const all = wanted.includes('*') ? [...heads.keys()] : wanted;
-    const names = new Set(all.filter((name) => (heads.get(name) ?? leader) === self));
+    const all = wanted.includes('*') ? databases.known().map(({ name }) => name) : wanted;
+    const headOf = (name: string): string | undefined => databases.knownAs(name)?.chain?.order[0];
+    const names = new Set(all.filter((name) => (headOf(name) ?? leader) === self));
     for (const name of this.#jobs.keys()) if (!names.has(name)) this.#jobs.delete(name);
     for (const name of names) if (!this.#jobs.has(name)) this.#jobs.set(name, newJob());
   }

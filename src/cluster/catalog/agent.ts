@@ -12,9 +12,11 @@ import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { followHistory } from '../history/keeping.ts';
 import { chainsOf, saveLayouts } from './chains.ts';
+import { catalogOf } from './contents.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { MAIN } from './names.ts';
-import { type Catalog, catalogOf, type DatabaseRecord } from './records.ts';
+import type { Catalog, DatabaseRecord } from './records.ts';
+import { SortedMap } from './sorted-map.ts';
 import type { CatalogTable } from './table.ts';
 
 /** Timeout of one attempt to catch up at startup. */
@@ -35,8 +37,8 @@ export interface AgentParts {
 export interface AgentEvents {
   /** Gets the users, before any database is usable. Returns whether they have changed. */
   onUsers(documents: Catalog['users']): boolean;
-  /** Called when this node matches a catalog that it has just read. */
-  onMatched(): void;
+  /** Called when this node matches a new catalog, with the names that no database has any more. */
+  onMatched(lost: readonly string[]): void;
 }
 
 /** A database that has a name. */
@@ -49,7 +51,7 @@ export class Agent {
   /** The newest catalog that this node matches. */
   catalog: Catalog = catalogOf({});
   /** The databases on this node, sorted by name. */
-  named: ReadonlyMap<string, Named> = new Map();
+  named: SortedMap<string, Named> = new SortedMap();
   /** Whether `catalog` was up to date at some time since the node started. */
   isCurrent = false;
   /** Whether the users are loaded. Until then, requests cannot be authorized and are rejected. */
@@ -60,6 +62,10 @@ export class Agent {
   readonly #events: AgentEvents;
   /** Whether this node started with a usable catalog. False if it is new or lost the catalog. */
   readonly #hadCatalog: boolean;
+  /** The records that `named` and the node's groups reflect. */
+  #matched: Catalog['databases'] = new SortedMap();
+  /** The groups that an operation is about to replace, rename or drop. */
+  #moving: ReadonlySet<GroupId> = new Set();
   #hasCaughtUp = false;
   /** Whether the catalog on disk lacks something that the node needs to start without its peers. */
   #isUnsaved = false;
@@ -178,12 +184,12 @@ export class Agent {
     if (this.#isUnsaved) this.#tryAgain();
     else this.#failures = 0;
     node.followChains({ records: chainsOf(catalog), index, save: this.#saveLayouts });
-    this.#match(catalog, isCurrent);
-    this.#events.onMatched();
+    this.#events.onMatched(this.#match(catalog, isCurrent));
     for (const look of this.#waiting) look();
   }
 
-  #match(catalog: Catalog, isCurrent: boolean): void {
+  /** Returns the names that are gone. */
+  #match(catalog: Catalog, isCurrent: boolean): string[] {
     const { node } = this.#parts;
     // A node that is alone may use all that its release offers, without a note in the catalog.
     const isAlone = node.members.length === 1 && node.members[0]?.incarnation === node.incarnation;
@@ -192,25 +198,34 @@ export class Agent {
       incarnation === node.incarnation ? [] : readings,
     );
     followHistory(node, catalog);
-    const records = [...catalog.databases.values()];
-    const moving = new Set([
-      ...records.map(({ replaces }) => replaces),
-      ...catalog.operations.map(({ old }) => old),
+    const { databases, newestId } = catalog;
+    const moving = movingIn(catalog);
+    const ids = new Set([
+      ...databases.changedSince(this.#matched),
+      ...moving.symmetricDifference(this.#moving),
+      // Groups that are only on disk remain from a crash during their removal.
+      ...(isCurrent && !this.isCurrent ? [...databases.keys(), ...node.stored] : []),
     ]);
-    const named = new Map<string, Named>();
-    for (const record of records) {
-      // An outdated catalog may list a database that was dropped, so it adds no new one.
-      if (!isCurrent && !node.held.has(record.id) && !node.had(record.id)) continue;
-      const [held, isMoving] = [this.#hold(record, catalog), moving.has(record.id)];
-      if (record.name !== null)
-        named.set(record.name, { held, record, epoch: record.named, isMoving });
+    const names = new Map<string, Named | undefined>();
+    for (const id of ids) {
+      const name = this.#matched.get(id)?.name ?? null;
+      if (name !== null) names.set(name, undefined);
     }
-    // Groups that are only on disk remain from a crash during their removal.
-    const stored = isCurrent && !this.isCurrent ? node.stored : [];
-    [this.catalog, this.named, this.isCurrent] = [catalog, named, isCurrent];
-    for (const id of new Set([...node.held.keys(), ...stored]))
-      if (!catalog.databases.has(id) && id <= catalog.newestId && id !== CLUSTER_GROUP)
-        node.remove(id);
+    for (const id of ids) {
+      const record = databases.get(id);
+      // An outdated catalog may list a database that was dropped, so it adds no new one.
+      if (record === undefined || (!isCurrent && !node.held.has(id) && !node.had(id))) continue;
+      const [held, isMoving] = [this.#hold(record, catalog), moving.has(id)];
+      if (record.name !== null)
+        names.set(record.name, { held, record, epoch: record.named, isMoving });
+    }
+    [this.catalog, this.named, this.isCurrent] = [catalog, this.named.with(names), isCurrent];
+    [this.#matched, this.#moving] = [databases, moving];
+    for (const id of ids) {
+      const isKept = databases.has(id) || id > newestId || id === CLUSTER_GROUP;
+      if (!isKept && (isCurrent || node.held.has(id))) node.remove(id);
+    }
+    return [...names.keys()].filter((name) => !this.named.has(name));
   }
 
   #hold(
@@ -238,4 +253,12 @@ export class Agent {
       done();
     });
   };
+}
+
+function movingIn({ unsettled, operations }: Catalog): Set<GroupId> {
+  const ids = [
+    ...unsettled.values().map(({ replaces }) => replaces),
+    ...operations.map(({ old }) => old),
+  ];
+  return new Set(ids.filter((id) => id !== null));
 }

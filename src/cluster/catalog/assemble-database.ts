@@ -13,6 +13,7 @@ import { rpcOver } from '../../database/requests/rpc.ts';
 import { Verification } from '../../database/requests/verify.ts';
 import { WriteService } from '../../database/requests/write.ts';
 import type { Group } from '../../replication/host/groups/group.ts';
+import type { Usage } from '../../replication/host/groups/usage.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { NodeOptions } from './node-options.ts';
 
@@ -21,13 +22,15 @@ export interface DatabaseHost {
   readonly node: OpenedNode;
   readonly options: NodeOptions;
   readonly machine: DatabaseEngine;
+  /** Missing if the database never sleeps. */
+  readonly usage?: Usage | undefined;
   readonly status: () => DatabaseStatus;
 }
 
 /** Creates the `ReplicatedDatabase` for a loaded group. */
 export function assembleDatabase(
   group: Group,
-  { node, options, machine, status }: DatabaseHost,
+  { node, options, machine, usage, status }: DatabaseHost,
 ): ReplicatedDatabase {
   const { host, calls, clock, random, transport } = node;
   const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = options;
@@ -49,6 +52,7 @@ export function assembleDatabase(
     }),
     reads: new ReadService({
       ...common,
+      usage,
       engine: machine,
       leaderWaitMs,
       durations: host.measures.reads,

@@ -18,10 +18,9 @@ const SAVE = `INSERT INTO chains VALUES (?, ?) ON CONFLICT DO UPDATE SET layout 
 const PRUNE = 'DELETE FROM chains WHERE id NOT IN (SELECT id FROM databases)';
 
 /** Returns the databases that use chain replication, each with its layout. */
-export function chainsOf({ databases, layouts }: Catalog): ReadonlyMap<GroupId, ChainRecord> {
-  const chains = [...databases.values()].filter(({ settings }) => settings.protocol === 'chain');
+export function chainsOf({ chains, layouts }: Catalog): ReadonlyMap<GroupId, ChainRecord> {
   return new Map(
-    chains.map(({ id, settings, maker }) => {
+    chains.values().map(({ id, settings, maker }) => {
       const policy = { ...DEFAULT_POLICY, ...settings.chain };
       return [id, { layout: layouts.get(id) ?? null, maker, policy }];
     }),

@@ -5,6 +5,7 @@ import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { SystemClock } from '../../base/system/system.ts';
 import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
@@ -47,12 +48,6 @@ import { farAbove } from './log-indexes.ts';
 import type { InitialFile, NodeOptions } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 
-/**
- * The minimum idle time before a database is unloaded from memory, as a multiple of the transaction
- * idle timeout. This ensures that open transactions expire before the database is unloaded.
- */
-const IDLE_LIMITS = 2;
-
 /** Events that a node reports to its owner. */
 export interface DatabaseNodeEvents {
   /**
@@ -79,6 +74,7 @@ export class DatabaseNode {
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
   readonly #pool: WorkerPool;
   readonly #held = new Map<GroupId, HeldDatabase>();
+  readonly #awake = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
 
   constructor(
@@ -115,7 +111,7 @@ export class DatabaseNode {
    *   `wrong-incarnation`, `corrupt`, `disk`, `disk-full`; the message says what to do
    */
   static async open(options: NodeOptions, events: DatabaseNodeEvents): Promise<DatabaseNode> {
-    const { logger, readWorkers, writeTimeoutMs, transactionLimits } = options;
+    const { logger, readWorkers, writeTimeoutMs } = options;
     const { functions: url } = options;
     const sql = options.ports?.sql ?? THREADED_SQL;
     const sqlite = new SharedSqlite({
@@ -136,7 +132,7 @@ export class DatabaseNode {
         isOptional: initialFile.isOptional,
         write: (path) => opened().#importInitial(initialFile, path),
       },
-      sleepAfterMs: Math.max(options.sleepAfterMs, IDLE_LIMITS * transactionLimits.idleMs),
+      awakeMax: options.awakeMax ?? memoryShare('awake'),
       version: VERSION,
       entryFormat: RELEASE_FORMAT,
       abilities: abilitiesOf(sqlite.functions?.declarations.map(({ name }) => name) ?? []),
@@ -159,10 +155,14 @@ export class DatabaseNode {
         },
         onAwake: (group) => {
           const node = opened();
-          node.#held.get(group.id)?.enter(node.#assemble(group));
+          const held = node.#held.get(group.id);
+          if (held === undefined) return;
+          node.#awake.set(group.id, held);
+          held.enter(node.#assemble(group));
         },
         onAsleep: (group) => {
           machines.delete(group);
+          opened().#awake.delete(group);
           const held = opened().#held.get(group);
           if (held !== undefined) held.inside = null;
         },
@@ -311,6 +311,11 @@ export class DatabaseNode {
     return this.#held;
   }
 
+  /** Those of `held` that are in memory. */
+  get awake(): ReadonlyMap<GroupId, HeldDatabase> {
+    return this.#awake;
+  }
+
   /**
    * Applies a database's settings. Their limits hold only as long as it has no header. One that
    * `isFenced` is led by the node of the application's active copy.
@@ -426,10 +431,10 @@ export class DatabaseNode {
     });
   }
 
-  /** Returns the metrics of this node and of the given databases. */
-  report(names: ReportParts['names']): NodeReport {
+  /** Returns the metrics of this node and of its databases. */
+  report(nameOf: ReportParts['nameOf']): NodeReport {
     const threads = this.#pool.count;
-    return reportOf({ node: this.#node, machines: this.#machines, threads, names });
+    return reportOf({ node: this.#node, machines: this.#machines, threads, nameOf });
   }
 
   /** Removes this node from its cluster. Call `stop` afterwards. @throws {QuorliteError} */
@@ -449,6 +454,8 @@ export class DatabaseNode {
   #assemble(group: Group): ReplicatedDatabase {
     const [node, options] = [this.#node, this.#options];
     const machine = this.#machines.get(group.id) ?? NO_DATA;
-    return assembleDatabase(group, { node, options, machine, status: () => this.status(group) });
+    const usage = this.#held.get(group.id)?.usage ?? undefined;
+    const status = (): DatabaseStatus => this.status(group);
+    return assembleDatabase(group, { node, options, machine, usage, status });
   }
 }

@@ -31,7 +31,7 @@ import type { ClusterParts } from './cluster-parts.ts';
 import { copying } from './copying.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { dropDatabase, dropPlanned, eraseDropped } from './drops.ts';
-import { describe, pageIn, withWindows } from './listing.ts';
+import { describe, describeForSinks, describeNamed, pageIn, withWindows } from './listing.ts';
 import { Load } from './loads.ts';
 import { INDEX_GAP } from './log-indexes.ts';
 import { checkName, keepMain, MAIN } from './names.ts';
@@ -143,7 +143,10 @@ export class NodeDatabases implements DatabaseRegistry {
     const ports = { ...this.#ports, clock: node.clock };
     const agent = new Agent(
       { ...ports, node, table },
-      { onUsers: (documents) => this.users.follow(documents), onMatched: () => this.#onMatched() },
+      {
+        onUsers: (documents) => this.users.follow(documents),
+        onMatched: (lost) => this.#onMatched(lost),
+      },
     );
     const parts = { ...ports, node, table, agent };
     const reconciler = new Reconciler(parts);
@@ -180,8 +183,15 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   known(): readonly DatabaseInfo[] {
-    const named = [...(this.#member?.agent.named ?? [])];
-    return named.map(([name, { record }]) => this.#describe(name, record));
+    return this.knownPage({}).databases;
+  }
+
+  knownAs(name: string): DatabaseInfo | undefined {
+    return describeNamed(this.#member, name);
+  }
+
+  knownForSinks(): readonly DatabaseInfo[] {
+    return describeForSinks(this.#member);
   }
 
   knownPage(options: PageOptions, where?: Where): DatabasePage {
@@ -237,9 +247,8 @@ export class NodeDatabases implements DatabaseRegistry {
 
   report(): NodeReport | null {
     if (this.#member?.agent.isStopped !== false) return null;
-    const names = this.known().map(({ id, name }) => [id, name] as const);
-    const rank = ([id, name]: readonly [GroupId, string]): number => (name === MAIN ? 0 : id);
-    return this.#member.node.report(names.sort((a, b) => rank(a) - rank(b)));
+    const { agent, node } = this.#member;
+    return node.report((id) => agent.catalog.databases.get(id)?.name ?? null);
   }
 
   async create(name: string, timeoutMs: number, given: unknown = {}): Promise<DatabaseInfo> {
@@ -380,6 +389,7 @@ export class NodeDatabases implements DatabaseRegistry {
   ): Promise<DatabaseInfo> {
     const { node, table, agent, operations } = this.#entered;
     mergeSettings({}, settings);
+    operations.checkRoom();
     for (let isFirst = true; ; isFirst = false) {
       if (!isFirst || !agent.catalog.isUpgraded) {
         await operations.settle([name], timeoutMs);
@@ -427,7 +437,7 @@ export class NodeDatabases implements DatabaseRegistry {
 
   #gateOf(name: string): Database {
     const gate = this.#gates.get(name) ?? new DatabaseGate(name, this.#names);
-    this.#gates.set(name, gate);
+    if (name === MAIN || this.#member?.agent.named.has(name) === true) this.#gates.set(name, gate);
     return gate;
   }
 
@@ -448,11 +458,10 @@ export class NodeDatabases implements DatabaseRegistry {
     throw lostName(name);
   }
 
-  #onMatched(): void {
+  #onMatched(lost: readonly string[]): void {
     if (this.#member === null) return;
     const { agent, reconciler, clock } = this.#member;
-    for (const name of this.#gates.keys()) if (!agent.named.has(name)) this.#gates.delete(name);
-    this.#gates.set(MAIN, this.main);
+    for (const name of lost) if (name !== MAIN) this.#gates.delete(name);
     reconciler.look();
     const open = (): void => {
       const held = agent.named.get(MAIN)?.held;

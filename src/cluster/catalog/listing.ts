@@ -4,6 +4,7 @@ import { must } from '../../base/pure/assert.ts';
 import type { HistoryWindow } from '../../base/pure/history.ts';
 import { pageOf, type PageOptions } from '../../base/pure/name-page.ts';
 import { viewOf } from './chains.ts';
+import { MAIN } from './names.ts';
 import type { Parts } from './parts.ts';
 import type { DatabaseRecord } from './records.ts';
 import type { DatabaseInfo, DatabasePage, Where } from './registry.ts';
@@ -14,6 +15,19 @@ export function describe(parts: Parts | null, name: string, record: DatabaseReco
   const layout = parts?.agent.catalog.layouts.get(id);
   if (layout === undefined) return { name, id, settings };
   return { name, id, settings, chain: viewOf(layout, parts?.node.coordinator ?? null) };
+}
+
+/** Describes the database that has `name` on this node, if there is one. */
+export function describeNamed(parts: Parts | null, name: string): DatabaseInfo | undefined {
+  const named = parts?.agent.named.get(name);
+  return named && describe(parts, name, named.record);
+}
+
+/** Describes `main`, and the databases that have sinks. */
+export function describeForSinks(parts: Parts | null): DatabaseInfo[] {
+  const records = [...(parts?.agent.catalog.withSinks.values() ?? [])];
+  const names = new Set([MAIN, ...records.flatMap(({ name }) => name ?? [])]);
+  return [...names].flatMap((name) => describeNamed(parts, name) ?? []);
 }
 
 /** Describes one page of the databases that this node knows. Of the others, it reads the names. */

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { SortedMap } from './sorted-map.ts';
 
 /** The default database, for requests that do not name one. It always exists. */
 export const MAIN = 'main';
@@ -34,13 +35,13 @@ export function keepMain(name: string, what: string): void {
 }
 
 /** Returns the error for an unknown database name. The message lists the existing names. */
-export function unknownDatabase(name: string, names: readonly string[]): QuorliteError {
-  const others = names.length - TOLD_MAX;
+export function unknownDatabase(name: string, names: SortedMap<string, unknown>): QuorliteError {
+  const others = names.size - TOLD_MAX;
   const more = others > 0 ? ` and ${others} more` : '';
   return new QuorliteError(
     'unknown-database',
     `there is no database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}; existing databases: ` +
-      `${names.slice(0, TOLD_MAX).join(', ')}${more}`,
+      `${[...names.keys().take(TOLD_MAX)].join(', ')}${more}`,
   );
 }
 

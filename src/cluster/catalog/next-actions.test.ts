@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Member } from '../../replication/raft/config.ts';
+import { catalogOf, type Tables } from './contents.ts';
 import { LOST_MS, nextActions, type Situation } from './next-actions.ts';
-import { catalogOf, type Tables } from './records.ts';
 
 const MEMBERS = ['a', 'b'].map((id) => ({ id, incarnation: id, role: 'voter' }) as Member);
 const MAIN = { id: 1, name: 'main' };

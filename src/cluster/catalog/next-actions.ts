@@ -33,14 +33,14 @@ export type Action =
 
 /** Returns the steps that are due. They do not depend on each other. */
 export function nextActions(catalog: Catalog, situation: Situation): Action[] {
-  const { databases, operations, departures } = catalog;
+  const { databases, unsettled, operations, departures } = catalog;
   const actions: Action[] = [];
   if (wantsUpgrade(catalog, situation)) actions.push({ kind: 'upgrade' });
   if (catalog.isUpgraded && situation.format > catalog.format)
     actions.push({ kind: 'note format', format: situation.format });
-  for (const name of situation.mayRestore ? [...catalog.planned].slice(0, RESTORES_MAX) : [])
+  for (const name of situation.mayRestore ? catalog.planned.keys().take(RESTORES_MAX) : [])
     actions.push({ kind: 'restore', name });
-  for (const record of databases.values()) {
+  for (const record of unsettled.values()) {
     const { id, maker } = record;
     if (maker === null && !isAligned(record)) actions.push({ kind: 'align', id });
     if (maker !== null && situation.absentMs(maker) >= LOST_MS) actions.push({ kind: 'abort', id });
@@ -60,7 +60,7 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
 export function isWaiting(catalog: Catalog): boolean {
   const isMade = ({ maker }: DatabaseRecord): boolean => maker !== null;
   const mayNote = catalog.isUpgraded && catalog.format < RELEASE_FORMAT;
-  return mayNote || [...catalog.databases.values()].some(isMade);
+  return mayNote || catalog.unsettled.values().some(isMade);
 }
 
 /** A single node with only `main` leaves its catalog empty, and so starts faster. */

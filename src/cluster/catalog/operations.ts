@@ -10,6 +10,9 @@ import { type Catalog, type DatabaseRecord, isAligned, recordOf } from './record
 import { aborted, type Content, stage } from './staging.ts';
 import { abort, begin, type Beginning, decide, force, seal, UPGRADE } from './transitions.ts';
 
+/** Every node holds the name and the term of each database in memory, and writes all terms. */
+const DATABASES_MAX = 100_000;
+
 /** A request for an operation. */
 export interface Request extends Omit<Beginning, 'token' | 'copy'> {
   readonly copy: (Omit<Content, 'kind'> & { like: GroupId | null; patch: object }) | null;
@@ -33,7 +36,7 @@ export class Operations {
     const { named } = this.#parts.agent;
     this.checkNotPlanned(name);
     const found = named.get(name);
-    if (found === undefined) throw unknownDatabase(name, [...named.keys()]);
+    if (found === undefined) throw unknownDatabase(name, named);
     return found;
   }
 
@@ -42,6 +45,13 @@ export class Operations {
     this.checkNotPlanned(name);
     if (!this.#parts.agent.named.has(name)) return;
     throw new QuorliteError('name-taken', `the database ${name} already exists`);
+  }
+
+  /** @throws {QuorliteError} `too-large` if the cluster may get no further database */
+  checkRoom(): void {
+    if (this.#parts.agent.named.size < DATABASES_MAX) return;
+    const text = `Cannot add a database: a cluster has at most ${DATABASES_MAX}`;
+    throw new QuorliteError('too-large', `${text}. Drop some, or start another cluster`);
   }
 
   /** @throws {QuorliteError} `not-ready` if the restore of the cluster has yet to fill this name */
@@ -95,6 +105,7 @@ export class Operations {
       await this.settle(names, STEP_MS, isForced);
       const request = await plan();
       if (request.kind !== 'restore') this.checkNotPlanned(request.name ?? '');
+      if (request.kind !== 'restore' && request.old === null) this.checkRoom();
       await this.upgrade();
       const old = request.old?.id;
       const others = agent.catalog.operations.filter((one) => one.old === old);

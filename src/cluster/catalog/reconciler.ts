@@ -21,6 +21,9 @@ import {
 /** The pause after a failed step, and between two looks at steps that wait for a node. */
 const AGAIN_MS = 500;
 
+/** An operation retires at most one group, and looks at this many for some that have expired. */
+const EXAMINED_MAX = 64;
+
 /**
  * Performs the steps that `nextActions` asks for while this node leads the catalog, and repeats
  * them until the catalog no longer asks. On every node, it also aborts what that node has given up.
@@ -35,6 +38,8 @@ export class Reconciler {
   /** The leaving nodes that a full disk has kept out of the catalog. */
   readonly #unwritten = new Set<Incarnation>();
   #timer: Timer | null = null;
+  /** The retired group at which the last search for expired ones ended. */
+  #examined = 0;
   #isStopped = false;
   #hasWarned = false;
 
@@ -94,9 +99,9 @@ export class Reconciler {
   /** The copies that this node has begun, and no longer works on. */
   #givenUp(): Action[] {
     const { node, agent } = this.#parts;
-    const { databases, operations } = agent.catalog;
+    const { unsettled, operations } = agent.catalog;
     const own = operations.filter(({ token }) => agent.staging.has(token)).map(({ made }) => made);
-    return [...databases.values()]
+    return [...unsettled.values()]
       .filter(({ id, maker }) => maker === node.incarnation && !own.includes(id))
       .map(({ id }) => ({ kind: 'abort', id }));
   }
@@ -141,12 +146,14 @@ export class Reconciler {
     }
   }
 
-  /** The retired groups whose rows can go. */
+  /** Some retired groups whose rows can go. Each call looks at the next few. */
   #expired(): GroupId[] {
     const { agent, node } = this.#parts;
     const isOld = ({ endedMs, settings }: DatabaseRecord): boolean =>
       endedMs !== null && node.clock.isExpired(endedMs, Math.max(settings.historyMs, SPOOL_MS));
-    return [...agent.catalog.retired.values()].filter(isOld).map(({ id }) => id);
+    const next = [...agent.catalog.retired.values(this.#examined).take(EXAMINED_MAX)];
+    this.#examined = next[EXAMINED_MAX - 1]?.id ?? 0;
+    return next.filter(isOld).map(({ id }) => id);
   }
 
   async #depart(incarnation: Incarnation): Promise<void> {

@@ -12,6 +12,7 @@ import {
   limitsOf,
 } from '../../sqlite/request/database-settings.ts';
 import { MAIN } from './names.ts';
+import type { SortedMap } from './sorted-map.ts';
 
 /** The log indexes between these two were never used in this cluster; see `recovery.ts`. */
 export type Jump = readonly [from: Index, to: Index];
@@ -83,12 +84,17 @@ export interface ActiveCopy {
   readonly node: NodeId | null;
 }
 
+/**
+ * The parts of `databases` that need regular attention. A database is `unsettled` while it is being
+ * made, or its log lacks its header.
+ */
+export type Subset = 'unsettled' | 'chains' | 'fenced' | 'withSinks';
+
 /** The whole catalog at one point in time. */
-export interface Catalog {
-  /** Sorted by name. */
-  readonly databases: ReadonlyMap<GroupId, DatabaseRecord>;
+export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, DatabaseRecord>>> {
+  readonly databases: SortedMap<GroupId, DatabaseRecord>;
   /** The groups that were dropped or replaced, and whose history may still be kept. */
-  readonly retired: ReadonlyMap<GroupId, DatabaseRecord>;
+  readonly retired: SortedMap<GroupId, DatabaseRecord>;
   /** The highest database id assigned so far. */
   readonly newestId: number;
   /** Whether the catalog has operations and headers, which release 0.2 does not know. */
@@ -97,79 +103,19 @@ export interface Catalog {
   readonly format: number;
   readonly operations: readonly Operation[];
   /** The names that the restore of the cluster has yet to fill. */
-  readonly planned: ReadonlySet<string>;
+  readonly planned: SortedMap<string, true>;
   /** The readings of the nodes whose time has jumped, by incarnation. */
   readonly clocks: Readonly<Record<Incarnation, Readings>>;
   /** The nodes on which no database is created any more. */
   readonly departures: ReadonlySet<Incarnation>;
   /** Each user's JSON document, by name. */
-  readonly users: ReadonlyMap<string, string>;
+  readonly users: SortedMap<string, string>;
   readonly layouts: ReadonlyMap<GroupId, Layout>;
   readonly active: ActiveCopy;
 }
 
 /** A row, by column name. */
 export type Row = Readonly<Record<string, unknown>>;
-
-/** The query that reads each table. */
-export const QUERIES = {
-  databases: 'SELECT * FROM databases ORDER BY name',
-  sqlite_sequence: "SELECT seq FROM sqlite_sequence WHERE name = 'databases'",
-  operations: "SELECT * FROM operations WHERE phase IN ('planned', 'staging', 'decided')",
-  // Its rows are read when they are needed.
-  names: 'SELECT 1 WHERE 0',
-  clocks: 'SELECT incarnation, readings FROM clocks',
-  retired: 'SELECT * FROM retired',
-  departures: 'SELECT incarnation FROM departures',
-  users: 'SELECT name, document FROM users',
-  upgrades: 'SELECT max(format) AS format FROM upgrades',
-  chains: 'SELECT id, layout FROM chains',
-  active_copy: 'SELECT term, node FROM active_copy',
-  fenced: 'SELECT lineage FROM fenced',
-} as const;
-
-/** Release 0.3 added operations, and noted no format. */
-const UPGRADED_FORMAT = 3;
-
-/** The rows that `QUERIES` returned, for the tables that exist. */
-export type Tables = Partial<Record<keyof typeof QUERIES, readonly Row[]>>;
-
-/** Interprets the rows of the catalog. Without tables, only `main` exists, with `settings`. */
-export function catalogOf(tables: Tables, settings: string = '{}'): Catalog {
-  const { databases = [{ id: 1, name: MAIN, settings }], operations, departures = [] } = tables;
-  const isUpgraded = operations !== undefined;
-  const isPlanned = ({ phase }: Row): boolean => phase === 'planned';
-  const active = (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveCopy;
-  const fenced = new Set(tables.fenced?.map((row) => Number(row['lineage'])));
-  const records = databases
-    .map((row) => recordOf(row, isUpgraded))
-    .map((record) => (fenced.has(record.lineage) ? withWriter(record, active.term) : record));
-  return {
-    databases: new Map(records.map((record) => [record.id, record])),
-    retired: new Map(tables.retired?.map((row) => [Number(row['id']), recordOf(row, true)])),
-    newestId: Number(tables.sqlite_sequence?.[0]?.['seq'] ?? 1),
-    isUpgraded,
-    format: Number(tables.upgrades?.[0]?.['format'] ?? (isUpgraded ? UPGRADED_FORMAT : 0)),
-    operations: (operations ?? []).filter((row) => !isPlanned(row)).map(operationOf),
-    planned: new Set(operations?.filter(isPlanned).map((row) => String(row['name']))),
-    clocks: Object.fromEntries(
-      (tables.clocks ?? []).map((row) => [
-        String(row['incarnation']),
-        JSON.parse(String(row['readings'])) as Readings,
-      ]),
-    ),
-    departures: new Set(departures.map((row) => String(row['incarnation']))),
-    users: new Map(tables.users?.map((row) => [String(row['name']), String(row['document'])])),
-    layouts: new Map(
-      tables.chains?.map((row) => [Number(row['id']), JSON.parse(String(row['layout'])) as Layout]),
-    ),
-    active,
-  };
-}
-
-function withWriter(record: DatabaseRecord, writer: number): DatabaseRecord {
-  return { ...record, header: { ...record.header, writer } };
-}
 
 /** A row of `databases`. An older catalog lacks the later columns. */
 interface DatabaseRow {
@@ -193,23 +139,46 @@ interface DatabaseRow {
   readonly jumps?: string;
 }
 
+const NO_JUMPS: readonly Jump[] = [];
+
+/** How many different settings, and lists of founders, are remembered. */
+const SHARED_MAX = 64;
+
+const parseFounders = shared((text) => JSON.parse(text) as readonly Member[]);
+
+const parseSettings = shared((stored) => {
+  // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
+  const settings = settingsOf(JSON.parse(stored) as Partial<DatabaseSettings>);
+  return { stored, settings, limits: limitsOf(settings) };
+});
+
+/** Lets equal texts share one result, because most of many databases are alike. */
+function shared<T>(parse: (text: string) => T): (text: string) => T {
+  const results = new Map<string, T>();
+  return (text) => {
+    const result = results.get(text) ?? parse(text);
+    if (results.size === SHARED_MAX) results.clear();
+    results.set(text, result);
+    return result;
+  };
+}
+
 /** Interprets a row of the table `databases`. */
 export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
   const row = given as unknown as DatabaseRow;
-  const { id, name, settings: stored = '{}', revision = 0, epoch = 0 } = row;
-  // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
-  const settings = settingsOf(JSON.parse(stored) as Partial<DatabaseSettings>);
+  const { id, name, revision = 0, epoch = 0 } = row;
+  const { stored, settings, limits } = parseSettings(row.settings ?? '{}');
   return {
     id,
     name,
-    founders: JSON.parse(row.founders ?? '[]') as Member[],
+    founders: parseFounders(row.founders ?? '[]'),
     maker: row.maker ?? null,
     replaces: row.replaces ?? null,
     settings,
     stored,
     optimizedMs: row.optimized ?? null,
     vacuumedMs: row.vacuumed ?? null,
-    header: { revision, epoch, isSealed: row.sealed === 1, limits: limitsOf(settings) },
+    header: { revision, epoch, isSealed: row.sealed === 1, limits },
     applied: row.applied ?? 0,
     named: row.named ?? 0,
     // No other database can take the name `main`, and release 0.2 cannot read a generation.
@@ -218,12 +187,8 @@ export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
     endedMs: row.ended ?? null,
     begins: row.begins ?? 0,
     renamed: row.named === epoch ? (row.renamed ?? 0) : 0,
-    jumps: row.jumps === undefined ? [] : (JSON.parse(row.jumps) as Jump[]),
+    jumps: row.jumps === undefined ? NO_JUMPS : (JSON.parse(row.jumps) as Jump[]),
   };
-}
-
-function operationOf({ token, kind, phase, old, made, name, forced }: Row): Operation {
-  return { token, kind, phase, old, made, name, isForced: forced === 1 } as Operation;
 }
 
 /** Whether the database's log has the header that the catalog asks for. */

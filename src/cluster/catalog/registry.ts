@@ -88,6 +88,10 @@ export interface DatabaseRegistry {
   find(name: string): Promise<Database>;
   /** Lists the databases known locally, without contacting other nodes. */
   known(): readonly DatabaseInfo[];
+  /** The same for one name. */
+  knownAs(name: string): DatabaseInfo | undefined;
+  /** The same for `main`, and the databases that have sinks. */
+  knownForSinks(): readonly DatabaseInfo[];
   /** Like `known`, for one page. It describes no other database. */
   knownPage(options: PageOptions, where?: Where): DatabasePage;
   /** Catches up with the cluster, then lists all databases, sorted by name. */

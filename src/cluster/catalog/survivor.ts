@@ -26,8 +26,9 @@ import { examineGroup, type KeptGroup } from '../../replication/host/recover.ts'
 import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { CatalogReader } from './reader.ts';
 import { planJumps } from './recovery.ts';
-import { CatalogReader, READ_MS } from './table.ts';
+import { READ_MS } from './table.ts';
 
 export type { KeptDatabase, Survivor } from '../../replication/host/survivor.ts';
 

@@ -1,68 +1,24 @@
-import { isDeepStrictEqual } from 'node:util';
-
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
-import type { Work } from '../../sqlite/request/command.ts';
-import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
+import { readTyped } from '../../sqlite/result/typed-reader.ts';
+import { USERS_TABLE } from '../users/table.ts';
 import { type Change, workOf } from './ask.ts';
 import { type NameRow, rowsAbout } from './name-rows.ts';
-import { type Catalog, catalogOf, QUERIES, type Row } from './records.ts';
+import { CatalogReader, rowsOf } from './reader.ts';
+import type { Catalog, Row } from './records.ts';
+import { TOUCHED } from './touched.ts';
 import { schemaOf } from './transitions.ts';
 
 /** Timeout for reading the local copy of the catalog. */
 export const READ_MS = 30_000;
 
-const TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table'";
-
 /** The result of the last statement of a catalog change. */
 export interface Changed {
   readonly rowsAffected: number;
   readonly rows: readonly Row[];
-}
-
-type TableName = keyof typeof QUERIES;
-
-/** Reads the whole catalog in one transaction. */
-export class CatalogReader {
-  readonly #query: (work: Work) => Promise<Uint8Array>;
-  /** The tables that the previous read found. Each is created when it is first needed. */
-  #tables: readonly TableName[] = [];
-
-  constructor(query: (work: Work) => Promise<Uint8Array>) {
-    this.#query = query;
-  }
-
-  /** `main` has the stored `settings` until the catalog's first change. */
-  async read(settings: string = '{}'): Promise<Catalog> {
-    for (;;) {
-      const asked = this.#tables;
-      const [found = [], ...rows] = await this.select([
-        [TABLES],
-        ...asked.map((name): Change => [QUERIES[name]]),
-      ]);
-      const all = Object.keys(QUERIES) as TableName[];
-      this.#tables = all.filter((name) => found.some((row) => row['name'] === name));
-      if (isDeepStrictEqual(asked, this.#tables))
-        return catalogOf(Object.fromEntries(asked.map((name, at) => [name, rows[at]])), settings);
-    }
-  }
-
-  /** Whether the previous read has found a table. */
-  has(table: TableName): boolean {
-    return this.#tables.includes(table);
-  }
-
-  /** Returns the rows of each query. A table that does not exist has none. */
-  async select(queries: readonly Change[]): Promise<readonly (readonly Row[])[]> {
-    return readTyped(await this.#query(workOf(queries, true)), false).map((result) => {
-      if (result.kind === 'done') return rowsOf(result);
-      if (result.message.includes('no such table')) return [];
-      throw new QuorliteError('corrupt', `Cannot read the system catalog: ${result.message}`);
-    });
-  }
 }
 
 /** Reads and changes the catalog, which is itself a replicated database. */
@@ -71,6 +27,7 @@ export class CatalogTable {
   readonly #random: Random;
   readonly #reader: CatalogReader;
   readonly #settings: string;
+  #newest: { readonly index: number; readonly catalog: Catalog } | null = null;
 
   /** `settings` are those of `main` in an empty catalog. */
   constructor(catalog: ReplicatedDatabase, random: Random, settings: object = {}) {
@@ -80,6 +37,7 @@ export class CatalogTable {
     const local = { ...NO_BOUNDS, level: 'none', timeoutMs: READ_MS, forward: false } as const;
     this.#reader = new CatalogReader(
       async (work) => (await catalog.query({ ...local, work })).body,
+      this.#settings,
     );
   }
 
@@ -91,9 +49,11 @@ export class CatalogTable {
     return this.#catalog.status().appliedIndex;
   }
 
-  /** Reads the local copy of the catalog. */
-  read(): Promise<Catalog> {
-    return this.#reader.read(this.#settings);
+  /** Reads the local copy of the catalog, if it has changed. One call may run at a time. */
+  async read(): Promise<Catalog> {
+    const { changedIndex: index } = this.#catalog.status();
+    if (this.#newest?.index !== index) this.#newest = { index, catalog: await this.#reader.read() };
+    return this.#newest.catalog;
   }
 
   /** Runs a query on the local catalog. It has no rows if its table does not exist. */
@@ -135,9 +95,8 @@ export class CatalogTable {
   /** Executes statements in one transaction, at most once even if the request is retried. */
   async change(changes: readonly Change[], timeoutMs: number): Promise<Changed> {
     const client = hexadecimal(this.#random, 32);
-    const schema = this.#reader.has('names') ? [] : schemaOf(this.#settings);
     const { body } = await this.#catalog.execute({
-      work: workOf([...schema, ...changes], true),
+      work: workOf([...this.#missingSchema(), ...changes], true),
       timeoutMs,
       forward: true,
       key: { client, number: 1, received: 0, since: this.index, digest: '' },
@@ -147,14 +106,11 @@ export class CatalogTable {
     const reason = result?.message ?? 'no result';
     throw new QuorliteError('sql', `Cannot change the system catalog: ${reason}`);
   }
-}
 
-function rowsOf({ columns, values }: Extract<TypedResult, { kind: 'done' }>): Row[] {
-  const rows: Row[] = [];
-  for (let at = 0; at < values.length;) {
-    const row: Record<string, unknown> = {};
-    for (const column of columns) row[column] = values[at++];
-    rows.push(row);
+  #missingSchema(): readonly Change[] {
+    const reader = this.#reader;
+    if (reader.has('touched')) return [];
+    const touched = reader.has('operations') ? [USERS_TABLE, ...TOUCHED] : [];
+    return [...(reader.has('names') ? [] : schemaOf(this.#settings)), ...touched];
   }
-  return rows;
 }

@@ -313,10 +313,13 @@ export function erase(name: string): Change[] {
   return [[sql, name]];
 }
 
+/** The token of a planned name is this text and the name. */
+export const PLANNED = 'restore ';
+
 /** Reserves names for the restore of the cluster. */
 export function plan(names: readonly string[]): Change[] {
   const sql = `INSERT INTO operations(token, kind, phase, name)
-    SELECT 'restore ' || value, 'restore', 'planned', value FROM json_each(?)`;
+    SELECT '${PLANNED}' || value, 'restore', 'planned', value FROM json_each(?)`;
   return [[sql, JSON.stringify(names)]];
 }
 

@@ -112,8 +112,10 @@ export class Upkeep {
     if (node.isWitness) return;
     const before = this.#seen;
     this.#seen = new Map();
-    for (const [name, { record, held }] of agent.named) {
-      const { inside } = held;
+    for (const [id, held] of Array.from(node.awake)) {
+      const [record, { inside }] = [agent.catalog.databases.get(id), held];
+      if (record === undefined || record.name === null) continue;
+      const { name } = record;
       if (inside === null || inside.leader()?.id !== node.id) continue;
       await this.#checkHeader(record, inside).catch(() => {});
       await this.codes.renew(name);

@@ -289,7 +289,7 @@ export class TimeTravel {
   /** @throws {QuorliteError} `unknown-database` unless a database has the name, or ended with it */
   #newest(timeline: Timeline<OwnHolder>, name: string): OwnHolder {
     const [newest] = timeline.lastHolders(name);
-    if (newest === undefined) throw unknownDatabase(name, [...this.#parts.agent.named.keys()]);
+    if (newest === undefined) throw unknownDatabase(name, this.#parts.agent.named);
     return newest;
   }
 

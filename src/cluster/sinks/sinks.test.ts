@@ -25,7 +25,7 @@ test('run() saves no position for a sink that was removed', async (t) => {
       });
     });
   const databases = {
-    known: () => [{ id: 1, name: 'main', settings: { sinks } }],
+    knownForSinks: () => [{ id: 1, name: 'main', settings: { sinks } }],
     find: () => ({ changes, leader: () => ({ id: 'a' }) }),
     saveSinkPosition: t.mock.fn(),
   };
@@ -49,7 +49,7 @@ test('run() starts the sinks of a database when another database has no leader',
   };
   const changes = t.mock.fn(() => Promise.resolve({ records: [], through: 0 }));
   const databases = {
-    known: () => ['other', 'main'].map((name, id) => ({ id, name, settings })),
+    knownForSinks: () => ['other', 'main'].map((name, id) => ({ id, name, settings })),
     find: (name: string) => ({
       changes,
       caughtUp,
@@ -82,7 +82,7 @@ test('run() restarts a sink that was given another position between two checks',
       if (after === 2) end.abort();
     });
   const databases = {
-    known: () => [{ id: 1, name: 'main', settings: { sinks: { out } } }],
+    knownForSinks: () => [{ id: 1, name: 'main', settings: { sinks: { out } } }],
     find: () => ({ changes, leader: () => ({ id: 'a' }) }),
     // The sink must not save its position in this test. If it does, stop early so the test fails.
     saveSinkPosition: () => end.abort(),

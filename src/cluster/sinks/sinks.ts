@@ -86,7 +86,9 @@ export class Sinks {
       this.#follow(node, await this.#findWanted(node));
       const hasSinks =
         this.#options.own !== null ||
-        node.databases.known().some(({ settings }) => Object.keys(settings.sinks).length > 0);
+        node.databases
+          .knownForSinks()
+          .some(({ settings }) => Object.keys(settings.sinks).length > 0);
       await sleep(this.#options.clock, hasSinks ? CHECK_MS : IDLE_CHECK_MS, signal);
     }
     this.#follow(node, new Map());
@@ -99,7 +101,7 @@ export class Sinks {
   ): Promise<ReadonlyMap<string, readonly [DatabaseInfo, string]>> {
     const wanted = new Map<string, readonly [DatabaseInfo, string]>();
     const existing = new Set<string>();
-    for (const info of node.databases.known()) {
+    for (const info of node.databases.knownForSinks()) {
       const names = Object.keys(info.settings.sinks);
       for (const name of names) {
         existing.add(idOf(info, name));
@@ -161,7 +163,7 @@ export class Sinks {
 
   #follow(node: RunningNode, wanted: ReadonlyMap<string, readonly [DatabaseInfo, string]>): void {
     // Read the settings again, because the sink positions in `wanted` may be outdated by now.
-    const known = new Map(node.databases.known().map((info) => [info.name, info]));
+    const known = new Map(node.databases.knownForSinks().map((info) => [info.name, info]));
     for (const [id, running] of this.#running) {
       const [info, name = ''] = wanted.get(id) ?? [];
       const isSame = info !== undefined && keyOf(info, name) === running.key;
@@ -199,7 +201,7 @@ export class Sinks {
       source: { database: info.name, node: node.id, sink },
       place: { database: info.name, sinkId, directory },
       save: async (position, timeoutMs) => {
-        if (!isCurrent(node.databases.known().find((known) => known.id === info.id))) return;
+        if (!isCurrent(node.databases.knownForSinks().find(({ id }) => id === info.id))) return;
         // A user can still change the sink after the check above. `saveSinkPosition` therefore
         // saves only if the stored URL and position match `url` and `from`.
         const change = { id: info.id, name, url: sink.url, from: [saved, saving], to: position };

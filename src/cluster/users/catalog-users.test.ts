@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { Sfc32 } from '../../base/pure/prng.ts';
 import type { Change } from '../catalog/ask.ts';
+import { SortedMap } from '../catalog/sorted-map.ts';
 import type { CatalogTable } from '../catalog/table.ts';
 import { CatalogUsers } from './catalog-users.ts';
 import { Users } from './users.ts';
@@ -37,7 +38,9 @@ class FakeCatalog {
     const [has] = this.database.prepare('SELECT name FROM sqlite_schema').all();
     const rows = has === undefined ? [] : this.database.prepare('SELECT * FROM users').all();
     this.users.follow(
-      new Map(rows.map(({ name, document }) => [String(name), String(document)] as const)),
+      new SortedMap<string, string>().with(
+        rows.map(({ name, document }) => [String(name), String(document)] as const),
+      ),
     );
   }
 }

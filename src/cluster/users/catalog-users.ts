@@ -1,20 +1,16 @@
 import { createHash } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { mergePatch } from '../../base/pure/merge-patch.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Change } from '../catalog/ask.ts';
+import { SortedMap } from '../catalog/sorted-map.ts';
 import type { CatalogTable } from '../catalog/table.ts';
 import type { UserDirectory, UserInfo } from './directory.ts';
 import { hashPassword, isHashed } from './password.ts';
+import { USERS_TABLE } from './table.ts';
 import { isManager, NO_GRANTS, parseUser, type User } from './user.ts';
 import type { Users } from './users.ts';
-
-/** Creates the catalog's table of users. */
-export const USERS_TABLE: Change = [
-  'CREATE TABLE IF NOT EXISTS users (name TEXT PRIMARY KEY, document TEXT NOT NULL) STRICT',
-];
 
 const TOKEN_BYTES = 32;
 
@@ -37,7 +33,9 @@ export class CatalogUsers implements UserDirectory {
   readonly #random: Random;
   readonly #parts: () => UsersParts;
   /** Each user's JSON document, by user name. */
-  #documents: ReadonlyMap<string, string> = new Map();
+  #documents = new SortedMap<string, string>();
+  #parsed = new SortedMap<string, User>();
+  #hasFollowed = false;
 
   constructor(users: Users, random: Random, parts: () => UsersParts) {
     this.#users = users;
@@ -47,16 +45,20 @@ export class CatalogUsers implements UserDirectory {
   }
 
   /** Applies the users read from the catalog. Returns whether they changed. */
-  follow(documents: ReadonlyMap<string, string>): boolean {
-    const isNew = !isDeepStrictEqual(documents, this.#documents);
+  follow(documents: SortedMap<string, string>): boolean {
+    const names = documents.changedSince(this.#documents);
     this.#documents = documents;
-    this.#users.follow([...documents.keys()].map((name) => this.#read(name)));
-    return isNew;
+    const parse = (name: string): User | undefined =>
+      documents.has(name) ? this.#read(name) : undefined;
+    this.#parsed = this.#parsed.with(names.map((name) => [name, parse(name)]));
+    if (names.length > 0 || !this.#hasFollowed) this.#users.follow([...this.#parsed.values()]);
+    this.#hasFollowed = true;
+    return names.length > 0;
   }
 
   async list(timeoutMs: number): Promise<readonly UserInfo[]> {
     await this.#parts().catchUp(timeoutMs);
-    return [...this.#documents.keys()].sort().map((name) => infoOf(this.#read(name)));
+    return Array.from(this.#parsed.values(), infoOf);
   }
 
   async add(username: string, fields: unknown, timeoutMs: number): Promise<UserInfo> {
@@ -142,7 +144,7 @@ export class CatalogUsers implements UserDirectory {
    */
   #managerBeside(username: string, user: User | null): Row | null {
     if (this.#users.hasManager || (user !== null && isManager(user))) return null;
-    const others = [...this.#documents].filter(([name]) => name !== username);
+    const others = [...this.#documents.entries()].filter(([name]) => name !== username);
     const manager = others.find(([name]) => isManager(this.#read(name)));
     if (manager !== undefined) return manager;
     throw new QuorliteError(

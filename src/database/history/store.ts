@@ -36,6 +36,9 @@ const CHECKPOINT_MS = 180_000;
 
 const SWEEP_MS = 2000;
 
+/** How many groups one sweep visits. */
+const SWEPT_MAX = 500;
+
 /** A lack of space is logged at most this often. */
 const WARN_MS = 3_600_000;
 
@@ -104,6 +107,8 @@ export class HistoryStore {
   /** Held while the files of a removed database are opened, which may complete a checkpoint. */
   readonly opening: TaskMutex;
   readonly #groups = new Map<GroupId, Kept>();
+  /** The groups that the present round of sweeps has yet to visit. */
+  #unswept: GroupId[] = [];
   #serial = 0;
   #timer: Timer | null = null;
   #warnAt = 0;
@@ -309,7 +314,10 @@ export class HistoryStore {
   #sweep(): void {
     const { clock } = this.options;
     const readUntil = clock.now() + READ_MS;
-    for (const [group, kept] of this.#groups) {
+    if (this.#unswept.length === 0) this.#unswept = [...this.#groups.keys()];
+    for (const group of this.#unswept.splice(-SWEPT_MAX)) {
+      const kept = this.#groups.get(group);
+      if (kept === undefined) continue;
       const { windowMs, endedMs } = this.keepingOf(group) ?? { windowMs: Infinity, endedMs: null };
       if (windowMs === 0 || (endedMs !== null && isExpired(clock, endedMs, windowMs))) {
         this.#clear(group);
@@ -323,6 +331,8 @@ export class HistoryStore {
         if (isOld(file) && file === kept.files[0]) this.#removeOldest(kept);
       }
     }
+    // These visit all groups, so they wait for the end of a round while the disk has room.
+    if (this.#unswept.length > 0 && this.#space().freeBytes >= FREE_BYTES.history) return;
     this.#releaseUndos();
     this.#makeRoom();
   }

@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
+import type { Usage } from '../../replication/host/groups/usage.ts';
 
 /** Time limits of a client's transaction, in milliseconds. */
 export interface TransactionLimits {
@@ -27,6 +28,8 @@ export interface OpenTransactionsOptions<State> {
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: TransactionLimits;
+  /** Keeps the database awake while a transaction is open. */
+  readonly usage?: Usage | undefined;
   /** Ends a transaction that timed out or that its client abandoned. */
   readonly abandon: (state: State) => void;
 }
@@ -69,6 +72,7 @@ export class OpenTransactions<State> {
     const endsAt = isEndless ? Infinity : clock.now() + limits.totalMs;
     const held = { state, endsAt, id, count: 0, timer: null, isAbandoned: false };
     this.#held.set(id, held);
+    this.#options.usage?.begin();
     return held;
   }
 
@@ -96,7 +100,7 @@ export class OpenTransactions<State> {
   /** Unregisters a transaction and records why it ended. Returns its last token. */
   end(transaction: HeldTransaction<State>, reason: string): string {
     const held = transaction as Held<State>;
-    this.#held.delete(held.id);
+    if (this.#held.delete(held.id)) this.#options.usage?.end();
     this.#ended.set(held.id, reason);
     if (this.#ended.size > ENDED_MAX) {
       const [oldest = ''] = this.#ended.keys();

@@ -9,6 +9,7 @@ import type { Histogram } from '../../base/pure/histogram.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
 import type { Settle } from '../../base/pure/settle.ts';
+import type { Usage } from '../../replication/host/groups/usage.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
@@ -101,6 +102,7 @@ export interface ReadsOptions {
   readonly leaderWaitMs: number;
   /** Records the duration of each read executed on this node. */
   readonly durations: Histogram;
+  readonly usage?: Usage | undefined;
   /** Returns the milliseconds since the last contact with a leader. */
   leaderContactAgeMs(): number;
 }

@@ -90,16 +90,21 @@ export interface ReportParts {
   readonly machines: ReadonlyMap<GroupId, DatabaseMachine>;
   /** The number of worker threads. */
   readonly threads: number;
-  /**
-   * The replication group id and name of each database. A report lists a limited number of
-   * databases, so those at the end of this list may be left out.
-   */
-  readonly names: readonly (readonly [GroupId, string])[];
+  /** Returns the name of a group's database, or null if it has none. */
+  readonly nameOf: (group: GroupId) => string | null;
 }
 
 /** Collects the metrics of a node and of the databases that it currently has in memory. */
-export function reportOf({ node, machines, threads, names }: ReportParts): NodeReport {
+export function reportOf({ node, machines, threads, nameOf }: ReportParts): NodeReport {
   const { host, storage, space, calls, transport } = node;
+  const named = (groups: readonly GroupId[]): (readonly [GroupId, string])[] =>
+    groups.flatMap((group) => {
+      const name = nameOf(group);
+      return name === null ? [] : [[group, name] as const];
+    });
+  // Chains never sleep. A report that must leave out some databases keeps `main`, and the oldest.
+  const rank = ([group, name]: readonly [GroupId, string]): number => (name === 'main' ? 0 : group);
+  const names = named(host.groups.awakeIds).sort((a, b) => rank(a) - rank(b));
   const awake: DatabaseReport[] = [];
   for (const [group, name] of names) {
     if (awake.length === REPORTED_MAX) break;
@@ -112,8 +117,7 @@ export function reportOf({ node, machines, threads, names }: ReportParts): NodeR
     const missing = host.chains.missing(group, host.config.members, reachable);
     return missing === null ? [] : [{ name, missing }];
   });
-  const lagging = new Set(host.groups.repairs.lagging(LAG_MS));
-  const lacking = names.flatMap(([group, name]) => (lagging.has(group) ? [name] : []));
+  const lacking = named(host.groups.repairs.lagging(LAG_MS)).map(([, name]) => name);
   return {
     lacking: lacking.slice(0, REPORTED_MAX),
     chains: chains.sort((a, b) => b.missing - a.missing).slice(0, REPORTED_MAX),

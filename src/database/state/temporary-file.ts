@@ -10,7 +10,7 @@ let count = 0;
  * journal of a small transaction. Creating a disk file for such a journal would take longer than
  * the transaction itself.
  */
-const MEMORY_BYTES = 32_768;
+const MEMORY_BYTES = 65_536;
 
 /**
  * A temporary file that SQLite uses on a worker thread for sorts, temporary tables and journals.

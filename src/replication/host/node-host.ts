@@ -361,6 +361,7 @@ export class NodeHost implements TransportEvents {
       channel: CLUSTER_GROUP,
       isWitness: this.#options.role === 'witness',
       sleepAfterMs: this.#options.sleepAfterMs,
+      awakeMax: this.#options.awakeMax ?? Infinity,
       restored: (group) => (group === FIRST_GROUP ? this.#entrance.firstLog : restored(group)),
       found: (group, write) => {
         journal.append(group, write, () => {});

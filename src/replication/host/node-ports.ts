@@ -94,6 +94,8 @@ export interface NodeHostOptions extends Participation {
   readonly snapshotPieceBytes: number;
   /** Idle time after which a group is unloaded from memory. */
   readonly sleepAfterMs: number;
+  /** Beyond this many groups in memory, the least used sleep sooner. Default: no limit. */
+  readonly awakeMax?: number | undefined;
 }
 
 /**

@@ -70,6 +70,8 @@ export interface OpenNodeOptions extends Participation {
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly sleepAfterMs: number;
+  /** See `NodeHostOptions.awakeMax`. */
+  readonly awakeMax?: number | undefined;
   readonly compactBytes: number;
   /** When to sync the state machine to disk; null for the default. */
   readonly persist: PersistOptions | null;

@@ -198,6 +198,8 @@ export function databasesOf(main: Database): DatabaseRegistry {
     main,
     report: () => null,
     find: refuse,
+    knownAs: () => undefined,
+    knownForSinks: () => [],
     known: () => ONLY_MAIN,
     list: () => Promise.resolve(ONLY_MAIN),
     knownPage: () => PAGE,

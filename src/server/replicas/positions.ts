@@ -163,7 +163,7 @@ export class Positions {
 
   /** A load or a restore makes a new group, and `recover` makes a new cluster. */
   #origin(database: Database): string {
-    const group = this.#databases.knownPage({ match: POSITIONS }).databases[0]?.id;
+    const group = this.#databases.knownAs(POSITIONS)?.id;
     return `${database.status().clusterId.slice(-16)} ${group}`;
   }
 }

@@ -86,16 +86,18 @@ test('a group stays awake on all nodes while a client of any node uses it', () =
   cluster.until(() => areAsleep(cluster));
 });
 
-test('a group does not sleep while a member is unreachable', () => {
+test('a group sleeps while a member is down, which later gets what it has missed', () => {
   const cluster = withSecond();
   cluster.clock.advance(1000);
-  cluster.network.partition(['a', 'b'], ['c']);
-  cluster.clock.advance(4 * SLEEP_AFTER_MS);
-  assert.deepEqual(sleepers(cluster), []);
+  const before = cluster.node('c');
+  before.stop();
   cluster.leaderOf(SECOND).count(SECOND, 'x');
-  cluster.network.heal();
+  cluster.until(() => ['a', 'b'].every((id) => sleepers(cluster).includes(id)));
+  const after = cluster.start('c', { join: [], bootstrapExpect: 0 }, before.disk);
+  after.machines.set(SECOND, before.machine(SECOND));
+  after.open(SECOND, [], false);
+  cluster.until(() => after.machine(SECOND).counts['x'] === 2);
   cluster.until(() => areAsleep(cluster));
-  assert.deepEqual(cluster.node('c').machine(SECOND).counts, { x: 2 });
 });
 
 test('a restarted member keeps a sleeping group and all its entries', () => {

@@ -44,6 +44,8 @@ export interface GroupsPort {
   readonly isWitness: boolean;
   /** Idle time after which a group sleeps (is unloaded from memory). */
   readonly sleepAfterMs: number;
+  /** Beyond this many groups in memory, the least used sleep sooner. */
+  readonly awakeMax: number;
   /** Returns a group's log as read from disk at startup, or null if the group had no log. */
   restored(group: GroupId): RestoredGroup | null;
   /** Writes the first log entry of a new replication group to disk. */
@@ -77,9 +79,10 @@ const WAITING_MAX = 256;
  * group "sleeps": it is closed, and only the tail of its log stays in memory. It wakes when a
  * client or another member needs it.
  *
- * A group goes to sleep only when all members have stored every log entry (`sleep.ts`). Their logs
- * are then equal, so whichever member wakes first can win an election. A node also starts with its
- * groups asleep. `repairs.ts` wakes those in which it has missed something.
+ * A group goes to sleep when all members that answer have stored every log entry (`sleep.ts`).
+ * Their logs are then equal, so whichever of them wakes first can win an election. A node also
+ * starts with its groups asleep. `repairs.ts` wakes those in which it has missed something. No
+ * regular work visits the sleeping groups.
  */
 export class Groups {
   /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
@@ -90,17 +93,21 @@ export class Groups {
   readonly #port: GroupsPort;
   readonly #idle: IdleGroups;
   readonly #groups = new Map<GroupId, HostedGroup>();
+  /** The groups whose `stage` is not 'asleep'. */
+  readonly #awake = new Set<HostedGroup>();
   #closed = false;
 
   constructor(port: GroupsPort) {
     this.#port = port;
-    this.#idle = new IdleGroups(this.#groups, {
+    const sets = { all: this.#groups, awake: this.#awake };
+    this.repairs = new Repairs(sets, { ...port, wake: (hosted) => this.#wake(hosted) });
+    this.#idle = new IdleGroups(sets, {
       ...port,
       use: (hosted) => this.#use(hosted),
       sleep: (hosted) => this.#sleep(hosted),
       callVoters: (hosted) => this.#callVoters(hosted),
+      excusedOf: (hosted) => this.repairs.excusedOf(hosted),
     });
-    this.repairs = new Repairs(this.#groups, { ...port, wake: (hosted) => this.#wake(hosted) });
   }
 
   get count(): number {
@@ -109,7 +116,11 @@ export class Groups {
 
   /** The number of groups in memory. */
   get awake(): number {
-    return [...this.#groups.values()].filter(({ stage }) => stage !== 'asleep').length;
+    return this.#awake.size;
+  }
+
+  get awakeIds(): GroupId[] {
+    return [...this.#awake].map(({ plan }) => plan.group);
   }
 
   /** Registers a group. Returns the tracker in which callers record client activity. */
@@ -168,6 +179,7 @@ export class Groups {
     assert(hosted.stage === 'asleep' && hosted.log === null, () => `Group ${group} is in use`);
     hosted.log = log;
     hosted.awaitsCopy = false;
+    this.repairs.onClosed(hosted);
   }
 
   /** Returns the last log index of a group that is not open, or 0 if this node has no log. */
@@ -194,8 +206,10 @@ export class Groups {
     const hosted = this.#groups.get(group);
     this.#groups.delete(group);
     this.#port.remove(group);
+    if (hosted === undefined) return;
+    this.#awake.delete(hosted);
     // Process the queued requests. The group is gone, so their senders get an error response.
-    if (hosted !== undefined) this.#deliver(hosted);
+    this.#deliver(hosted);
   }
 
   /** Makes a group available to local clients, then calls `onAwake`. No-op if already available. */
@@ -227,7 +241,10 @@ export class Groups {
 
   /** Drops the queued packets from a disconnected peer. */
   onDisconnected(peer: NodeId): void {
+    this.repairs.onDisconnected(peer);
+    // A group that awaits its copy has packets although it sleeps.
     for (const { waiting } of this.#groups.values()) {
+      if (waiting.length === 0) continue;
       const others = waiting.filter(({ from }) => from !== peer);
       waiting.splice(0, waiting.length, ...others);
     }
@@ -241,7 +258,7 @@ export class Groups {
 
   /** Records the cluster's members, and starts changing every group to have the same members. */
   follow(members: readonly Member[]): void {
-    for (const { open } of this.#groups.values()) open?.group.membership.follow(members);
+    for (const { open } of this.#awake) open?.group.membership.follow(members);
     this.repairs.follow(members);
   }
 
@@ -266,6 +283,7 @@ export class Groups {
     if (hosted.stage !== 'asleep' || hosted.awaitsCopy || this.#closed) return;
     const { durable, log, plan } = hosted;
     const { group } = plan;
+    this.#awake.add(hosted);
     if (durable !== null) {
       const open: OpenMachine = (done) => {
         this.#openMachine(hosted, durable, done);
@@ -366,6 +384,8 @@ export class Groups {
     this.#port.close(group);
     const end = (): void => {
       hosted.stage = 'asleep';
+      this.#awake.delete(hosted);
+      this.repairs.onClosed(hosted);
       if (hosted.isRemoved) this.#forget(group.id);
       else if (hosted.isWanted || hosted.waiting.length > 0) this.#wake(hosted);
     };

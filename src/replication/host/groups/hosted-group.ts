@@ -69,6 +69,13 @@ export interface HostedGroup {
   isRemoved: boolean;
 }
 
+/** The groups of a node. */
+export interface HostedGroups {
+  readonly all: ReadonlyMap<GroupId, HostedGroup>;
+  /** Those whose `stage` is not 'asleep'. Their order may be changed. */
+  readonly awake: Set<HostedGroup>;
+}
+
 /** Whether the group has unapplied commands because its state machine is not open yet. */
 export function isBehind({ open, isUsed }: HostedGroup): boolean {
   const replica = open?.group.replica;

@@ -1,10 +1,11 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../../base/pure/clock.ts';
-import type { GroupId } from '../../../base/pure/ids.ts';
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { waitUntil } from '../../../base/pure/polling.ts';
 import type { Calls } from '../../peer/calls.ts';
+import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
-import { type HostedGroup, isBehind } from './hosted-group.ts';
+import { type HostedGroup, type HostedGroups, isBehind } from './hosted-group.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
 
 /** Interval between checks for idle groups. */
@@ -15,10 +16,13 @@ const SETTLE_LOOK_MS = 10;
 const SETTLE_MS = 1000;
 
 /**
- * Maximum number of groups that one periodic check processes. For each group, the check applies
- * pending log entries or tries to unload the group. Each group can block the thread for 1 ms.
+ * How many groups one periodic check processes, unless more must leave the memory. It applies the
+ * pending log entries of each, or tries to unload it. Each can block the thread for 1 ms.
  */
 const KEPT_UP_PER_LOOK = 128;
+
+/** While too many groups are in memory, one may sleep after this long without a request. */
+const CROWDED_IDLE_MS = 1000;
 
 /** For how many groups without a leader one periodic check calls the voters. */
 const CALLED_PER_LOOK = 64;
@@ -31,6 +35,10 @@ export interface IdleGroupsPort {
   readonly channel: GroupId;
   /** Idle time after which a group sleeps. */
   readonly sleepAfterMs: number;
+  /** Beyond this many groups in memory, the least used sleep sooner. */
+  readonly awakeMax: number;
+  /** Returns the nodes without which the group may sleep. */
+  excusedOf(hosted: HostedGroup): readonly NodeId[];
   /** Opens the group's state machine, unless it is open. */
   use(hosted: HostedGroup): void;
   /** Unloads the group from memory. */
@@ -41,14 +49,13 @@ export interface IdleGroupsPort {
 
 /** Finds the groups that no client uses, saves them, and agrees with their members on sleep. */
 export class IdleGroups {
-  readonly #groups: Map<GroupId, HostedGroup>;
+  readonly #groups: HostedGroups;
   readonly #port: IdleGroupsPort;
   readonly #agreement: SleepAgreement;
   #timer: Timer | null = null;
   #closed = false;
 
-  /** `groups` is the owner's map. This class changes only its order. */
-  constructor(groups: Map<GroupId, HostedGroup>, port: IdleGroupsPort) {
+  constructor(groups: HostedGroups, port: IdleGroupsPort) {
     this.#groups = groups;
     this.#port = port;
     this.#agreement = new SleepAgreement(port.calls, port.channel, {
@@ -67,16 +74,29 @@ export class IdleGroups {
     if (this.#closed) return;
     this.#timer ??= this.#port.clock.after(CHECK_INTERVAL_MS, () => {
       this.#timer = null;
-      const groups = [...this.#groups.values()];
-      const awake = groups.filter((one) => one.stage === 'awake' && !one.staysAwake);
+      const awake = [...this.#groups.awake].filter(
+        (one) => one.stage === 'awake' && !one.staysAwake,
+      );
       if (awake.length > 0) this.lookSoon();
       this.#callForLeaders(awake);
-      const due = [...awake.filter(isBehind), ...awake.filter((one) => this.#mayOffer(one))];
-      for (const [at, hosted] of due.slice(0, KEPT_UP_PER_LOOK).entries())
-        this.#port.clock.after((at * CHECK_INTERVAL_MS) / KEPT_UP_PER_LOOK, () =>
-          this.#keepUp(hosted),
-        );
+      const due = this.#dueOf(awake);
+      const stepMs = CHECK_INTERVAL_MS / Math.max(due.length, KEPT_UP_PER_LOOK);
+      for (const [at, hosted] of due.entries())
+        this.#port.clock.after(at * stepMs, () => this.#keepUp(hosted));
     });
+  }
+
+  /** How many groups are in memory beyond the limit. */
+  get #excess(): number {
+    return Math.max(0, this.#groups.awake.size - this.#port.awakeMax);
+  }
+
+  #dueOf(awake: readonly HostedGroup[]): readonly HostedGroup[] {
+    const offered = awake.filter((one) => this.#mayOffer(one));
+    const idle = offered.filter(({ usage }) => usage.idleMs >= this.#port.sleepAfterMs);
+    const leastUsed = offered.toSorted((a, b) => b.usage.idleMs - a.usage.idleMs);
+    const usual = [...awake.filter(isBehind), ...idle].slice(0, KEPT_UP_PER_LOOK);
+    return [...new Set([...leastUsed.slice(0, this.#excess), ...usual])];
   }
 
   /** The voters may have restarted, or missed the first call. Waiting clients come first. */
@@ -100,16 +120,26 @@ export class IdleGroups {
   }
 
   #isUnused({ usage, staysAwake }: HostedGroup): boolean {
-    return !staysAwake && usage.idleMs >= this.#port.sleepAfterMs;
+    const idleMs = Math.min(this.#port.sleepAfterMs, this.#excess > 0 ? CROWDED_IDLE_MS : Infinity);
+    return !staysAwake && usage.idleMs >= idleMs;
   }
 
   /** Whether this node may propose to unload the group. Only the leader of an idle group may. */
   #mayOffer(hosted: HostedGroup): boolean {
     const replica = hosted.open?.group.replica;
     if (replica?.isReady !== true || hosted.isOffered || !this.#isUnused(hosted)) return false;
-    // Closing a group compacts its log, so wait until every follower has all the log entries.
+    // Closing a group compacts its log, so a follower that lacks an entry would need a snapshot.
     const { progress, last } = replica.raft.status();
-    return progress.every(({ match }) => match >= last);
+    const present = this.#presentOf(hosted, replica.raft.config);
+    return progress.every(({ id, match }) => match >= last || !present.includes(id));
+  }
+
+  /** Returns the members that must agree. Absent ones need not, if a majority keeps the data. */
+  #presentOf(hosted: HostedGroup, { members, voters }: Config): readonly NodeId[] {
+    const excused = this.#port.excusedOf(hosted);
+    const present = members.filter(({ id }) => !excused.includes(id));
+    const holders = present.filter(({ id, role }) => voters.includes(id) && role !== 'witness');
+    return (2 * holders.length > voters.length ? present : members).map(({ id }) => id);
   }
 
   /** Unloads a group from memory if all its members agree that it is idle. */
@@ -117,9 +147,9 @@ export class IdleGroups {
     const { replica } = must(hosted.open, () => 'The Raft group is not loaded in memory').group;
     hosted.isOffered = true;
     const { group } = hosted.plan;
-    // Move the group to the end of the map, so that other idle groups get their turn to unload.
-    this.#groups.delete(group);
-    this.#groups.set(group, hosted);
+    // Move the group to the end of the set, so that other idle groups get their turn to unload.
+    this.#groups.awake.delete(hosted);
+    this.#groups.awake.add(hosted);
     const end = (): void => {
       hosted.isOffered = false;
     };
@@ -128,8 +158,8 @@ export class IdleGroups {
         end();
         return;
       }
-      const { members } = replica.raft.config;
-      const others = members.map(({ id }) => id).filter((id) => id !== replica.raft.leader);
+      const { config, leader } = replica.raft;
+      const others = this.#presentOf(hosted, config).filter((id) => id !== leader);
       this.#agreement.offer(others, { group, at }, (agreed) => {
         end();
         if (!agreed || !this.#canSleepAt(hosted, at)) return;
@@ -141,7 +171,7 @@ export class IdleGroups {
 
   /** Handles the leader's request to save an idle group to disk before the group is unloaded. */
   #settleFor(group: GroupId, done: (at: Position | null) => void): void {
-    const hosted = this.#groups.get(group);
+    const hosted = this.#groups.all.get(group);
     if (hosted?.stage === 'asleep') {
       done(hosted.log === null ? null : endOf(hosted.log));
     } else if (hosted?.stage === 'awake' && this.#isUnused(hosted)) {
@@ -185,7 +215,7 @@ export class IdleGroups {
   }
 
   #sleepAt({ group, at }: Sleeping): void {
-    const hosted = this.#groups.get(group);
+    const hosted = this.#groups.all.get(group);
     if (hosted !== undefined && this.#canSleepAt(hosted, at)) this.#port.sleep(hosted);
   }
 

@@ -111,9 +111,10 @@ test('no leadership goes to a voter that lags, and that of a pinned group stays'
 });
 
 test('the answer to a survey has fixed bytes', () => {
-  const answer = { led: 2, ends: [[5, { index: 300, term: 7 }] as const] };
-  const bytes = Uint8Array.of(2, 1, 5, 0xac, 2, 7);
+  const answer = { led: 2, ends: [[5, { index: 300, term: 7 }] as const], mark: 4 };
+  const bytes = Uint8Array.of(2, 1, 5, 0xac, 2, 7, 4);
   assert.deepEqual(Uint8Array.from(encodeEnds(answer)), bytes);
   assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 9)), answer);
+  assert.deepEqual(decodeEnds(bytes.subarray(0, 6)), { ...answer, mark: 0 });
   assert.equal(decodeEnds(bytes.subarray(0, 5)), null);
 });

@@ -3,6 +3,7 @@ import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Member } from '../../raft/config.ts';
 import {
   type HostedGroup,
+  type HostedGroups,
   isLagging,
   isLedInUse,
   isOutdated,
@@ -43,9 +44,13 @@ export interface RepairsPort extends SurveyPort {
 export class Repairs {
   /** The members of the cluster, which every group should also have. Empty if not known yet. */
   members: readonly Member[] = [];
-  readonly #groups: ReadonlyMap<GroupId, HostedGroup>;
+  readonly #groups: HostedGroups;
   readonly #port: RepairsPort;
   readonly #survey: Survey;
+  /** The groups that may need a repair. All others need none. */
+  readonly #suspects = new Set<HostedGroup>();
+  /** The members that have been silent for a whole interval. */
+  #lost: readonly NodeId[] = [];
   /** The groups that are being repaired, each with the time at which it was first chosen. */
   #started = new Map<HostedGroup, number>();
   /** For each node that did not answer the latest survey, since when it has answered none. */
@@ -55,24 +60,42 @@ export class Repairs {
   #repairTimer: Timer | null = null;
   #closed = false;
 
-  constructor(groups: ReadonlyMap<GroupId, HostedGroup>, port: RepairsPort) {
+  constructor(groups: HostedGroups, port: RepairsPort) {
     this.#groups = groups;
     this.#port = port;
-    this.#survey = new Survey(groups, port);
+    this.#survey = new Survey(groups, port, (hosted) => this.#suspects.add(hosted));
   }
 
   /** Records the cluster's members, and wakes the groups that have others. */
   follow(members: readonly Member[]): void {
     this.members = members;
+    this.#suspectAll();
     this.#repair();
     this.surveySoon();
   }
 
   /** Looks at a group that was just registered. */
   onAdded(hosted: HostedGroup): void {
+    this.onClosed(hosted);
     // An outdated member list blocks nodes that join or leave, so do not wait for the survey.
     if (this.members.length > 0 && isOutdated(hosted, this.members)) this.#repairIn(0);
     this.surveySoon();
+  }
+
+  /** Call it when a group gets a log with which it sleeps. */
+  onClosed(hosted: HostedGroup): void {
+    this.#suspects.add(hosted);
+    this.#survey.onClosed(hosted.plan.group);
+  }
+
+  onDisconnected(peer: NodeId): void {
+    this.#survey.onDisconnected(peer);
+  }
+
+  /** Returns the nodes without which a group may sleep. They find what they lack by a survey. */
+  excusedOf(hosted: HostedGroup): readonly NodeId[] {
+    const silent = [...this.#silent.keys()];
+    return silent.length === 0 || this.#isDue(hosted, silent) ? [] : silent;
   }
 
   /** Makes the next survey happen soon. */
@@ -89,6 +112,9 @@ export class Repairs {
     this.#survey.run(peers, (surveyed) => {
       const since = (id: NodeId): number => this.#silent.get(id) ?? clock.now();
       this.#silent = new Map([...surveyed.silent].map((id) => [id, since(id)]));
+      const before = this.#lost;
+      this.#lost = [...this.#silent.keys()].filter((id) => clock.now() - since(id) >= SURVEY_MS);
+      if (this.#lost.join() !== before.join()) this.#suspectAll();
       this.#repair();
       done(surveyed);
     });
@@ -97,8 +123,8 @@ export class Repairs {
   /** Returns the groups in which another node has had more entries for at least `forMs`. */
   lagging(forMs: number): GroupId[] {
     const latest = this.#port.clock.now() - forMs;
-    return [...this.#groups.values()]
-      .filter((hosted) => hosted.lagsSince <= latest && isLagging(hosted))
+    return [...this.#suspects]
+      .filter((hosted) => this.#isHosted(hosted) && hosted.lagsSince <= latest && isLagging(hosted))
       .map(({ plan }) => plan.group);
   }
 
@@ -131,14 +157,14 @@ export class Repairs {
   #repair(): void {
     if (this.#closed || this.members.length === 0) return;
     const now = this.#port.clock.now();
-    const lost = [...this.#silent].flatMap(([id, since]) => (now - since >= SURVEY_MS ? [id] : []));
     const before = this.#started;
     this.#started = new Map();
     let active = 0;
-    for (const hosted of this.#groups.values()) {
-      const isDue =
-        isLagging(hosted) || isOutdated(hosted, this.members) || needsStandby(hosted, lost);
-      if (!isDue) continue;
+    for (const hosted of this.#suspects) {
+      if (!this.#isHosted(hosted) || !this.#isDue(hosted, this.#lost)) {
+        this.#suspects.delete(hosted);
+        continue;
+      }
       const since = before.get(hosted) ?? now;
       this.#started.set(hosted, since);
       if (now - since < STUCK_MS && ++active === AT_ONCE) break;
@@ -147,9 +173,21 @@ export class Repairs {
     if (this.#started.size > 0) this.#repairIn(REPAIR_MS);
   }
 
+  #suspectAll(): void {
+    for (const hosted of this.#groups.all.values()) this.#suspects.add(hosted);
+  }
+
+  #isHosted(hosted: HostedGroup): boolean {
+    return this.#groups.all.get(hosted.plan.group) === hosted;
+  }
+
+  #isDue(hosted: HostedGroup, lost: readonly NodeId[]): boolean {
+    return isLagging(hosted) || isOutdated(hosted, this.members) || needsStandby(hosted, lost);
+  }
+
   /** Hands groups to voters that lead at least two fewer than this node. Only leaders run SQL. */
   #spread(led: Surveyed['led']): void {
-    const own = [...this.#groups.values()].filter(isLedInUse);
+    const own = [...this.#groups.awake].filter(isLedInUse);
     const loads = this.members.flatMap(({ id, role }) => {
       const count = led.get(id);
       return role === 'voter' && count !== undefined ? [{ id, count }] : [];

@@ -1,25 +1,37 @@
 /**
  * A sleeping group sends no heartbeats, so nothing tells a member that it has missed entries. Each
  * node therefore asks the others where their logs end, and notes the groups in which it is behind.
+ * After the first answer on a connection, the others leave out the groups that have slept since.
  */
 
-import { ByteReader, ByteWriter, NO_BYTES } from '../../../base/pure/bytes.ts';
+import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import type { Clock } from '../../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import type { Calls } from '../../peer/calls.ts';
 import { isUpToDate } from '../../raft/election.ts';
 import type { Position } from '../../raft/entry.ts';
 import { TOPIC } from '../../replica/topics.ts';
-import { type HostedGroup, isLagging, isLedInUse, logEndOf } from './hosted-group.ts';
+import {
+  type HostedGroup,
+  type HostedGroups,
+  isLagging,
+  isLedInUse,
+  logEndOf,
+} from './hosted-group.ts';
 
 /** How long a node waits for the answer of another. */
 const ANSWER_MS = 5000;
+
+/** A node that has not asked for this many closed groups is told of all. */
+const CLOSED_MAX = 20_000;
 
 /** A node's answer to `TOPIC.logEnds`. */
 export interface Ends {
   /** The number of groups in use that the node leads. */
   readonly led: number;
   readonly ends: readonly (readonly [GroupId, Position])[];
+  /** What the next question on this connection may carry. Release 0.3 has none, and means 0. */
+  readonly mark: number;
 }
 
 /** What `Survey` needs from the owner of the groups. */
@@ -40,63 +52,94 @@ export interface Surveyed {
 
 /** Compares the ends of this node's Raft logs with those of the other nodes. */
 export class Survey {
-  readonly #groups: ReadonlyMap<GroupId, HostedGroup>;
+  readonly #groups: HostedGroups;
   readonly #port: SurveyPort;
+  readonly #onLagging: (hosted: HostedGroup) => void;
+  /** The groups that were added or went to sleep last. `#firstMark` counts those before them. */
+  readonly #closed: GroupId[] = [];
+  #firstMark = 1;
+  /** For each connection, the mark up to which this node knows the other's groups. */
+  readonly #marks = new Map<NodeId, { mark: number }>();
 
-  constructor(groups: ReadonlyMap<GroupId, HostedGroup>, port: SurveyPort) {
+  constructor(groups: HostedGroups, port: SurveyPort, onLagging: (hosted: HostedGroup) => void) {
     this.#groups = groups;
     this.#port = port;
-    port.calls.handle(port.channel, TOPIC.logEnds, (_from, _body, answer) => {
-      answer(null, encodeEnds(this.#own()));
+    this.#onLagging = onLagging;
+    port.calls.handle(port.channel, TOPIC.logEnds, (_from, body, answer) => {
+      answer(null, encodeEnds(this.#own(body.length === 0 ? 0 : new ByteReader(body).varint())));
     });
+  }
+
+  /** Call it when a group gets a log with which it sleeps. */
+  onClosed(group: GroupId): void {
+    if (this.#closed.push(group) <= CLOSED_MAX) return;
+    this.#firstMark += this.#closed.splice(0, CLOSED_MAX / 2).length;
+  }
+
+  /** The next connection may be to another process, with other marks. */
+  onDisconnected(peer: NodeId): void {
+    this.#marks.delete(peer);
   }
 
   /** Asks `peers`, and raises `goal` of the groups that lag. Then calls `done`. */
   run(peers: readonly NodeId[], done: (surveyed: Surveyed) => void): void {
     const { calls, channel: group } = this.#port;
-    const question = { group, topic: TOPIC.logEnds, body: NO_BYTES, timeoutMs: ANSWER_MS };
     const [led, silent] = [new Map<NodeId, number>(), new Set<NodeId>()];
     let missing = peers.length;
     if (missing === 0) done({ led, silent });
-    for (const peer of peers)
-      calls.call(peer, question, (result) => {
+    for (const peer of peers) {
+      const known = this.#marks.get(peer) ?? { mark: 0 };
+      this.#marks.set(peer, known);
+      const body = new ByteWriter(8).varint(known.mark).view();
+      calls.call(peer, { group, topic: TOPIC.logEnds, body, timeoutMs: ANSWER_MS }, (result) => {
         const theirs = result.ok ? decodeEnds(result.body) : null;
         if (theirs !== null) {
           led.set(peer, theirs.led);
-          this.#compare(theirs);
+          if (this.#compare(theirs)) known.mark = theirs.mark;
         }
         // A node that has not joined yet refuses the question, which shows that it runs.
         if (!result.ok && result.code !== 'refused') silent.add(peer);
         if (--missing === 0) done({ led, silent });
       });
+    }
   }
 
-  #own(): Ends {
+  #own(since: number): Ends {
+    const { all, awake } = this.#groups;
+    const mark = this.#firstMark + this.#closed.length;
+    const isKnown = since >= this.#firstMark && since <= mark;
+    const closed = isKnown ? this.#closed.slice(since - this.#firstMark) : all.keys();
     const ends: [GroupId, Position][] = [];
-    let led = 0;
-    for (const [group, hosted] of this.#groups) {
-      const end = logEndOf(hosted);
+    for (const group of new Set([...closed, ...awake.values().map(({ plan }) => plan.group)])) {
+      const hosted = all.get(group);
+      const end = hosted === undefined ? null : logEndOf(hosted);
       if (end !== null && end.index > 0) ends.push([group, end]);
-      if (isLedInUse(hosted)) led++;
     }
-    return { led, ends };
+    return { led: [...awake].filter(isLedInUse).length, ends, mark };
   }
 
-  #compare({ ends }: Ends): void {
+  /** Returns false if a group is not known here yet, so that it must be mentioned again. */
+  #compare({ ends }: Ends): boolean {
+    let knowsAll = true;
     for (const [group, theirs] of ends) {
-      const hosted = this.#groups.get(group);
-      if (hosted === undefined || isUpToDate(hosted.goal, theirs)) continue;
-      if (!isLagging(hosted)) hosted.lagsSince = this.#port.clock.now();
-      hosted.goal = theirs;
+      const hosted = this.#groups.all.get(group);
+      knowsAll &&= hosted !== undefined;
+      if (hosted === undefined) continue;
+      if (!isUpToDate(hosted.goal, theirs)) {
+        if (!isLagging(hosted)) hosted.lagsSince = this.#port.clock.now();
+        hosted.goal = theirs;
+      }
+      if (isLagging(hosted)) this.#onLagging(hosted);
     }
+    return knowsAll;
   }
 }
 
 /** Encodes the answer to `TOPIC.logEnds`. docs/wire.md has the format. */
-export function encodeEnds({ led, ends }: Ends): Uint8Array {
+export function encodeEnds({ led, ends, mark }: Ends): Uint8Array {
   const writer = new ByteWriter(8 + 8 * ends.length).varint(led).varint(ends.length);
   for (const [group, { index, term }] of ends) writer.varint(group).varint(index).varint(term);
-  return writer.view();
+  return writer.varint(mark).view();
 }
 
 /** Decodes the answer to `TOPIC.logEnds`, or returns null. Further bytes are ignored. */
@@ -106,5 +149,6 @@ export function decodeEnds(bytes: Uint8Array): Ends | null {
   const ends: [GroupId, Position][] = [];
   for (let left = reader.varint(); left > 0 && !reader.failed; left--)
     ends.push([reader.varint(), { index: reader.varint(), term: reader.varint() }]);
-  return reader.failed ? null : { led, ends };
+  const mark = reader.left > 0 ? reader.varint() : 0;
+  return reader.failed ? null : { led, ends, mark };
 }
