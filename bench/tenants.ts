@@ -1,0 +1,196 @@
+// node bench/tenants.ts [COUNT] [PART…]: a database for each of COUNT tenants on three nodes of the
+// built package, with history and an archive. The parts are idle, outage, fairness and migrate.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { median } from './statistics.ts';
+import { inTurns, rateOf, TenantCluster } from './tenant-cluster.ts';
+
+const FEW = 100;
+const SAMPLES = 60;
+const WRITERS = 200;
+const LOAD_MS = 10_000;
+const IDLE_MS = 30_000;
+const TABLE = 'CREATE TABLE note (id INTEGER PRIMARY KEY, body TEXT)';
+const INSERT = "INSERT INTO note (body) VALUES ('a value of ordinary length')";
+const ENDLESS = 'WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n';
+const LARGE = `WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 20000)
+  INSERT OR REPLACE INTO note SELECT i, hex(randomblob(100)) FROM n`;
+
+const PARTS: Readonly<Record<string, () => Promise<void>>> = { idle, outage, fairness, migrate };
+
+const [given = '10000', ...parts] = process.argv.slice(2);
+const count = Number(given);
+const nameOf = (at: number): string => `tenant${at}`;
+
+await using cluster = await TenantCluster.start();
+await grow(0, FEW);
+// The first round only warms the nodes up.
+await costs('warm', FEW - SAMPLES);
+const few = await costs('few', FEW - SAMPLES);
+await grow(FEW, count);
+const many = await costs('many', count - SAMPLES);
+for (const [name, { ms, cpuMs }] of many) {
+  const before = few.get(name) ?? { ms: NaN, cpuMs: NaN };
+  const ratio = (a: number, b: number): string =>
+    `${a.toFixed(1)} ms, ${(a / b).toFixed(2)} times that with ${FEW}`;
+  console.log(`${name}: ${ratio(ms, before.ms)}; CPU of all nodes ${ratio(cpuMs, before.cpuMs)}`);
+}
+for (const part of parts.length === 0 ? Object.keys(PARTS) : parts) await PARTS[part]?.();
+
+async function grow(from: number, to: number): Promise<void> {
+  const [startedMs, cpuMs] = [performance.now(), cluster.cpuMs()];
+  await inTurns(to - from, 8, async (at) => {
+    const db = cluster.client(at);
+    await db.databases.create(nameOf(from + at));
+    await db.database(nameOf(from + at)).execute(TABLE);
+  });
+  const each = (cluster.cpuMs() - cpuMs) / (to - from);
+  const taken = `${secondsSince(startedMs)}, ${each.toFixed(1)} ms of CPU each`;
+  console.log(`${to} tenants after ${taken}; MiB at most: ${cluster.memory('VmHWM').join(', ')}`);
+}
+
+/** Measures on sleeping databases, from the tenant `first` on. */
+async function costs(round: string, first: number): Promise<Map<string, Cost>> {
+  const db = cluster.client(0);
+  const steps: Record<string, (at: number) => Promise<unknown>> = {
+    create: (at) => db.databases.create(`${round}${at}`),
+    settings: (at) => db.databases.configure(`${round}${at}`, { historyMs: 7_200_000 }),
+    'first query': (at) => db.database(nameOf(first + at)).query('SELECT * FROM note'),
+  };
+  const found = new Map<string, Cost>();
+  for (const [name, step] of Object.entries(steps)) {
+    await cluster.asleep();
+    const [times, cpuMs] = [[] as number[], cluster.cpuMs()];
+    for (let at = 0; at < SAMPLES; at++) times.push(await timeOf(() => step(at)));
+    found.set(name, { ms: median(times) ?? NaN, cpuMs: (cluster.cpuMs() - cpuMs) / SAMPLES });
+  }
+  return found;
+}
+
+interface Cost {
+  readonly ms: number;
+  readonly cpuMs: number;
+}
+
+async function idle(): Promise<void> {
+  const report = async (when: string): Promise<void> => {
+    await cluster.asleep();
+    await delay(IDLE_MS);
+    const before = cluster.nodes.map((at) => cluster.cpuMs([at]));
+    await delay(IDLE_MS);
+    const shares = before.map((ms, at) =>
+      ((100 * (cluster.cpuMs([at]) - ms)) / IDLE_MS).toFixed(1),
+    );
+    console.log(
+      `idle ${when}: ${shares.join(', ')} % of a core; ${cluster.memory().join(', ')} MiB`,
+    );
+  };
+  await report('after that');
+  await cluster.kill(2);
+  const ms = await timeOf(async () => {
+    await cluster.restart(2);
+    await cluster.client(2).database(nameOf(0)).query('SELECT * FROM note');
+  });
+  console.log(`a killed node serves ${(ms / 1000).toFixed(1)} s after its start`);
+  await report('after a restart of the third');
+}
+
+async function outage(): Promise<void> {
+  const leader = await cluster.leaderOf('main');
+  const [other, away] = [(leader + 1) % 3, (leader + 2) % 3];
+  const touched = Math.ceil(count / 2);
+  await cluster.kill(away);
+  let startedMs = performance.now();
+  await inTurns(touched, 16, (at) =>
+    cluster
+      .client(at % 2 === 0 ? leader : other)
+      .database(nameOf(at))
+      .execute(INSERT),
+  );
+  console.log(`with a node down, ${touched} tenants wrote in ${secondsSince(startedMs)}`);
+  startedMs = performance.now();
+  await cluster.asleep();
+  console.log(`they sleep ${secondsSince(startedMs)} later`);
+  const db = cluster.client(leader);
+  await db.execute(TABLE);
+  const term = await cluster.termOf('main');
+  const writes = { made: 0, failed: 0 };
+  startedMs = performance.now();
+  await cluster.restart(away);
+  while (!(await cluster.isCurrent(away)))
+    for (let at = 0; at < 20; at++, await delay(50))
+      await db.execute(INSERT).then(
+        () => writes.made++,
+        () => writes.failed++,
+      );
+  const elections = (await cluster.termOf('main')) - term;
+  const failures = `${writes.failed} writes failed and ${writes.made} succeeded`;
+  const meanwhile = `${elections} elections in main, ${failures}`;
+  console.log(`the node has caught up ${secondsSince(startedMs)} after its start: ${meanwhile}`);
+}
+
+async function fairness(): Promise<void> {
+  const db = cluster.client(0);
+  const write = (name: string): Promise<unknown> => db.database(name).execute(INSERT);
+  await cluster.asleep();
+  const one = await rateOf(WRITERS, LOAD_MS, () => write(nameOf(0)));
+  const all = await rateOf(WRITERS, LOAD_MS, (at) => write(nameOf(at % count)));
+  const ratio = `${(all / one).toFixed(2)} times the ${one.toFixed(0)} of one database`;
+  console.log(`${WRITERS} tenants make ${all.toFixed(0)} writes a second, ${ratio}`);
+  await cluster.asleep();
+  const p99 = async (): Promise<number> => {
+    const times: number[] = [];
+    const use = (): Promise<unknown> =>
+      write(nameOf(1)).then(() => db.database(nameOf(1)).query('SELECT max(id) FROM note'));
+    for (const end = performance.now() + LOAD_MS; performance.now() < end; await delay(5))
+      times.push(await timeOf(use));
+    return times.sort((a, b) => a - b)[Math.floor(times.length * 0.99)] ?? NaN;
+  };
+  const alone = await p99();
+  const noisy = db.database(nameOf(2));
+  const noise = rateOf(4, LOAD_MS, (at) =>
+    at === 0 ? noisy.execute(LARGE) : noisy.query(ENDLESS, [], { timeoutMs: 3000 }).catch(() => {}),
+  );
+  const beside = await p99();
+  await noise;
+  const times = `${(beside / alone).toFixed(2)} times the ${alone.toFixed(1)} ms without it`;
+  console.log(`p99 beside a tenant that overloads its database: ${beside.toFixed(1)} ms, ${times}`);
+}
+
+async function migrate(): Promise<void> {
+  const folder = `${cluster.root}/migrations`;
+  mkdirSync(folder);
+  writeFileSync(
+    `${folder}/1-applied.sql`,
+    'CREATE TABLE IF NOT EXISTS applied (a);\nINSERT INTO applied VALUES (1);',
+  );
+  await cluster.asleep();
+  const victim = await cluster.leaderOf('main');
+  const db = cluster.client();
+  let killing: Promise<void> | undefined;
+  const onProgress = ({ done }: { readonly done: number }): void => {
+    if (done >= count / 2) killing ??= cluster.kill(victim).then(() => cluster.restart(victim));
+  };
+  const startedMs = performance.now();
+  const { failed } = await db.databases.migrate(folder, { match: 'tenant*', onProgress });
+  const taken = secondsSince(startedMs);
+  await killing;
+  let wrong = 0;
+  await inTurns(count, 16, async (at) => {
+    const rows = await db.database(nameOf(at)).query('SELECT a FROM applied');
+    wrong += Number(rows.length !== 1);
+  });
+  console.log(`migrated in ${taken}, through a kill: ${failed.length} failed, ${wrong} not once`);
+}
+
+async function timeOf(run: () => Promise<unknown>): Promise<number> {
+  const startedMs = performance.now();
+  await run();
+  return performance.now() - startedMs;
+}
+
+function secondsSince(startedMs: number): string {
+  return `${((performance.now() - startedMs) / 1000).toFixed(0)} s`;
+}
