@@ -1,6 +1,6 @@
 /** Three nodes of the built package on loopback, for `tenants.ts`. It reads Linux's `/proc`. */
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -34,6 +34,7 @@ export class TenantCluster implements AsyncDisposable {
 
   static async start(): Promise<TenantCluster> {
     const cluster = new TenantCluster(await findFreePorts(6));
+    mkdirSync(`${cluster.root}/archive`);
     await Promise.all(cluster.nodes.map((at) => cluster.restart(at)));
     return cluster;
   }

@@ -72,7 +72,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
 async function lackOf(cluster: Cluster, machine: Machine, states: States): Promise<string | null> {
   const reader = await cluster.bucket.read();
   const { catalog } = states.partsOf(machine.running as Running).agent;
-  if (!isDeepStrictEqual(new Map(reader.manifest.users), catalog.users))
+  if (!isDeepStrictEqual(new Map(reader.manifest.users), new Map(catalog.users.entries())))
     return 'it has other users';
   const groups = groupsIn(reader.manifest);
   const live = groups.filter(({ endedMs }) => endedMs === null);
