@@ -72,9 +72,9 @@ async function firstEvent({ url }: ArchivedNode, query: string): Promise<string>
   let text = '';
   for await (const piece of response.body ?? []) {
     text += Buffer.from(piece as Uint8Array).toString();
-    if (/^id: .*\n|not-kept/m.test(text)) break;
+    if (/^id: .*\n/m.test(text)) break;
   }
-  return /not-kept/.test(text) ? text : (/^id: (.*)$/m.exec(text)?.[1] ?? text);
+  return /^id: (.*)$/m.exec(text)?.[1] ?? text;
 }
 
 test('a restored cluster keeps its names, its past, and refuses old positions', async () => {
@@ -106,7 +106,7 @@ test('a restored cluster keeps its names, its past, and refuses old positions', 
   assert(!answers.has(200));
   assert.deepEqual([await rows(node, 'shop'), await rows(node, 'main')], ['1,2,3', '1,2']);
   for (let value = 4; value < 40; value++) await add(node, 'shop', value);
-  assert.match(await firstEvent(node, `db=shop&since=${position}`), /not-kept/);
+  assert.match(await firstEvent(node, `db=shop&since=${position}`), /belongs to another database/);
   await add(node, 'main', 3);
   await node.untilRestored('1,2,3');
   assert.equal(await node.restored('--at', time), '1');
@@ -116,11 +116,11 @@ test('a witness with --restore-from joins a cluster that has data only in main',
   await using node = new ArchivedNode(seaweed.url('plain/witness'));
   await node.start();
   await add(node, 'main', 1);
-  const leader = await use(node, async (db) => (await db.cluster.nodes())[0]);
+  const leader = await use(node, async (db) => (await db.cluster.members())[0]);
   const [http, peer] = await findFreePorts(2);
   const place = ['--http', `127.0.0.1:${http}`, '--peer', `127.0.0.1:${peer}`];
   const own = ['--data', join(node.folder, 'witness'), '--id', 'w', '--role', 'witness'];
-  const cluster = ['--join', leader?.peerAddress ?? '', '--restore-from', node.archive];
+  const cluster = ['--join', leader?.address ?? '', '--restore-from', node.archive];
   await using _witness = new Program(['serve', ...place, ...own, ...cluster]);
   const isReady = (): Promise<boolean> =>
     fetch(`http://127.0.0.1:${http}/readyz`).then(({ ok }) => ok);
