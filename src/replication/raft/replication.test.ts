@@ -5,6 +5,7 @@ import fc from 'fast-check';
 
 import type { Entry, Term } from './entry.ts';
 import type { Append, Message } from './message.ts';
+import type { RaftOptions } from './options.ts';
 import { Cluster, bytesOf, configOf, logOf } from './testing/cluster.suite.ts';
 import { emptyImage } from './testing/member.suite.ts';
 
@@ -510,8 +511,8 @@ test('the commit index is sent after commitNoticeDelayMs, or with the next appen
 });
 
 /** Returns a cluster whose leader n1 has committed an entry before n3 acknowledged it. */
-function withSpare(): Cluster {
-  const cluster = Cluster.of(3, { commitNoticeDelayMs: 5, batchesSpares: true });
+function withSpare(options: Partial<RaftOptions> = {}): Cluster {
+  const cluster = Cluster.of(3, { commitNoticeDelayMs: 5, batchesSpares: true, ...options });
   cluster.elect('n1');
   cluster.run(10);
   cluster.propose('n1', 'a');
@@ -543,6 +544,17 @@ test('a spare follower takes the place of one that stalls, after commitNoticeDel
   assert.equal(raft.commit, 3);
   cluster.propose('n1', 'c');
   assert.equal(cluster.take({ to: 'n3', kind: 'append' }).length, 1);
+});
+
+test('a spare follower gets the entries again that it has missed, also without a new one', () => {
+  const cluster = withSpare({ appendBytesMax: 1, windowMessages: 32 });
+  cluster.cut('n1', 'n3');
+  cluster.propose('n1', 'b', 'c');
+  cluster.run(6);
+  cluster.heal();
+  cluster.propose('n1', 'd', 'e');
+  cluster.run(1000);
+  assert.equal(cluster.get('n3').raft.last, 6);
 });
 
 test('every follower gets an entry at once if writes are rare, or it is large', () => {

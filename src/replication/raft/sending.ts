@@ -21,7 +21,8 @@ export function sendAppends(state: State, leader: Leader): void {
   for (const progress of leader.peers.values()) {
     const notice = due || progress.noticeNow;
     if (!notice && leader.transfer === null && mayHold(state, progress)) {
-      untold ||= progress.toldCommit < state.log.last;
+      // `toldCommit` may come from an append that the peer has rejected.
+      untold ||= Math.min(progress.toldCommit, progress.next - 1) < state.log.last;
       continue;
     }
     // Waiting has saved no message, so the peer competes for the next entry again.
