@@ -17,6 +17,8 @@ import { Sinks } from '../cluster/sinks/sinks.ts';
 import { readAuthFile } from '../cluster/users/auth-file.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import { isHashed } from '../cluster/users/password.ts';
+import { SignedTokens } from '../cluster/users/signed-tokens.ts';
+import { readTokenKeys } from '../cluster/users/token-keys.ts';
 import { Users } from '../cluster/users/users.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
@@ -67,8 +69,11 @@ export async function assembleNode(
 ): Promise<AssembledNode> {
   checkPackageFiles('open the database');
   const { clock = SYSTEM_CLOCK, random = new SystemRandom(), openSink = openTarget } = ports;
-  const { logger, auth, sidecar } = settings;
-  const users = new Users(auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text)));
+  const { logger, auth, jwtKey, sidecar } = settings;
+  const listed = auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text));
+  const now = (): number => (databases.clock ?? clock).calendar();
+  const signed = jwtKey === undefined ? null : new SignedTokens(readTokenKeys(jwtKey), now);
+  const users = new Users(listed, signed);
   const backups = await backupsOf(settings);
   const { cdcConfig, directory } = settings;
   const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);

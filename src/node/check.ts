@@ -16,6 +16,7 @@ export interface OptionNames {
   readonly peerAdvertise: string;
   readonly clusterSecret: string;
   readonly auth: string;
+  readonly jwtKey: string;
   readonly allowAnonymous: string;
   readonly heartbeat: string;
   readonly electionTimeout: string;
@@ -51,9 +52,10 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
           `cluster and read its data. Give all nodes the same ${names.clusterSecret}`,
       );
     }
-    if (isOpen && settings.auth !== null) {
+    if (isOpen && asksLogin(settings)) {
+      const option = settings.auth === null ? names.jwtKey : names.auth;
       throw configurationError(
-        `Cannot use ${names.auth} without a cluster secret: other programs on this machine ` +
+        `Cannot use ${option} without a cluster secret: other programs on this machine ` +
           'could join as a node and read everything. ' +
           `Give all nodes the same ${names.clusterSecret}`,
       );
@@ -79,14 +81,18 @@ export function authenticatesPeers({ clusterSecret, tls }: NodeSettings): boolea
   return clusterSecret !== null || (tls?.verifyClient === true && tls.ca !== null);
 }
 
-function checkServer(server: GrpcSettings, { auth }: NodeSettings, names: OptionNames): void {
+function asksLogin({ auth, jwtKey }: NodeSettings): boolean {
+  return auth !== null || jwtKey !== undefined;
+}
+
+function checkServer(server: GrpcSettings, settings: NodeSettings, names: OptionNames): void {
   needVerifyClient(server.tls, names.httpVerifyClient);
   needAdvertise(server.listen, server.advertise, names.httpAdvertise);
   const { tls } = server;
   // Client certificates count as authentication only if `ca` or `verifyCommonName` is set.
   // Otherwise the server accepts any certificate from a public CA, and anybody can get one.
   const knowsClients = tls?.verifyClient === true && (tls.ca ?? tls.verifyCommonName) !== null;
-  const authenticates = auth !== null || knowsClients;
+  const authenticates = asksLogin(settings) || knowsClients;
   if (isLoopback(server.listen) || authenticates || server.allowAnonymous) return;
   throw configurationError(
     `Cannot listen for clients on ${server.listen} without authentication: any client could ` +

@@ -52,6 +52,7 @@ export function databasesOf(databases: NodeDatabases): NodeOperations {
     drop: async (name, options = {}) =>
       reportWarnings(options, await databases.drop(name, CLUSTER_MS, options.force)),
     erase: (name) => databases.erase(name, CLUSTER_MS),
+    token: (name, options = {}) => databases.tokens.issue(name, options),
   };
 }
 

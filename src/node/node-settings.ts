@@ -43,6 +43,8 @@ export interface NodeSettings
   readonly grpc?: GrpcSettings | undefined;
   /** Path of this node's local users file, in rqlite's format, or null. */
   readonly auth: string | null;
+  /** Path of the keys of signed tokens. Absent if the node takes none. */
+  readonly jwtKey?: string | undefined;
   /** TLS for connections between nodes; null for no encryption. */
   readonly tls: PeerTlsSettings | null;
   /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */

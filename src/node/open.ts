@@ -112,6 +112,12 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly auth?: string;
 
   /**
+   * Path of a file with the Ed25519 keys of signed tokens. With it, all clients over HTTP and gRPC
+   * must log in. See docs/security.md.
+   */
+  readonly jwtKey?: string;
+
+  /**
    * Path or file URL of a JavaScript module that exports user-defined SQL functions. Use the same
    * module on all nodes. See docs/functions.md.
    */
@@ -210,6 +216,7 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   } satisfies NamesOf<Http>,
   grpc: GRPC,
   auth: true,
+  jwtKey: true,
   functions: true,
   autoBackup: true,
   autoRestore: true,
@@ -244,6 +251,7 @@ const NAMES: OptionNames = {
   heartbeat: 'heartbeatIntervalMs',
   electionTimeout: 'electionTimeoutMs',
   auth: 'auth',
+  jwtKey: 'jwtKey',
   allowAnonymous: 'http.allowAnonymous',
   httpVerifyClient: 'http.tls.verifyClient',
   peerVerifyClient: 'tls.verifyClient',
@@ -348,6 +356,7 @@ function settingsOf(options: OpenOptions): NodeSettings {
     bootstrapExpect: peers.length === 0 ? 0 : new Set([...peers, self]).size,
     clusterSecret: options.secret ?? null,
     auth: options.auth ?? null,
+    jwtKey: options.jwtKey,
     tls: options.tls === undefined ? null : completeTls(options.tls),
     functions: options.functions === undefined ? null : toFileUrl(options.functions),
     autoBackup: options.autoBackup ?? null,

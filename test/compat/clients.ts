@@ -29,9 +29,11 @@ export async function openClient(name: string, target: string | LibsqlClient): P
 }
 
 /** Creates an `@libsql/client` client for the node at `url`. */
-export async function clientOf(url: string): Promise<LibsqlClient> {
-  const module = (await importClient('client-of')) as { clientOf(url: string): LibsqlClient };
-  return module.clientOf(url);
+export async function clientOf(url: string, token?: string): Promise<LibsqlClient> {
+  const module = (await importClient('client-of')) as {
+    clientOf(url: string, token?: string): LibsqlClient;
+  };
+  return module.clientOf(url, token);
 }
 
 /** Imports `clients/NAME.mjs`. */

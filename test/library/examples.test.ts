@@ -1,7 +1,7 @@
 /** Runs every `@example` in the library's doc comments on a three-node cluster. */
 
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
+import { createHash, generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -47,7 +47,10 @@ before(async () => {
   const hash = createHash('sha256').update(TOKEN).digest('hex');
   const root = { username: 'root', perms: ['all'], tokens: [{ name: 'tests', hash }] };
   writeFileSync(auth, JSON.stringify([root]));
-  cluster = await LibraryCluster.start(3, { auth, secret: 'examples' });
+  const jwtKey = join(directory, 'jwt.pem');
+  const { privateKey } = generateKeyPairSync('ed25519');
+  writeFileSync(jwtKey, privateKey.export({ type: 'pkcs8', format: 'pem' }), { mode: 0o600 });
+  cluster = await LibraryCluster.start(3, { auth, jwtKey, secret: 'examples' });
   process.chdir(cluster.root);
 });
 after(async () => {

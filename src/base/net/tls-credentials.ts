@@ -139,13 +139,18 @@ function checkKey(files: CertificateFiles, certificate: X509Certificate, key: Ke
     const text = `the key does not match the certificate ${files.cert}. Use the matching key`;
     throw unusable(files.key, 'private key', text);
   }
+  checkKeyMode(files.key);
+}
+
+/** @throws {QuorliteError} `configuration` if other users can access the private key in `path` */
+export function checkKeyMode(path: string): void {
   // Windows has no POSIX permission bits.
   if (process.platform === 'win32') return;
-  const { mode, uid } = statSync(files.key);
+  const { mode, uid } = statSync(path);
   if ((mode & (uid === 0 ? FORBIDDEN_MODE_FOR_ROOT : FORBIDDEN_MODE)) === 0) return;
-  const remedy = `run chmod 600 ${files.key}, or mount a Kubernetes Secret with defaultMode 0440`;
+  const remedy = `run chmod 600 ${path}, or mount a Kubernetes Secret with defaultMode 0440`;
   const reason = `other users can access the key file; ${remedy}`;
-  throw unusable(files.key, 'private key', reason);
+  throw unusable(path, 'private key', reason);
 }
 
 function readPem(path: string, what: string): Buffer {

@@ -5,7 +5,7 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';
-import { DatabaseGate, lostName, type Names } from '../../database/requests/database-gate.ts';
+import { DatabaseGate, lostName } from '../../database/requests/database-gate.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
@@ -30,6 +30,7 @@ import { checkMinimum, checkNames } from './chains.ts';
 import type { ClusterParts } from './cluster-parts.ts';
 import { copying } from './copying.ts';
 import type { DatabaseNode } from './database-node.ts';
+import { DatabaseTokens, type RecordNames } from './database-tokens.ts';
 import { dropDatabase, dropPlanned, eraseDropped } from './drops.ts';
 import { describe, describeForSinks, describeNamed, pageIn, withWindows } from './listing.ts';
 import { Load } from './loads.ts';
@@ -76,8 +77,9 @@ interface Member extends Parts {
 export class NodeDatabases implements DatabaseRegistry {
   readonly users: CatalogUsers;
   readonly main: Database;
+  readonly tokens: DatabaseTokens;
   readonly #ports: Ports;
-  readonly #names: Names;
+  readonly #names: RecordNames;
   readonly #gates = new Map<string, Database>();
   #member: Member | null = null;
   #refusal = new QuorliteError('not-ready', 'store not ready: this node is still starting');
@@ -104,6 +106,7 @@ export class NodeDatabases implements DatabaseRegistry {
       },
     };
     this.main = this.#gateOf(MAIN);
+    this.tokens = new DatabaseTokens(this.#names, users, () => this.#entered);
   }
 
   /** Marks the node as started. Calls `onUsable` when `main` accepts requests. */

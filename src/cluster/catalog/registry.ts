@@ -77,10 +77,22 @@ export interface SinkPosition {
   readonly to: string;
 }
 
+/** The signed tokens that are bound to one database. */
+export interface TokenRegistry {
+  /** `options` are `TokenOptions`. @throws {QuorliteError} `unknown-database`, `invalid-request` */
+  issue(name: string, options: object): Promise<string>;
+  /**
+   * Like `DatabaseRegistry.find`, but no request reaches another database that has the name.
+   * @throws {QuorliteError} `unauthorized` if the name belongs to another database
+   */
+  find(name: string, identity: string): Promise<Database>;
+}
+
 /** Finds and manages the databases of a cluster by name. Available on every node. */
 export interface DatabaseRegistry {
   /** The default database, for requests that do not name one. */
   readonly main: Database;
+  readonly tokens: TokenRegistry;
   /**
    * Returns the database called `name`.
    * @throws {QuorliteError} `unknown-database`, listing the existing names

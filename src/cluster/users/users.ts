@@ -5,6 +5,8 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { type Access, AccessError, accessOf, FULL_ACCESS, PENDING_ACCESS } from './access.ts';
 import { LoginQueue } from './login-queue.ts';
 import { isPassword } from './password.ts';
+import { looksSigned, type SignedTokens } from './signed-tokens.ts';
+import type { Claims } from './token-claims.ts';
 import { EVERYBODY, isManager, type User } from './user.ts';
 
 /** Maximum number of cached logins. The cache avoids checking a password on every request. */
@@ -18,6 +20,8 @@ interface Login {
 
 /** Holds the users of a node and authenticates requests. */
 export class Users {
+  /** Null if the node has no key for signed tokens. */
+  readonly signed: SignedTokens | null;
   readonly #own: readonly User[];
   #shared: readonly User[] = [];
   #byName = new Map<string, User>();
@@ -33,8 +37,9 @@ export class Users {
   #isPending = false;
   readonly #queue = new LoginQueue();
 
-  /** `own` are the users local to this node. Authentication is off while no users exist. */
-  constructor(own: readonly User[]) {
+  /** `own` are the users local to this node. Without users and keys, nobody must log in. */
+  constructor(own: readonly User[], signed: SignedTokens | null = null) {
+    this.signed = signed;
     this.#own = own;
     this.#change();
   }
@@ -77,8 +82,8 @@ export class Users {
 
   /**
    * Returns a client's permissions. `authorization` is its `Authorization` header, or null if it
-   * sent none. The result is a promise if a password must be checked. `address` is the client's
-   * host, by which such checks take turns.
+   * sent none. The result is a promise if a password or a signature must be checked. `address` is
+   * the client's host, by which such checks take turns.
    *
    * @throws {QuorliteError} `unauthorized` for wrong credentials; `not-ready` for unknown
    * credentials while the cluster's users are still loading; `overloaded` if too many password
@@ -93,7 +98,7 @@ export class Users {
     const [, scheme = '', credentials = ''] = /^(\w+) +(\S+) *$/.exec(authorization) ?? [];
     switch (scheme.toLowerCase()) {
       case 'bearer':
-        return this.#remember(`Bearer ${credentials}`, this.#userOfToken(credentials));
+        return this.#accessOfToken(credentials);
       case 'basic': {
         const decoded = Buffer.from(credentials, 'base64').toString();
         const canonical = `Basic ${Buffer.from(decoded).toString('base64')}`;
@@ -142,11 +147,27 @@ export class Users {
     return before === this.#byName ? this.#keep(authorization, { username, access }) : access;
   }
 
-  #userOfToken(token: string): User {
+  #accessOfToken(token: string): Access | Promise<Access> {
+    const { signed } = this;
+    const claims = signed?.known(token);
+    if (signed !== null && claims !== undefined) return this.#accessOfClaims(signed, claims);
+    const user = this.#userOfToken(token);
+    if (user !== null) return this.#remember(`Bearer ${token}`, user);
+    if (!looksSigned(token)) throw this.#unknown('unknown token');
+    if (signed === null) throw this.#unknown('unknown token. A signed token needs --jwt-key');
+    return signed.verify(token).then((verified) => this.#accessOfClaims(signed, verified));
+  }
+
+  #accessOfClaims(signed: SignedTokens, claims: Claims): Access {
+    const everybody = this.find(EVERYBODY);
+    return signed.accessOf(claims, everybody === null ? [] : [everybody]);
+  }
+
+  #userOfToken(token: string): User | null {
     const hash = createHash('sha256').update(token).digest('hex');
     for (const user of this.#byName.values())
       if (user.tokens.some((one) => one.hash === hash)) return user;
-    throw this.#unknown('unknown token');
+    return null;
   }
 
   #unknown(reason: string): QuorliteError {
@@ -174,11 +195,12 @@ export class Users {
     const before = this.#byName;
     this.#byName = new Map(all.map((user) => [user.username, user]));
     this.#forget(before);
-    const everybody = this.#isPending ? PENDING_ACCESS : FULL_ACCESS;
     const granted = this.#accessOf(null);
     const anonymous =
       granted === FULL_ACCESS ? granted : { ...granted, isAnonymous: true as const };
-    this.#anonymous = all.length === 0 ? everybody : anonymous;
+    if (all.length > 0) this.#anonymous = anonymous;
+    else if (this.#isPending) this.#anonymous = PENDING_ACCESS;
+    else this.#anonymous = this.signed === null ? FULL_ACCESS : anonymous;
   }
 
   /** Drops the cached logins of users that were changed or removed. `before` has the old users. */

@@ -2,6 +2,7 @@ import type { ChainView } from '../../base/pure/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';
+import type { TokenOptions } from '../../cluster/users/token-options.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 
@@ -174,6 +175,17 @@ export interface Databases {
    * await db.databases.erase('secret');
    */
   erase(name: string): Promise<void>;
+
+  /**
+   * Returns a signed token that opens this database, and no later one of its name. The nodes need
+   * a private key in `jwtKey`. See docs/security.md.
+   *
+   * @throws {QuorliteError} `unknown-database`; `invalid-request` if the node has no private key
+   *
+   * @example
+   * const token = await db.databases.token('shop', { readOnly: true, expiresInMs: 3_600_000 });
+   */
+  token(name: string, options?: TokenOptions): Promise<string>;
 
   /**
    * Applies the SQL files of `folder` to many databases, as `Quorlite.migrate` does to one. It

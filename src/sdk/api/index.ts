@@ -18,6 +18,7 @@ export type {
 export type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 export type { PageOptions } from '../../base/pure/name-page.ts';
 export type { Permission } from '../../cluster/users/permission.ts';
+export type { TokenOptions } from '../../cluster/users/token-options.ts';
 export type { DatabaseGrant } from '../../cluster/users/user.ts';
 export type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 export type { LiveOptions } from './live.ts';

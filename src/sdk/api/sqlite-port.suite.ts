@@ -42,7 +42,7 @@ export class SqlitePort implements Port {
       load: none,
       drop: none,
     };
-    this.databases = { list: none, ...changes };
+    this.databases = { list: none, token: none, ...changes };
     const tokens = { addToken: none, removeToken: none };
     this.users = { list: none, add: none, set: none, remove: none, ...tokens };
   }

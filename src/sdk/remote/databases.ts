@@ -53,18 +53,7 @@ export function databasesOf(send: Send): NodeOperations {
     return JSON.parse((await send({ ...task, timeoutMs, retryForMs: CHANGE_MS })).text) as T;
   };
   return {
-    list: async ({ match, after, limit } = {}) => {
-      const target = `/databases${queryOf({ match, after, limit })}`;
-      const task = { method: 'GET', target, body: null, signal: null } as const;
-      const { text } = await send({ ...task, timeoutMs: CHANGE_MS });
-      const { databases } = JSON.parse(text) as { readonly databases: readonly DatabaseInfo[] };
-      // A node of release 0.3 ignores the options.
-      const { covers } = pageOf(
-        databases.map(({ name }) => name),
-        { match, after, limit },
-      );
-      return databases.filter(({ name }) => covers(name));
-    },
+    list: (options = {}) => listOf(send, options),
     dropped: async () =>
       (await get<{ dropped?: DroppedDatabase[] }>('/databases', CHANGE_MS)).dropped ?? [],
     history: async (name, { at, limit = 100, schema = false } = {}) => {
@@ -90,7 +79,26 @@ export function databasesOf(send: Send): NodeOperations {
       reportWarnings(options, (JSON.parse(text || '{}') as Loaded).warnings);
     },
     erase: (name) => change('POST', name, '/erase'),
+    token: async (name, options = {}) => {
+      const target = `/databases/${encodeURIComponent(name)}/token`;
+      const task = { method: 'POST', target, body: JSON.stringify(options), signal: null } as const;
+      const { text } = await send({ ...task, timeoutMs: CHANGE_MS });
+      return (JSON.parse(text) as { readonly token: string }).token;
+    },
   };
+}
+
+async function listOf(send: Send, { match, after, limit }: PageOptions): Promise<DatabaseInfo[]> {
+  const target = `/databases${queryOf({ match, after, limit })}`;
+  const task = { method: 'GET', target, body: null, signal: null } as const;
+  const { text } = await send({ ...task, timeoutMs: CHANGE_MS });
+  const { databases } = JSON.parse(text) as { readonly databases: readonly DatabaseInfo[] };
+  // A node of release 0.3 ignores the options.
+  const { covers } = pageOf(
+    databases.map(({ name }) => name),
+    { match, after, limit },
+  );
+  return databases.filter(({ name }) => covers(name));
 }
 
 function queryOf(options: PageOptions): string {

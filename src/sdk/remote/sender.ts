@@ -1,5 +1,5 @@
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
@@ -212,7 +212,8 @@ export class Sender {
     const now = performance.now();
     if (!this.#options.discover || now - this.#discoveredAtMs < DISCOVER_EVERY_MS) return;
     this.#discoveredAtMs = now;
-    this.discover().catch(() => {
+    this.discover().catch((error: unknown) => {
+      if (hasCode(error, 'unauthorized')) return;
       // Keep using the known nodes. The next request retries the discovery.
       this.#discoveredAtMs = now - DISCOVER_EVERY_MS;
     });

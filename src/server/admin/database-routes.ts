@@ -1,6 +1,11 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import { type Access, AccessError } from '../../cluster/users/access.ts';
+import type { Permission } from '../../cluster/users/permission.ts';
+import { READING, WRITING } from '../../cluster/users/token-claims.ts';
+import { checkTokenOptions } from '../../cluster/users/token-options.ts';
 import { checkSettings } from '../../sqlite/request/database-settings.ts';
+import { checkPermissions } from '../common/gate.ts';
 import { parseObject } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -97,6 +102,13 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
         answers.json(response, await databases.configure(name, change, timeoutMs), pretty);
         return;
       }
+      case 'token': {
+        const body = await bodyOf(exchange);
+        const options = checkTokenOptions(body.length === 0 ? {} : parseObject(body));
+        checkHasAll(exchange.access, options.readOnly ? READING : WRITING, name);
+        answers.json(response, { token: await databases.tokens.issue(name, options) }, pretty);
+        return;
+      }
       case 'load': {
         const loaded = await databases.load(name, uploadOf(exchange), loadOptionsOf(exchange));
         answers.json(response, loaded, pretty);
@@ -105,11 +117,20 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
       default: {
         const text =
           'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /restore?at=TIME, /create, ' +
-          '/settings, /load or /erase';
+          '/settings, /token, /load or /erase';
         throw new QuorliteError('invalid-request', `Unknown action ${target.path}: ${text}`);
       }
     }
   };
+}
+
+/** Nobody issues a token that allows more than they may do themselves. */
+function checkHasAll(access: Access, permissions: readonly Permission[], name: string): void {
+  checkPermissions(access, permissions, name);
+  const uses = (['query', 'execute'] as const).filter((use) => permissions.includes(use));
+  if (uses.every((use) => access.rightsOn(name, use) === undefined)) return;
+  const text = `Cannot issue a token: that needs ${uses.join(' and ')} on the whole of ${name}`;
+  throw new AccessError('no-permission', text);
 }
 
 /** Decodes the path after `/databases/`. @throws {QuorliteError} `invalid-request` */

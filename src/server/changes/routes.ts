@@ -2,10 +2,12 @@ import { Readable } from 'node:stream';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { parseSince } from '../../base/pure/stream-position.ts';
+import type { Access } from '../../cluster/users/access.ts';
 import { ChangeCursor } from '../../database/changes/cursor.ts';
 import { transactionJson } from '../../database/changes/json.ts';
 import type { LiveChange } from '../../database/changes/live.ts';
 import { encodeRecords } from '../../database/changes/record.ts';
+import { untilExpiry } from '../common/expiry.ts';
 import type { Gate } from '../common/gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import { type Answers, EVENT_STREAM, RETRY_EVENT } from '../http/response.ts';
@@ -85,7 +87,7 @@ function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handl
       const first = await result.next(FIRST_MS);
       if (method === 'HEAD') answers.empty(response, 200);
       else {
-        const events = liveEventsOf(result, first, async () => {
+        const events = liveEventsOf({ result, access }, first, async () => {
           checkReadsAll(await gate.admit(sender, false), name);
         });
         await answers.stream(response, EVENT_STREAM, Readable.from(events)).catch(() => {
@@ -100,12 +102,13 @@ function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handl
 }
 
 async function* liveEventsOf(
-  result: LiveResult,
+  { result, access }: { readonly result: LiveResult; readonly access: Access },
   first: LiveChange | null,
   checkRights: () => Promise<void>,
 ): AsyncGenerator<string> {
   try {
-    for (let change = first; !result.isOver; change = await result.next(KEEP_ALIVE_MS)) {
+    const next = (): Promise<LiveChange | null> => result.next(untilExpiry(access, KEEP_ALIVE_MS));
+    for (let change = first; !result.isOver; change = await next()) {
       await checkRights();
       yield change === null ? ':\n\n' : `data: ${liveJson(change)}\n\n`;
     }
@@ -148,7 +151,7 @@ function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
     const start = since === '' ? null : parseSince(since);
     const cursor = new ChangeCursor((one) => database.changes({ ...one, caller: response }), start);
     const { after } = cursor;
-    const records = await cursor.records(timeoutMs);
+    const records = await cursor.records(untilExpiry(access, timeoutMs));
     // Check the client's permissions again. They may have been revoked while it waited for changes.
     checkReadsAll(await gate.admit(exchange.sender, false), name);
     // A node that is cut off receives no changes. The error makes the client try another node.

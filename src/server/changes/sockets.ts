@@ -5,7 +5,9 @@ import type { WebSocket } from 'ws';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { Access } from '../../cluster/users/access.ts';
 import { transactionJson } from '../../database/changes/json.ts';
+import { untilExpiry } from '../common/expiry.ts';
 import { findDatabase, type Gate } from '../common/gate.ts';
 import { answerPings, socketServer } from '../common/socket-server.ts';
 import { endWith } from '../http/client-error.ts';
@@ -85,11 +87,10 @@ export class ChangeSockets {
     const access = (): ReturnType<Gate['admit']> => gate.admit(sender, false);
     const now = await access();
     checkReadsAll(now, name);
-    const { main } = databases;
-    const database = name === MAIN ? main : await findDatabase(databases, name, now);
+    const database = await findDatabase(databases, name, now);
     if (query === null)
       return transactionFeed(new Subscriber({ database, name, since, tables, access }));
-    return liveFeed(new LiveResult(database, query, key), async () => {
+    return liveFeed(new LiveResult(database, query, key), now, async () => {
       checkReadsAll(await access(), name);
     });
   }
@@ -126,10 +127,10 @@ function transactionFeed(subscriber: Subscriber): Feed {
   };
 }
 
-function liveFeed(result: LiveResult, checkRights: () => Promise<void>): Feed {
+function liveFeed(result: LiveResult, access: Access, checkRights: () => Promise<void>): Feed {
   return {
     next: async (isFirst) => {
-      const change = await result.next(isFirst ? FIRST_MS : KEEP_ALIVE_MS);
+      const change = await result.next(isFirst ? FIRST_MS : untilExpiry(access, KEEP_ALIVE_MS));
       if (result.isOver) return null;
       await checkRights();
       return change === null ? [] : [liveJson(change)];

@@ -8,6 +8,7 @@ import {
   wantsTables,
 } from '../../database/changes/transactions.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { untilExpiry } from '../common/expiry.ts';
 import { checkPermissions } from '../common/gate.ts';
 
 /** Interval at which an idle subscriber receives a keep-alive with its current position. */
@@ -56,7 +57,8 @@ export class Subscriber {
     const caller = this.#caller;
     this.#start = start?.index ?? 0;
     this.#cursor = new ChangeCursor(async (asked) => {
-      const part = await database.changes({ ...asked, caller });
+      const timeoutMs = untilExpiry(await access(), asked.timeoutMs);
+      const part = await database.changes({ ...asked, timeoutMs, caller });
       // The client may have lost its read permission during the wait.
       checkReadsAll(await access(), name);
       return part;

@@ -13,6 +13,7 @@
 import { AssertionError } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import { type Access, AccessError } from '../../cluster/users/access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from '../../cluster/users/permission.ts';
@@ -161,15 +162,19 @@ const NAME_LENGTH_MAX = 128;
  * Looks up the database `name` for a client with the given `access`.
  *
  * @throws {QuorliteError} `unknown-database`; the message lists other databases only if the client
- *   has the `status` permission
+ *   has the `status` permission. `unauthorized` if its token is for another database of that name
  */
 export async function findDatabase(
   databases: DatabaseRegistry,
   name: string,
   access: Access,
 ): Promise<Database> {
+  const identity = access.identityOf?.(name);
+  if (name === MAIN && identity === undefined) return databases.main;
   try {
-    return await databases.find(name);
+    return await (identity === undefined
+      ? databases.find(name)
+      : databases.tokens.find(name, identity));
   } catch (cause) {
     const isUnknown = cause instanceof QuorliteError && cause.code === 'unknown-database';
     if (!isUnknown || access.permits('status', name)) throw cause;

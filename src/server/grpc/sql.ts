@@ -3,12 +3,15 @@ import type { ServerDuplexStream, ServerUnaryCall, ServerWritableStream } from '
 import type { GrpcService } from '../../base/net/grpc-listener.ts';
 import type { ServiceName } from '../../base/net/proto.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import { tokenExpired } from '../../cluster/users/token-claims.ts';
 import { queryInPieces } from '../../database/requests/pieces.ts';
 import type { ReadRequest, Reply } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { SQLITE_SESSION } from '../../sqlite/request/session-state.ts';
 import { PieceReader } from '../../sqlite/result/typed-reader.ts';
 import { checkReadsAll, Subscriber } from '../changes/subscriber.ts';
+import { whenExpired } from '../common/expiry.ts';
 import { checkPermissions } from '../common/gate.ts';
 import { Stream, type StreamOptions } from '../hrana/stream.ts';
 import { openCall, readOf, runOn, type ServiceParts, whenEnded } from './call.ts';
@@ -112,9 +115,14 @@ async function* transaction(
   let stream: Stream | undefined;
   const open = { mayStayOpen: true };
   // Do not destroy the call when the loop ends, because its status must still be sent.
-  const requests = call.iterator({ destroyOnReturn: false }) as AsyncIterable<TransactionRequest>;
+  const requests = call.iterator({ destroyOnReturn: false }) as AsyncIterator<TransactionRequest>;
+  const expired = new AbortController();
+  const expiry = whenExpired(await opened.access(), () => expired.abort(tokenExpired()));
   try {
-    for await (const request of requests) {
+    for (;;) {
+      const next = await abortable(() => requests.next(), expired.signal);
+      if (next.done === true) break;
+      const request = next.value;
       const statement = statementOf(request.statement);
       const statements = stream === undefined ? withBegin(request, statement) : [statement];
       stream ??= streamOf({ ...opened, session: SQLITE_SESSION }, request.acknowledge);
@@ -125,6 +133,7 @@ async function* transaction(
     const text = 'the call ended without COMMIT: the transaction is rolled back';
     throw new QuorliteError('transaction-ended', text);
   } finally {
+    expiry.cancel();
     stream?.close();
   }
 }

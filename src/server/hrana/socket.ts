@@ -83,7 +83,7 @@ export class HranaSocket {
    * A promise chain that ensures messages are parsed in order of arrival. Parsing a large message
    * is delayed to let other work run, and later messages must not overtake that message.
    */
-  #readyToParse: Promise<void | null> = Promise.resolve();
+  #readyToParse: Promise<unknown> = Promise.resolve();
   #isGone = false;
 
   constructor(options: HranaSocketOptions) {
@@ -108,13 +108,10 @@ export class HranaSocket {
     if (this.#waiting++ === 0) onBusy(true);
     this.#growBacklog();
     try {
-      this.#readyToParse = this.#readyToParse.then(() => waitToParse(bytes.length));
-      await this.#readyToParse;
-      if (isBinary !== this.#isBinary)
-        throw malformed(`messages must be ${isBinary ? 'text' : 'binary'} frames`);
-      const message = (isBinary ? PROTOBUF : JSON_ENCODING).decode(bytes, 'a message');
-      if (message['type'] === 'hello') await this.#onHello(message['jwt']);
-      else await this.#onRequest(message);
+      const turn = this.#readyToParse.then(() => this.#begin(bytes, isBinary));
+      this.#readyToParse = turn.catch(() => {});
+      const { answered } = await turn;
+      await answered;
     } catch (cause) {
       this.#end(cause);
     } finally {
@@ -124,18 +121,27 @@ export class HranaSocket {
     }
   }
 
+  /** Resolves when the next message may begin: after a login, but before a request has run. */
+  async #begin(bytes: Buffer, isBinary: boolean): Promise<{ readonly answered: Promise<void> }> {
+    await waitToParse(bytes.length);
+    if (isBinary !== this.#isBinary)
+      throw malformed(`messages must be ${isBinary ? 'text' : 'binary'} frames`);
+    const message = (isBinary ? PROTOBUF : JSON_ENCODING).decode(bytes, 'a message');
+    if (message['type'] !== 'hello') return { answered: this.#onRequest(message) };
+    return { answered: this.#send([await this.#onHello(message['jwt'])]) };
+  }
+
   /**
-   * Handles a `hello` message, which carries the client's token. The token applies to all later
-   * requests, even if the client sends them without waiting for the reply.
+   * Handles a `hello` message, which carries the client's token, and returns the reply. The token
+   * applies to all later requests, even if the client sends them without waiting for the reply.
    */
-  async #onHello(token: unknown): Promise<void> {
+  async #onHello(token: unknown): Promise<string> {
     try {
       if (typeof token === 'string' && token !== '') await this.#options.logIn(token);
-      await this.#send(['{"type":"hello_ok"}']);
+      return '{"type":"hello_ok"}';
     } catch (cause) {
       if (!(cause instanceof QuorliteError)) throw cause;
-      const error = errorJson(libsqlCodeOf(cause), cause.message);
-      await this.#send([`{"type":"hello_error","error":${error}}`]);
+      return `{"type":"hello_error","error":${errorJson(libsqlCodeOf(cause), cause.message)}}`;
     }
   }
 

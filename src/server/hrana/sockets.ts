@@ -7,8 +7,10 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import { type Access, accessOf } from '../../cluster/users/access.ts';
+import { refusal, tokenExpired } from '../../cluster/users/token-claims.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
+import { whenExpired } from '../common/expiry.ts';
 import { checkPermissions, findDatabase, type Gate, reportInternal } from '../common/gate.ts';
 import type { InFlight } from '../common/in-flight.ts';
 import { answerPings, socketServer } from '../common/socket-server.ts';
@@ -45,8 +47,9 @@ const PROTOCOLS = ['hrana3', PROTOBUF_PROTOCOL, 'hrana2', 'hrana1'];
 /** Idle time before TCP keep-alive probes check whether the client is still there. */
 const KEEP_ALIVE_MS = 60_000;
 
-/** A WebSocket close code: RFC 6455, section 7.4.1. */
+/** WebSocket close codes: RFC 6455, section 7.4.1. */
 const GOING_AWAY = 1001;
+const POLICY_VIOLATION = 1008;
 
 /** Returns whether a request asks for a WebSocket upgrade. */
 export function isWebSocket({ headers }: IncomingMessage): boolean {
@@ -86,15 +89,12 @@ export class HranaSockets {
       const access = await gate.admit(senderOf(request), false);
       // If this node has not loaded its users yet, it cannot check a login, so fail now.
       if (access.isPending === true) checkPermissions(access, ['query'], name);
-      const isMain = name === MAIN;
-      const database = isMain
-        ? databases.main
-        : await findDatabase(databases, name, access).catch((cause: unknown) => {
-            // Unauthorized clients must not learn which databases exist. For such a client, keep
-            // the lookup error and report it only after the client has logged in.
-            if (mayAsk(access, name)) throw cause;
-            return QuorliteError.from(cause, 'not-ready');
-          });
+      const database = await findDatabase(databases, name, access).catch((cause: unknown) => {
+        // Unauthorized clients must not learn which databases exist. For such a client, keep
+        // the lookup error and report it only after the client has logged in.
+        if (mayAsk(access, name)) throw cause;
+        return QuorliteError.from(cause, 'not-ready');
+      });
       this.#take({ request, socket, head, parameters, database, name, access });
     } catch (cause) {
       endWith(socket, refuse(QuorliteError.from(cause, 'not-ready')));
@@ -106,7 +106,7 @@ export class HranaSockets {
     socket,
     head,
     parameters,
-    database,
+    database: found,
     name,
     access: first,
   }: {
@@ -123,13 +123,17 @@ export class HranaSockets {
     let { authorization } = sender;
     /** The client's permissions as of its last login. They may have changed since. */
     let known = first;
+    let database = found;
     const isAuthorized = (): boolean => mayAsk(known, name);
-    const { gate, answers, inFlight, limits, logger, tracker } = this.#options;
+    const { databases, gate, answers, inFlight, limits, logger, tracker } = this.#options;
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     this.#server.handleUpgrade(request, socket, head, (client) => {
       answerPings(client);
       this.#countArriving(socket, client, isAuthorized);
       const level = String(request.headers['x-quorlite-level'] ?? '');
+      const expire = (): void => client.close(POLICY_VIOLATION, tokenExpired().message);
+      let expiry = whenExpired(first, expire);
+      client.on('close', () => expiry.cancel());
       void new HranaSocket({
         socket: client,
         waitingMax: limits.pipelinedMax,
@@ -141,10 +145,12 @@ export class HranaSockets {
         logIn: async (token) => {
           known = accessOf([]);
           authorization = bearerOf(token, limits);
-          const access = gate.admit({ ...sender, authorization }, false);
-          // Skip `await` if the result is already available. Even on a plain value, `await` yields,
-          // so the client's next request could run before its new permissions are stored.
-          known = access instanceof Promise ? await access : access;
+          const access = await gate.admit({ ...sender, authorization }, false);
+          if (access.identityOf?.(name) !== undefined)
+            database = await findDatabase(databases, name, access);
+          known = access;
+          expiry.cancel();
+          if (client.readyState === client.OPEN) expiry = whenExpired(access, expire);
         },
         checkAccess: () => {
           if (!isAuthorized()) checkPermissions(known, ['query'], name);
@@ -152,8 +158,13 @@ export class HranaSockets {
         makeStream: (caller) => {
           if (database instanceof QuorliteError) throw database;
           const read = { ...readsOf(database, parameters, level), caller };
-          const access = (): Access | Promise<Access> =>
-            gate.admit({ ...sender, authorization }, false);
+          const identity = known.identityOf?.(name);
+          const access = async (): Promise<Access> => {
+            const now = await gate.admit({ ...sender, authorization }, false);
+            // The stream keeps its database when the client logs in with another token.
+            if ((now.identityOf?.(name) ?? identity) === identity) return now;
+            throw refusal('the stream was opened with other credentials. Open a new one');
+          };
           return new Stream({
             database,
             name,

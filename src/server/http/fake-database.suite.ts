@@ -200,6 +200,7 @@ export function databasesOf(main: Database): DatabaseRegistry {
     find: refuse,
     knownAs: () => undefined,
     knownForSinks: () => [],
+    tokens: { issue: refuse, find: refuse },
     known: () => ONLY_MAIN,
     list: () => Promise.resolve(ONLY_MAIN),
     knownPage: () => PAGE,

@@ -143,7 +143,8 @@ export class Router {
       name: isMain ? MAIN : name,
       since,
     };
-    if (isMain) this.#run(route, handler, admitted);
+    const isBound = route.permissions.length > 0 && access.identityOf !== undefined;
+    if (isMain && !isBound) this.#run(route, handler, admitted);
     else void this.#runOn(route, handler, admitted);
   }
 

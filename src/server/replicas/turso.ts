@@ -9,6 +9,7 @@ import { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { PageUpdate } from '../../database/replicas/page-source.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { untilExpiry } from '../common/expiry.ts';
 import { tagOf } from '../common/protobuf.ts';
 import { HranaError } from '../hrana/error.ts';
 import { decodeRequest, type RequestMessage } from '../hrana/protobuf-requests.ts';
@@ -72,7 +73,8 @@ export function tursoRoutes(options: TursoRoutesOptions): Readonly<Record<string
 function handler({ answers, subscribers }: TursoRoutesOptions): Handler {
   return async (exchange) => {
     const { database, parameters, response } = exchange;
-    const { revision, waitMs } = requestOf(await bodyOf(exchange));
+    const { revision, waitMs: askedMs } = requestOf(await bodyOf(exchange));
+    const waitMs = untilExpiry(exchange.access, askedMs);
     const caller = new WaitingCaller();
     response.onDisconnect(() => caller.leave());
     if (answers.closing) caller.leave();

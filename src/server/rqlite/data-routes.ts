@@ -110,7 +110,7 @@ export class DataRoutes {
     if (key !== null)
       throw new QuorliteError('invalid-request', 'a queued write cannot have an Idempotency-Key');
     if (!noLeader && database.leader() === null) throw new QuorliteError('no-leader', '');
-    const queue = queues.of(name, database, access.rightsOn(name, 'execute'));
+    const queue = queues.of(name, database, access);
     const { sequenceNumber, written } = await queue.add(statements, timeoutMs, response);
     const limit = { clock: SYSTEM_CLOCK, timeoutMs };
     const outcome = wait ? await withTimeout(limit, () => written).catch(() => undefined) : null;

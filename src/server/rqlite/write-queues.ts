@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/pure/logger.ts';
+import type { Access } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
-import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { WriteQueueOptions } from '../../sqlite/request/write-queue-options.ts';
 import { WriteQueue } from './write-queue.ts';
 
@@ -28,10 +28,12 @@ export class WriteQueues {
     this.#logger = logger;
   }
 
-  /** The queue of the database `name` for clients with these rights. */
-  of(name: string, database: Database, rights: TableRights | undefined): WriteQueue {
+  /** The queue of the database `name` for clients with this access. */
+  of(name: string, database: Database, access: Access): WriteQueue {
     const place = name === 'main' ? MAIN : name;
-    const key = rights === undefined ? place : `${place} ${JSON.stringify(rights)}`;
+    const rights = access.rightsOn(name, 'execute');
+    // A token for one database reaches it through a gate of its own.
+    const key = `${place} ${JSON.stringify([rights, access.identityOf?.(name) !== undefined])}`;
     const known = this.#queues.get(key);
     // Reuse the queue only if `name` still refers to the same database. It may have been dropped
     // and created again.

@@ -4,7 +4,7 @@ import { CONCURRENCY, CONCURRENCY_MAX } from '../../../sdk/api/databases.ts';
 import { addCommand } from '../command.ts';
 import { type ClusterOptions, clusterOptions } from '../options.ts';
 import { option, optional } from '../options/table.ts';
-import { count, duration, text } from '../options/value.ts';
+import { count, duration, flag, text } from '../options/value.ts';
 
 /** Options of `quorlite database migrate`. */
 export interface MigrateOptions extends ClusterOptions {
@@ -13,8 +13,37 @@ export interface MigrateOptions extends ClusterOptions {
   readonly timeout: number;
 }
 
+/** Options of `quorlite database token`. */
+interface TokenOptions extends ClusterOptions {
+  readonly readOnly: boolean;
+  readonly expires: number;
+}
+
 /** Adds the subcommands of `database` that serve a database for each tenant. */
 export function addTenantCommands(database: Command, onExit: (code: number) => void): void {
+  addCommand<TokenOptions>(
+    database,
+    {
+      name: 'token',
+      summary: 'Print a signed token that opens one database.',
+      notes: 'The nodes need a private key in --jwt-key. The token opens only this database.\n',
+      argument: { name: '<name>', about: 'the database' },
+      options: {
+        readOnly: option(flag(), { about: 'do not let the token write', default: 'false' }),
+        expires: option(duration({ min: '1s', max: '87600h' }), {
+          about: 'how long the token is valid',
+          default: '24h',
+        }),
+        ...clusterOptions,
+      },
+      envPrefix: 'QUORLITE_DATABASE_',
+      run: async ({ readOnly, expires: expiresInMs, ...destination }, name) =>
+        (await import('./databases.ts')).withDatabases(destination, async (databases) => {
+          process.stdout.write(`${await databases.token(name ?? '', { readOnly, expiresInMs })}\n`);
+        }),
+    },
+    onExit,
+  );
   addCommand<MigrateOptions>(
     database,
     {

@@ -15,6 +15,7 @@ import { ArchiveService } from '../../../cluster/archive/service.ts';
 import { AutoBackups } from '../../../cluster/backups/auto-backups.ts';
 import { readCdcConfig } from '../../../cluster/sinks/cdc-config.ts';
 import { readAuthFile } from '../../../cluster/users/auth-file.ts';
+import { readTokenKeys } from '../../../cluster/users/token-keys.ts';
 import { checkSettings } from '../../../node/check.ts';
 import { discoveryOf } from '../../../node/discovery.ts';
 import { readIdentification } from '../../../replication/journal/directory.ts';
@@ -44,13 +45,14 @@ export async function checkNode(options: ServeOptions): Promise<readonly Finding
 
 /** Validates the options and the files they name, using the same code as a starting node. */
 function checkOptions(options: ServeOptions): readonly Finding[] {
-  const { auth, cdcConfig, functions, syncDelay } = options;
+  const { auth, jwtKey, cdcConfig, functions, syncDelay } = options;
   const settings = settingsOf(options, silentLogger);
   checkSettings(settings, FLAGS);
   const users: Finding[] = [];
   const warn = (text: string): void =>
     void users.push(judge('users', text, [true, 'warning', 'Correct the file of --auth.']));
   if (auth !== null) readAuthFile(auth, warn);
+  if (jwtKey !== null) readTokenKeys(jwtKey);
   if (cdcConfig !== null) readCdcConfig(cdcConfig, process.env);
   if (functions !== null) accessSync(functions, constants.R_OK);
   void new AutoBackups(settings, process.env);

@@ -61,6 +61,7 @@ export interface ServeOptions {
   readonly reapAfter: number | null;
   readonly reapReplicasAfter: number | null;
   readonly auth: string | null;
+  readonly jwtKey: string | null;
   readonly allowAnonymous: boolean;
   readonly discovery: DiscoveryMode | null;
   readonly discoveryKey: string;
@@ -211,6 +212,10 @@ export const serveOptions: OptionTable<ServeOptions> = {
   auth: optional(filePath('file'), {
     group: SECURITY,
     about: "JSON file with users and their permissions, in rqlite's format",
+  }),
+  jwtKey: optional(filePath('file'), {
+    group: SECURITY,
+    about: 'Ed25519 keys of signed tokens; all clients must then log in',
   }),
   allowAnonymous: option(flag(), {
     group: SECURITY,

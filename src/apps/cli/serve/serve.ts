@@ -35,6 +35,7 @@ export const FLAGS: OptionNames = {
   heartbeat: '--heartbeat',
   electionTimeout: '--election-timeout',
   auth: '--auth',
+  jwtKey: '--jwt-key',
   allowAnonymous: '--allow-anonymous',
   httpVerifyClient: '--http-verify-client',
   peerVerifyClient: '--peer-verify-client',
@@ -48,6 +49,7 @@ export async function serve(options: ServeOptions): Promise<number> {
   const staysOpen =
     !options.allowAnonymous &&
     options.auth === null &&
+    options.jwtKey === null &&
     !options.httpVerifyClient &&
     !isLoopback(options.http) &&
     options.grpc === null &&
@@ -163,6 +165,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     leavesOnStop: options.leaveOnStop,
     reapAfterMs: { voters: options.reapAfter, replicas: options.reapReplicasAfter },
     auth: options.auth,
+    jwtKey: options.jwtKey ?? undefined,
     tls: peerTlsOf(options),
     functions: options.functions === null ? null : pathToFileURL(options.functions).href,
     autoBackup: options.autoBackup,

@@ -45,6 +45,7 @@ const NAMES: OptionNames = {
   heartbeat: 'QUORLITE_HEARTBEAT',
   electionTimeout: '-raft-election-timeout',
   auth: '-auth',
+  jwtKey: 'QUORLITE_JWT_KEY',
   allowAnonymous: 'QUORLITE_ALLOW_ANONYMOUS',
   httpVerifyClient: '-http-verify-client',
   peerVerifyClient: '-node-verify-client',
