@@ -6,8 +6,8 @@ import { formatNumber, formatRate, formatTable } from '../src/apps/cli/bench/tab
 import type { Contender, LoadProcess } from './rounds.ts';
 import { acknowledge } from './systems/fixture.ts';
 
-/** Long enough for the worker thread that created the tables to end. */
-const IDLE_MS = 75_000;
+/** Long enough for idle worker threads to end, and for V8 to return the memory of the start. */
+const IDLE_MS = 130_000;
 const CLIENTS = 64;
 /** Memory is read at the end of each of this many equal parts of the load. */
 const PARTS = 6;

@@ -3,13 +3,23 @@ import { createRequire } from 'node:module';
 import type { WebSocket } from 'ws';
 import type * as Ws from 'ws';
 
+/** Turns HTTP connections into WebSockets. */
+export type SocketServer = Pick<Ws.WebSocketServer, 'handleUpgrade'>;
+
 /**
- * Creates a WebSocket server. `ws` is loaded here and not imported, because an ESM bundle that
- * contains this CommonJS package fails while it loads, before `open()` can report the remedy.
+ * Creates a WebSocket server. `ws` is loaded for the first client, because most nodes never have
+ * one. It is not imported, because an ESM bundle that contains this CommonJS package fails while it
+ * loads, before `open()` can report the remedy.
  */
-export function socketServer(options: Ws.ServerOptions): Ws.WebSocketServer {
-  const { WebSocketServer } = createRequire(import.meta.url)('ws') as typeof Ws;
-  return new WebSocketServer(options);
+export function socketServer(options: Ws.ServerOptions): SocketServer {
+  let server: Ws.WebSocketServer | null = null;
+  return {
+    handleUpgrade: (...upgrade) => {
+      const { WebSocketServer } = createRequire(import.meta.url)('ws') as typeof Ws;
+      server ??= new WebSocketServer(options);
+      server.handleUpgrade(...upgrade);
+    },
+  };
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
-import type { WebSocket, WebSocketServer } from 'ws';
+import type { WebSocket } from 'ws';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -13,7 +13,7 @@ import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
 import { whenExpired } from '../common/expiry.ts';
 import { checkPermissions, findDatabase, type Gate, reportInternal } from '../common/gate.ts';
 import type { InFlight } from '../common/in-flight.ts';
-import { answerPings, socketServer } from '../common/socket-server.ts';
+import { answerPings, type SocketServer, socketServer } from '../common/socket-server.ts';
 import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from '../http/body-budget.ts';
 import { endWith } from '../http/client-error.ts';
 import type { ConnectionTracker } from '../http/connection-tracker.ts';
@@ -59,7 +59,7 @@ export function isWebSocket({ headers }: IncomingMessage): boolean {
 /** Accepts WebSocket connections for Hrana, libSQL's client protocol, at any URL path. */
 export class HranaSockets {
   readonly #options: HranaSocketsOptions;
-  readonly #server: WebSocketServer;
+  readonly #server: SocketServer;
 
   constructor(options: HranaSocketsOptions) {
     this.#options = options;
