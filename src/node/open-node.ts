@@ -58,18 +58,18 @@ export async function openNode(
     },
   });
   databases.wait(() => node.status(null), entered.resolve);
-  if (node.start() && (upgrade?.isAlone ?? true))
+  if (node.opened.start() && (upgrade?.isAlone ?? true))
     await Promise.race([entered.promise, ended.promise]);
   return {
     databases,
     database: databases.main,
     id: node.id,
-    peerAddress: node.peerAddress,
+    peerAddress: node.host.self.peerAddress,
     entered: entered.promise,
     stopped: ended.promise,
     grpcAddressOf: (id) => node.grpcAddressOf(id),
     setJoinPlan: (plan) => {
-      node.setJoinPlan(plan);
+      node.host.setJoinPlan(plan);
     },
     leaveCluster: () => node.leaveCluster(),
     stop: async () => {

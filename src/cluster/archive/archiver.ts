@@ -110,7 +110,7 @@ export class Archiver {
   async run(parts: Parts, catalog: ReplicatedDatabase, signal: AbortSignal): Promise<void> {
     const { node, agent } = parts;
     this.#parts = parts;
-    node.opened.host.groups.onWoken = (group) => this.#writer?.onWoken(group);
+    node.host.groups.onWoken = (group) => this.#writer?.onWoken(group);
     const shared = this.#share(parts);
     let isRefused = false;
     for (let failures = 0; !signal.aborted && !agent.isStopped;) {

@@ -183,7 +183,7 @@ export class Agent {
     this.#throwIfStopped();
     if (this.#isUnsaved) this.#tryAgain();
     else this.#failures = 0;
-    node.followChains({ records: chainsOf(catalog), index, save: this.#saveLayouts });
+    node.host.chains.follow({ records: chainsOf(catalog), index, save: this.#saveLayouts });
     this.#events.onMatched(this.#match(catalog, isCurrent));
     for (const look of this.#waiting) look();
   }
@@ -193,7 +193,7 @@ export class Agent {
     const { node } = this.#parts;
     // A node that is alone may use all that its release offers, without a note in the catalog.
     const isAlone = node.members.length === 1 && node.members[0]?.incarnation === node.incarnation;
-    node.opened.host.requireFormat(isAlone ? RELEASE_FORMAT : catalog.format);
+    node.host.requireFormat(isAlone ? RELEASE_FORMAT : catalog.format);
     node.clock.published = Object.entries(catalog.clocks).flatMap(([incarnation, readings]) =>
       incarnation === node.incarnation ? [] : readings,
     );
@@ -204,7 +204,7 @@ export class Agent {
       ...databases.changedSince(this.#matched),
       ...moving.symmetricDifference(this.#moving),
       // Groups that are only on disk remain from a crash during their removal.
-      ...(isCurrent && !this.isCurrent ? [...databases.keys(), ...node.stored] : []),
+      ...(isCurrent && !this.isCurrent ? [...databases.keys(), ...node.opened.groupsStored()] : []),
     ]);
     const names = new Map<string, Named | undefined>();
     for (const id of ids) {

@@ -48,7 +48,7 @@ export class CodeRenewal {
     if (machine === undefined || named?.held.inside?.isReadyLeader !== true) return;
     const latest = this.#attempts.get(machine);
     if (latest !== undefined && clock.now() < latest.dueMs) return await latest.ended;
-    if (node.opened.host.leastFormat < RELEASE_FORMAT) return;
+    if (node.host.leastFormat < RELEASE_FORMAT) return;
     const ended = this.#attempt(name, machine).catch((error: unknown) => {
       attempt.dueMs = clock.now() + RETRY_MS;
       const fields = { database: name, reason: messageOf(error) };

@@ -24,12 +24,9 @@ import { newMark } from '../../database/state/import.ts';
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import type { WorkerPool } from '../../database/workers/pool.ts';
 import { fileWorkOf } from '../../database/workers/work.ts';
-import type { ChainCatalog } from '../../replication/host/chains/record.ts';
-import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Group } from '../../replication/host/groups/group.ts';
 import type { GroupPlan } from '../../replication/host/groups/hosted-group.ts';
-import { foundersIn, foundersOfCopy } from '../../replication/host/membership/founding.ts';
-import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
+import { foundersOfCopy } from '../../replication/host/membership/founding.ts';
 import { FIRST_GROUP, CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { type OpenedNode, openNode as openHost } from '../../replication/host/open-node.ts';
 import type { Member } from '../../replication/raft/config.ts';
@@ -105,7 +102,7 @@ export class DatabaseNode {
   }
 
   /**
-   * Opens the data directory and listens for other nodes. Call `start` afterwards.
+   * Opens the data directory and listens for other nodes. Call `opened.start` afterwards.
    *
    * @throws {QuorliteError} `locked`, `address`, `configuration`, `wrong-version`, `wrong-cluster`,
    *   `wrong-incarnation`, `corrupt`, `disk`, `disk-full`; the message says what to do
@@ -183,6 +180,11 @@ export class DatabaseNode {
     return this.#node;
   }
 
+  /** The node's groups and membership. */
+  get host(): OpenedNode['host'] {
+    return this.#node.host;
+  }
+
   /** The state machines that are in memory. */
   get machines(): ReadonlyMap<GroupId, DatabaseMachine> {
     return this.#machines;
@@ -197,11 +199,7 @@ export class DatabaseNode {
   }
 
   get id(): NodeId {
-    return this.#node.host.self.id;
-  }
-
-  get peerAddress(): Address {
-    return this.#node.host.self.peerAddress;
+    return this.host.self.id;
   }
 
   /** Returns another node's gRPC address, or '' if it has none or does not respond. */
@@ -220,51 +218,12 @@ export class DatabaseNode {
 
   /** The nodes of the cluster. */
   get members(): readonly Member[] {
-    return this.#node.host.config.members;
-  }
-
-  /**
-   * The node that decides the members of each replication chain, or null if unknown. This is always
-   * the leader of the catalog database.
-   */
-  get coordinator(): NodeId | null {
-    return this.#node.host.chains.coordinator;
-  }
-
-  /**
-   * Applies the catalog's current settings to the groups that use chain replication. For a new
-   * group of that kind, call this method before `add`.
-   */
-  followChains(catalog: ChainCatalog): void {
-    this.#node.host.chains.follow(catalog);
-  }
-
-  /** The initial members for a new group. */
-  get founders(): readonly Member[] {
-    return foundersIn(this.#node.host.config);
+    return this.host.config.members;
   }
 
   /** Whether this node leads the catalog. */
   get isLeader(): boolean {
-    return this.#node.host.isLeader;
-  }
-
-  /**
-   * A member leaves the cluster after it has left every group. `knowsGroupsOf` tells whether this
-   * node knows all groups that the member may be in.
-   */
-  keepMembersUntil(knowsGroupsOf: (id: NodeId) => boolean): void {
-    this.#node.host.groups.knowsGroupsOf = knowsGroupsOf;
-  }
-
-  /** Whether this node is still waiting for the log entry that makes it a member of `group`. */
-  isJoining(group: GroupId): boolean {
-    return this.#node.host.groups.isJoining(group);
-  }
-
-  /** The groups that have files on this node, including groups that it is not a member of. */
-  get stored(): readonly GroupId[] {
-    return this.#node.groupsStored();
+    return this.host.isLeader;
   }
 
   /** Returns whether this node found a stored log for the group at startup. */
@@ -276,16 +235,6 @@ export class DatabaseNode {
   get hadEmptyCatalog(): boolean {
     const log = this.#node.storage.restored(CLUSTER_GROUP);
     return log?.mark === null && log.entries.every(({ kind }) => kind !== 'normal');
-  }
-
-  /** Starts the node. Returns false if it still has to join or form a cluster with other nodes. */
-  start(): boolean {
-    return this.#node.start();
-  }
-
-  /** Replaces the join settings, for example with addresses from service discovery. */
-  setJoinPlan(plan: JoinPlan): void {
-    this.#node.host.setJoinPlan(plan);
   }
 
   /** Registers a replication group on this node. The result loads the database on demand. */
@@ -323,18 +272,18 @@ export class DatabaseNode {
   configure(group: GroupId, settings: DatabaseSettings, isFenced: boolean): void {
     this.#limits.set(group, settings);
     const isPlaced = settings.shardLeader !== '' || this.#options.placesLeaders === true;
-    this.#node.host.groups.pin(group, isPlaced || isFenced);
+    this.host.groups.pin(group, isPlaced || isFenced);
   }
 
   /** Keeps a group in memory even when it is idle. */
   keepAwake(group: GroupId): void {
-    this.#node.host.groups.keepAwake(group);
+    this.host.groups.keepAwake(group);
     this.#held.get(group)?.stayAwake();
   }
 
   /** The unique id of this node's data directory. */
   get incarnation(): Incarnation {
-    return this.#node.host.self.incarnation;
+    return this.host.self.incarnation;
   }
 
   /** Returns whether the peer with the given incarnation (data directory id) is connected. */
@@ -342,14 +291,9 @@ export class DatabaseNode {
     return this.#node.transport.connected().some((peer) => peer.incarnation === incarnation);
   }
 
-  /** @throws {QuorliteError} `unavailable` if `found` would fail because of this node's role */
+  /** @throws {QuorliteError} `unavailable` if this node's role does not let it found a group */
   checkMayFound(isChain: boolean): void {
-    foundersOfCopy(this.#node.host.config, this.#node.host.self, isChain);
-  }
-
-  /** Initializes a new group with existing data. `write` must write that data to a file. */
-  found(group: GroupId, write: WriteCopy): Promise<void> {
-    return this.#node.host.found(group, write);
+    foundersOfCopy(this.host.config, this.host.self, isChain);
   }
 
   async #importInitial({ read }: InitialFile, path: string): Promise<Index> {
@@ -367,7 +311,7 @@ export class DatabaseNode {
    * this, so a follower returns 0. With `needsData`, a witness stands in for no other node.
    */
   replicated(group: GroupId, needsData: boolean): number {
-    const core = this.#node.host.groups.replica(group)?.core;
+    const core = this.host.groups.replica(group)?.core;
     if (core?.protocol === 'chain') return Number(core.report().hasBegun);
     if (core?.role !== 'leader') return 0;
     const { progress, last, config } = core.status();
@@ -380,7 +324,7 @@ export class DatabaseNode {
 
   /** Compares logs with the other nodes, and waits for the repair of the groups that `counts`. */
   lacking(counts: (group: GroupId) => boolean, deadline: number): Promise<number> {
-    const [{ repairs }, { clock }] = [this.#node.host.groups, this.#node];
+    const [{ repairs }, { clock }] = [this.host.groups, this.#node];
     const count = (): number => repairs.lagging(0).filter(counts).length;
     return new Promise((resolve) => {
       const end = (): void => resolve(count());
@@ -390,7 +334,7 @@ export class DatabaseNode {
 
   /** Whether the group uses chain replication and has too few reachable nodes to accept writes. */
   lacksNodes(group: GroupId): boolean {
-    const core = this.#node.host.groups.replica(group)?.core;
+    const core = this.host.groups.replica(group)?.core;
     if (core?.protocol !== 'chain' || core.layout === null) return false;
     const { order, joining, minimum } = core.layout;
     const others = [...order, ...joining].filter((one) => this.isConnected(one.incarnation));
@@ -399,7 +343,7 @@ export class DatabaseNode {
 
   /** Whether this node is a witness: it votes, but stores no data of user databases. */
   get isWitness(): boolean {
-    return this.#node.host.self.role === 'witness';
+    return this.host.self.role === 'witness';
   }
 
   /** Whether every database records its changes, whatever its settings say. */
@@ -417,7 +361,7 @@ export class DatabaseNode {
     this.#held.get(group)?.remove();
     this.#held.delete(group);
     this.#limits.delete(group);
-    this.#node.host.groups.remove(group);
+    this.host.groups.remove(group);
   }
 
   /** Returns the status of this node. If `group` is not null, includes its database's status. */

@@ -11,6 +11,7 @@ import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
+import { foundersIn } from '../../replication/host/membership/founding.ts';
 import {
   checkSettings,
   type DatabaseSettings,
@@ -158,7 +159,7 @@ export class NodeDatabases implements DatabaseRegistry {
     const undos = new Undos(parts);
     const past = new TimeTravel({ ...parts, operations, undos });
     this.#member = { ...parts, reconciler, upkeep, operations, past, undos };
-    node.keepMembersUntil((id) => reconciler.knowsGroupsOf(id));
+    node.host.groups.knowsGroupsOf = (id) => reconciler.knowsGroupsOf(id);
     const jumps = loadJumps(node.opened.disk, node.opened.storage.directory.path);
     if (jumps !== null)
       void noteJumps(parts, jumps).then(this.hold('the recovery has not ended yet'));
@@ -400,7 +401,7 @@ export class NodeDatabases implements DatabaseRegistry {
         await operations.upgrade();
       }
       // A chain gets its members later.
-      const founders = settings.protocol === 'chain' ? [] : node.founders;
+      const founders = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
       const [row] = (await table.change(create(name, founders, like, settings), timeoutMs)).rows;
       if (row === undefined) continue;
       // The change is committed, so it has succeeded even if this node cannot apply it yet.

@@ -14,7 +14,7 @@ export function describe(parts: Parts | null, name: string, record: DatabaseReco
   const { id, settings } = record;
   const layout = parts?.agent.catalog.layouts.get(id);
   if (layout === undefined) return { name, id, settings };
-  return { name, id, settings, chain: viewOf(layout, parts?.node.coordinator ?? null) };
+  return { name, id, settings, chain: viewOf(layout, parts?.node.host.chains.coordinator ?? null) };
 }
 
 /** Describes the database that has `name` on this node, if there is one. */

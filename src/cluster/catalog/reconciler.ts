@@ -55,8 +55,7 @@ export class Reconciler {
   look(): void {
     const { node, agent, clock } = this.#parts;
     if (this.#isStopped || !agent.isCurrent) return;
-    const formatOf = ({ incarnation }: Member): number =>
-      node.opened.host.formatOf(incarnation) ?? 0;
+    const formatOf = ({ incarnation }: Member): number => node.host.formatOf(incarnation) ?? 0;
     const situation: Situation = {
       members: node.members,
       format: Math.min(RELEASE_FORMAT, ...node.members.map(formatOf)),
@@ -87,7 +86,7 @@ export class Reconciler {
     const { incarnation = '' } = node.members.find((member) => member.id === id) ?? {};
     if (!departures.has(incarnation) && !this.#unwritten.has(incarnation)) return false;
     return [...databases.values()].every(
-      (record) => record.settings.protocol === 'chain' || !node.isJoining(record.id),
+      (record) => record.settings.protocol === 'chain' || !node.host.groups.isJoining(record.id),
     );
   }
 

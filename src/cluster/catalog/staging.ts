@@ -53,7 +53,7 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   };
   current();
   try {
-    await node.found(id, async (path) => (begins = await write(path)));
+    await node.host.found(id, async (path) => (begins = await write(path)));
     await whenReplicated(parts, id, kind === 'convert', current);
   } finally {
     // If the operation was aborted, that is the cause of any failure.

@@ -18,6 +18,7 @@ import type { DatabaseNode } from '../../cluster/catalog/database-node.ts';
 import type { NodeDatabases } from '../../cluster/catalog/databases.ts';
 import type { NodeOptions } from '../../cluster/catalog/node-options.ts';
 import { importFile, newMark } from '../../database/state/import.ts';
+import { foundersIn } from '../../replication/host/membership/founding.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
 import { isUpToDate } from '../../replication/raft/election.ts';
 import type { Position } from '../../replication/raft/entry.ts';
@@ -155,7 +156,9 @@ export class Upgrade {
       if (!known.has(node.incarnation)) await put(node.incarnation, JSON.stringify(last));
       // A node without a log may be part of a new cluster, which never has a source.
       if (last?.index === 0) return;
-      const mayFound = node.founders.some(({ incarnation }) => incarnation === node.incarnation);
+      const mayFound = foundersIn(node.host.config).some(
+        ({ incarnation }) => incarnation === node.incarnation,
+      );
       if (mayFound && database.kind === 'done' && wouldWin(this.#plan, known)) {
         await put(SOURCE, node.incarnation);
       }
@@ -167,7 +170,7 @@ export class Upgrade {
     if (isSource && database.kind === 'done' && last !== null && !node.had(FIRST_GROUP)) {
       // The log continues after the old one, so the indexes that clients see keep increasing.
       const state = { index: last.index, settings: database.settings };
-      await node.found(FIRST_GROUP, async (to) => {
+      await node.host.found(FIRST_GROUP, async (to) => {
         await importFile({ disk, clock, from: candidate, to, mark: newMark(clock, state) });
         return state.index;
       });
