@@ -173,8 +173,9 @@ export class Agent {
     this.#throwIfStopped();
     const [isCurrent, { index }] = [this.#hasCaughtUp, table];
     const catalog = await table.read();
-    const wasMember = this.#hadCatalog && [...catalog.databases.keys()].some((id) => node.had(id));
-    this.knowsUsers ||= isCurrent || wasMember;
+    const wasMember = (): boolean =>
+      this.#hadCatalog && catalog.databases.keys().some((id) => node.had(id));
+    this.knowsUsers ||= isCurrent || wasMember();
     // A node that restarts while its peers are down relies on the catalog on its disk. If that were
     // outdated, a removed user could log in.
     const hasNewUsers = this.knowsUsers && this.#events.onUsers(catalog.users);
