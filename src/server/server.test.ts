@@ -434,6 +434,7 @@ test('HttpServer responds with 500 to an unexpected error', async () => {
 /** Routes that need no permission, because they reveal nothing about the data or the cluster. */
 const PUBLIC = [
   '/',
+  '/active',
   '/healthz',
   '/info',
   '/health',

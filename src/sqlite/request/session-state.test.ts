@@ -15,6 +15,7 @@ const counters = { lastInsertRowid: -2n, changes: 3, totalChanges: 300 };
 const STATE: SessionState = {
   isLibsql: true,
   foreignKeys: false,
+  keepsChildRows: false,
   recursiveTriggers: true,
   switches: ['defer_foreign_keys'],
   counters,

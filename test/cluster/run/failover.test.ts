@@ -77,7 +77,7 @@ test('a copy whose node was away commits nothing and is stopped', async () => {
 
 test('with --active all, copies see each other, and fail as SQLite does', async () => {
   await using machines = await Machines.make(3);
-  machines.startAll(['--active', 'all']);
+  machines.startAll(['--active', 'all', '--transaction-idle', '50s']);
   for (const at of [0, 1, 2]) await until('a copy', () => machines.pid(at));
   await machines.call(0, ({ db }) => void db.exec('CREATE TABLE t(n); INSERT INTO t VALUES (0)'));
   const add = ({ db }) => {
