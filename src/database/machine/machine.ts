@@ -25,8 +25,8 @@ import { KeptChanges } from '../changes/kept-changes.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { PageSource } from '../replicas/page-source.ts';
 import { NO_REPLIES, type PackedBody, packBody, partsOf, unpackBody } from '../state/entry.ts';
-import { failureOf, moved } from '../state/failure.ts';
-import { type Header, headerAfter } from '../state/header.ts';
+import { deposed, failureOf, moved } from '../state/failure.ts';
+import { type Header, headerAfter, isDeposed } from '../state/header.ts';
 import { keyWasUsed, Replies } from '../state/kept-replies.ts';
 import { LocalSqlite } from '../state/local-sqlite.ts';
 import {
@@ -177,6 +177,7 @@ export class DatabaseMachine implements Machine {
     if (known instanceof QuorliteError) return { kind: 'refused', error: known };
     if (known !== null) return { kind: 'done', result: known };
     if (!continues && !this.accepts(epoch)) return { kind: 'refused', error: moved() };
+    if (isDeposed(given.writer, this.#header)) return { kind: 'refused', error: deposed() };
     if (!continues) this.#abandon();
     const work = onConnection(given, 'write', mayStayOpen);
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its

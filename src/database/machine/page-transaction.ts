@@ -11,6 +11,7 @@ import {
   pagesOfWork,
 } from '../../sqlite/request/page-change.ts';
 import { type PackedBody, packBody } from '../state/entry.ts';
+import { deposed } from '../state/failure.ts';
 import type { Header } from '../state/header.ts';
 import type { Written } from '../state/long-work.ts';
 import { PackedBodies } from '../state/packed-bodies.ts';
@@ -102,8 +103,7 @@ class PageTransaction {
   /** The header cannot change while the lock is held, so this check covers the commit. */
   #lock(writer: number): Written {
     const { header, tip } = this.#parts.now();
-    if (writer !== 0 && writer !== header?.writer)
-      throw new QuorliteError('forbidden', 'another copy of the application is active now');
+    if (writer !== 0 && writer !== header?.writer) throw deposed();
     this.#isLocked = true;
     return writtenOf(Math.min(this.#parts.versions.lastWrite, tip), 'open');
   }

@@ -26,3 +26,8 @@ export function moved(): QuorliteError {
     'this database is being replaced, renamed or dropped. Try again',
   );
 }
+
+/** Creates the error for a write of an application's copy whose term is over. */
+export function deposed(): QuorliteError {
+  return new QuorliteError('forbidden', 'another copy of the application is active now');
+}

@@ -28,6 +28,14 @@ export function headerAfter(current: Header | null, given: Header): Header | nul
   return isNew && given.revision >= (current?.revision ?? 0) ? given : current;
 }
 
+/**
+ * Whether a write with the term `writer` must be refused. The header cannot change while a
+ * transaction is open, so a check at its start covers its commit.
+ */
+export function isDeposed(writer: number | undefined, header: Header | null): boolean {
+  return writer !== undefined && writer !== header?.writer;
+}
+
 /** Encodes a header. docs/formats.md has the layout. */
 export function encodeHeader({ revision, epoch, isSealed, limits, writer }: Header): Uint8Array {
   const bytes = new ByteWriter(48)

@@ -18,7 +18,7 @@ export function onConnection(
   mayStayOpen: boolean,
 ): ConnectionWork {
   const { statements, transaction, rows, format } = work;
-  const { describes, isInside, isScript, isPages, rights, session } = work;
+  const { describes, isInside, isScript, isPages, writer, rights, session } = work;
   return {
     statements,
     transaction,
@@ -28,6 +28,7 @@ export function onConnection(
     isInside,
     isScript,
     isPages,
+    writer,
     rights,
     session,
     mode,

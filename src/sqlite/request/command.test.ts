@@ -108,7 +108,12 @@ test('decodeWork() never throws on truncated, corrupted or random bytes', () => 
 test('decodeWork() skips unknown header fields, and rejects a newer format version', () => {
   const bytes = encodeWork(work([]));
   const longer = new Uint8Array([1, 7, ...bytes.subarray(2, 7), 42, 42, ...bytes.subarray(7)]);
-  assert.deepEqual(decodeWork(longer), work([]));
+  // The first of the two bytes is the writer.
+  assert.deepEqual(decodeWork(longer), { ...work([]), writer: 42 });
+  assert.deepEqual(
+    [...encodeWork({ ...work([]), writer: 42 })],
+    [1, 6, ...longer.subarray(2, 8), ...bytes.subarray(7)],
+  );
   assert.equal(decodeWork(new Uint8Array([4, ...bytes.subarray(1)])), null);
   assert.equal(decodeWork(new Uint8Array(0)), null);
 });

@@ -43,6 +43,8 @@ export interface Work {
   readonly isScript?: boolean | undefined;
   /** If true, the request carries pages, and no SQL; see page-change.ts. */
   readonly isPages?: boolean | undefined;
+  /** The term of the application's copy that writes. It must equal `Header.writer`. */
+  readonly writer?: number | undefined;
   /** The format of the results (client protocol and output options), packed into a number. */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */

@@ -20,6 +20,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
   const format = header.u32();
   const flags = header.u8();
   const session = flags & FLAG.session ? { session: readSession(header) } : undefined;
+  const writer = header.left > 0 ? { writer: header.varint() } : undefined;
   const statements = readStatements(reader);
   if (version > WORK_VERSION_LEAST) readConditions(reader, statements);
   const rights = version === WORK_VERSION ? { rights: readRights(reader) } : undefined;
@@ -31,6 +32,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
     format,
     ...rights,
     ...session,
+    ...writer,
     ...(flags & FLAG.controls ? { isInside: (flags & FLAG.inside) !== 0 } : undefined),
   };
   if ((flags & FLAG.script) !== 0) return { ...work, isScript: true };

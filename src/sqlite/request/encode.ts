@@ -25,7 +25,7 @@ export function encodeWork(work: Work): Uint8Array {
   const conditional = statements.filter(({ condition }) => condition !== undefined);
   const version = versionFor(work, conditional.length > 0);
   shared.reset();
-  const state = session === undefined ? NO_BYTES : writeSession(new ByteWriter(32), session).view();
+  const state = stateOf(work);
   shared.u8(version).varint(HEADER_BYTES + state.length);
   const flags = (transaction ? FLAG.transaction : 0) | (rows ? FLAG.rows : 0);
   const more = (describes ? FLAG.describes : 0) | (session === undefined ? 0 : FLAG.session);
@@ -48,6 +48,15 @@ export function encodeWork(work: Work): Uint8Array {
   const bytes = shared.copy();
   if (bytes.length > KEPT_BYTES_MAX) shared = new ByteWriter(4096);
   return bytes;
+}
+
+/** Encodes the optional fields of the header. */
+function stateOf({ session, writer }: Work): Uint8Array {
+  if (session === undefined && writer === undefined) return NO_BYTES;
+  const state = new ByteWriter(32);
+  if (session !== undefined) writeSession(state, session);
+  if (writer !== undefined) state.varint(writer);
+  return state.view();
 }
 
 /** Returns the oldest format version that can represent the request. */

@@ -10,6 +10,7 @@
  *                                 32 it starts inside one, 64 a part of a script (script-part.ts),
  *                                 128 a change of pages (page-change.ts)
  *       the state of the session  see session-state.ts
+ *       varint writer             omitted if the request has none
  *     varint number of SQL texts, each: varint length, UTF-8 bytes
  *     varint number of statements, each:
  *       varint index of its text  (each SQL text is stored once)
