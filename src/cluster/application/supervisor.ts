@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { sleep } from '../../base/system/waiting.ts';
@@ -20,6 +21,15 @@ export interface Copy {
 
 /** How a node runs the application. */
 export interface Supervision {
+  /**
+   * Rejects, with the reason, while this node should leave the next term to others. `hosts` are the
+   * members that could run a copy.
+   */
+  readonly check?: (hosts: readonly NodeId[]) => Promise<void>;
+  /** Prepares the start of a copy. A rejection gives the term up. */
+  readonly begin?: (term: Term, signal: AbortSignal) => Promise<void>;
+  /** Finishes the work of a copy that has ended. The node keeps the term meanwhile. */
+  readonly end?: () => Promise<void>;
   /** Starts a copy. A rejection ends the supervision. */
   readonly start: (term: Term) => Promise<Copy>;
   /** Whether every node runs a copy, and not only one. */
@@ -113,12 +123,12 @@ export class Supervisor {
     for (let told = ''; !signal.aborted && !agent.isStopped;) {
       try {
         const number = await abortable(() => this.#tryToBegin(signal), signal);
-        if (number !== null) return new Term(this.#parts, number);
+        if (number !== null) return await this.#prepare(new Term(this.#parts, number), signal);
       } catch (error) {
         const reason = messageOf(error);
         if (reason !== told && !signal.aborted) logger.info?.('The application waits', { reason });
+        await sleep(clock, reason === told ? LOOK_MS / 2 : LOOK_MS / 10, signal);
         told = reason;
-        await sleep(clock, LOOK_MS / 10, signal);
       }
     }
     return null;
@@ -135,6 +145,11 @@ export class Supervisor {
     const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
     if (!isFree(agent.catalog)) this.#watch.term = null;
     if (!(await agent.until(isFree, STEP_MS))) return null;
+    const hosts = node.members.filter(({ role }) => role !== 'witness').map(({ id }) => id);
+    await this.#options.check?.(hosts).catch(async (error: unknown) => {
+      await this.#giveUp();
+      throw error;
+    });
     if (this.#lacksData()) await sleep(clock, LAGGING_MS);
     signal.throwIfAborted();
     const term = agent.catalog.active.term + 1;
@@ -143,6 +158,30 @@ export class Supervisor {
     if (rows.length > 0) return term;
     await agent.catchUp(STEP_MS);
     return null;
+  }
+
+  async #prepare(term: Term, signal: AbortSignal): Promise<Term> {
+    const { begin } = this.#options;
+    if (begin === undefined) return term;
+    const failure = await this.#during(term, (over) => begin(term, over), signal);
+    if (failure === null) return term;
+    await this.#giveUp();
+    throw new Error(failure);
+  }
+
+  /** Runs `work` for as long as the term lasts. Returns why it has not succeeded, or null. */
+  async #during(
+    term: Term,
+    work: (over: AbortSignal) => Promise<void>,
+    signal: AbortSignal | null,
+  ): Promise<string | null> {
+    const ended = new AbortController();
+    const over = signal === null ? ended.signal : AbortSignal.any([signal, ended.signal]);
+    const outcome = abortable(() => work(over), over).then(() => null, messageOf);
+    void outcome.then(() => ended.abort());
+    const reason = await this.#accompany(term, over);
+    ended.abort();
+    return reason ?? (await outcome);
   }
 
   #lacksData(): boolean {
@@ -169,9 +208,13 @@ export class Supervisor {
       await exited;
       return { kind: 'deposed' };
     }
-    if (!signal.aborted) return { kind: 'exited', code: await exited };
-    copy.stop(this.#options.stopMs);
-    return { kind: 'stopped', code: (await exited) ?? 0 };
+    const isStopped = signal.aborted;
+    if (isStopped) copy.stop(this.#options.stopMs);
+    const code = await exited;
+    const { end } = this.#options;
+    const failure = end === undefined ? null : await this.#during(term, end, null);
+    if (failure !== null) logger.warn?.('Cannot send the last writes', { reason: failure });
+    return isStopped ? { kind: 'stopped', code: code ?? 0 } : { kind: 'exited', code };
   }
 
   /** Resolves with the reason why the copy must stop, or with null when `signal` is aborted. */

@@ -40,6 +40,14 @@ export class Term {
     return new PageConnection({ ...this.#parts, locate, onOutdated, writer: this.number });
   }
 
+  /**
+   * Resolves when the database `name` refuses the writes of earlier copies, and this node has all
+   * that they have committed. @throws {QuorliteError} `forbidden` if the term is over
+   */
+  async enter(name: string, timeoutMs: number): Promise<void> {
+    await this.#locate(name, timeoutMs);
+  }
+
   /** Makes this node the leader of the copy's databases that are in memory. */
   lead(): void {
     const { agent, node } = this.#parts;
