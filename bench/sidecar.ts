@@ -9,7 +9,7 @@ import { openFile } from '../src/apps/sidecar/file/install.ts';
 import { LOG } from '../src/apps/sidecar/file/layout.ts';
 import { FileReplica } from '../src/apps/sidecar/replica.ts';
 import { SystemRandom } from '../src/base/system/system.ts';
-import { Machines, openApp } from '../test/sidecar/machines.ts';
+import { activeOf, IDLE_COMMAND, Machines, openApp, statusWhen } from '../test/sidecar/machines.ts';
 import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';
 
@@ -17,6 +17,10 @@ const SCHEMA = 'CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT, amount INT
 const INSERT = 'INSERT INTO item VALUES (?, ?, ?)';
 const TRIGGER_ROUNDS = 21;
 const MEASURED_MS = 10_000;
+
+/** How often the active node is killed, and for how long it gets commits before. */
+const KILLS = 11;
+const BEFORE_KILL_MS = 2000;
 
 /**
  * How long to wait before measuring idle CPU use. During a process's first minute, V8 is still
@@ -30,6 +34,14 @@ export type SidecarFigure = readonly [what: string, figure: string];
 
 /** Benchmarks a cluster of three sidecars. With `quick`, the bulk load has a tenth of the rows. */
 export async function measureSidecar(
+  directory: string,
+  quick: boolean,
+  signal: AbortSignal,
+): Promise<readonly SidecarFigure[]> {
+  return [...(await measurePeers(directory, quick, signal)), await measureLoss(signal)];
+}
+
+async function measurePeers(
   directory: string,
   quick: boolean,
   signal: AbortSignal,
@@ -86,6 +98,7 @@ async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
     exclude: [],
     node: 'a',
     random: new SystemRandom(),
+    warn: console.warn,
   }).capture();
   return [
     { transactions: 3000, rows: 1 },
@@ -132,6 +145,36 @@ async function measureDelays(
       delays.push(performance.now() - at);
   }
   return delays;
+}
+
+/** Kills the active node under commits, and measures the age of the oldest one that is lost. */
+export async function measureLoss(signal: AbortSignal): Promise<SidecarFigure> {
+  await using machines = await Machines.start(SCHEMA, [], IDLE_COMMAND);
+  const { cluster, apps } = machines;
+  const appOf = (at: number): DatabaseSync => apps[at] ?? apps[0];
+  const windows: number[] = [];
+  while (windows.length < KILLS) {
+    const at = await activeOf(cluster);
+    const [first, start] = [lastId(appOf(at)), performance.now()];
+    const committed: number[] = [];
+    while (committed.length < BEFORE_KILL_MS) {
+      await delay(1, null, { signal });
+      for (const due = performance.now() - start; committed.length < due;) {
+        insert(appOf(at), { transactions: 1, rows: 1 });
+        committed.push(performance.now());
+      }
+    }
+    const killedAt = performance.now();
+    await cluster.kill(at);
+    const kept = lastId(appOf(await activeOf(cluster))) - first;
+    windows.push(killedAt - (committed[kept] ?? killedAt));
+    await cluster.restart(at);
+    await statusWhen(cluster.url(at), ({ state }) => state === 'replicating');
+  }
+  return [
+    'lost when the active node is killed at 1,000 commits/s, median / longest ms',
+    [median(windows), Math.max(...windows)].map(formatMs).join(' / '),
+  ];
 }
 
 /** Inserts rows and returns the last id. */

@@ -3,8 +3,8 @@ import { fileURLToPath } from 'node:url';
 
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
 
-/** Runs `main.ts` in a process of its own, with a bug if one is named. Returns its output. */
-export function simulate(args: readonly string[], bug = ''): Promise<string> {
+/** Runs a simulator in a process of its own, with a bug if one is named. Returns its output. */
+export function simulate(args: readonly string[], bug = '', main: string = MAIN): Promise<string> {
   const edited = bug === '' ? [] : [`--import=${import.meta.resolve('./with-bug.ts')}`];
   // The cache of compiled code must not get the edited source.
   const env = {
@@ -13,7 +13,7 @@ export function simulate(args: readonly string[], bug = ''): Promise<string> {
     ...(bug === '' ? {} : { NODE_DISABLE_COMPILE_CACHE: '1' }),
   };
   return new Promise((resolve) => {
-    execFile(process.execPath, [...edited, MAIN, ...args], { env }, (_error, stdout, stderr) =>
+    execFile(process.execPath, [...edited, main, ...args], { env }, (_error, stdout, stderr) =>
       resolve(stdout + stderr),
     );
   });
@@ -24,11 +24,19 @@ export function simulate(args: readonly string[], bug = ''): Promise<string> {
  *
  * @throws if that seed also fails without the bug
  */
-export async function findBug(bug: string, seeds: number): Promise<string | null> {
-  const output = await simulate(['--from', '1', '--seeds', `${seeds}`, '--until-failure'], bug);
+export async function findBug(
+  bug: string,
+  seeds: number,
+  main: string = MAIN,
+): Promise<string | null> {
+  const output = await simulate(
+    ['--from', '1', '--seeds', `${seeds}`, '--until-failure'],
+    bug,
+    main,
+  );
   const [line, seed = ''] = /^seed (\d+), .*$/m.exec(output) ?? [];
   if (line === undefined) return null;
-  const healthy = await simulate(['--from', seed, '--seeds', '1']);
+  const healthy = await simulate(['--from', seed, '--seeds', '1'], '', main);
   if (/^seed \d+, /m.test(healthy)) throw new Error(`It fails without "${bug}" too: ${healthy}`);
   return line;
 }

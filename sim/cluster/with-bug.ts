@@ -2,9 +2,10 @@
 
 import { registerHooks } from 'node:module';
 
+import { SIDECAR_BUGS } from '../sidecar/bugs.ts';
 import { BUGS } from './bugs.ts';
 
-const edits = BUGS[process.env['SIM_BUG'] ?? ''] ?? [];
+const edits = { ...BUGS, ...SIDECAR_BUGS }[process.env['SIM_BUG'] ?? ''] ?? [];
 
 registerHooks({
   load(url, context, next) {

@@ -30,6 +30,8 @@ export const SCHEMA = `
     owner REFERENCES person ON DELETE CASCADE ON UPDATE CASCADE);
   CREATE TABLE page (path TEXT PRIMARY KEY, title, v, slug AS (lower(title)) UNIQUE,
     parent REFERENCES page ON UPDATE CASCADE) WITHOUT ROWID;
+  CREATE TABLE guest (id INTEGER PRIMARY KEY, v);
+  CREATE TABLE pass (id INTEGER PRIMARY KEY, v, holder, guest REFERENCES guest ON DELETE CASCADE);
   CREATE TABLE schema_migrations (adds PRIMARY KEY)`;
 
 /** The applications of all sites. */
@@ -47,7 +49,8 @@ export class Application {
 
   /** Executes a random statement. Returns it, or why it was refused. */
   write(site: Site): string {
-    const kind = this.#draw.below(12);
+    const kind = this.#draw.below(15);
+    if (kind > 11) return this.#execute(site, `BEGIN; ${this.referring()}; COMMIT`);
     if (kind < 2) return this.#append(site);
     if (kind === 11) return this.#increment(site);
     return this.#execute(site, kind < 7 ? this.#plain(site) : this.#other(site));
@@ -55,6 +58,54 @@ export class Application {
 
   /** Executes a random migration. Only one site may do that. */
   migrate(site: Site): string {
+    const sql = this.migration(site);
+    this.#hasRebuilt ||= sql.includes('DROP TABLE plain');
+    return this.#execute(site, `BEGIN; ${sql}; COMMIT`);
+  }
+
+  /** Returns a value that occurs once in the run, as an SQL literal. */
+  token(): string {
+    return this.#ledger.token();
+  }
+
+  /** Returns a random statement that changes rows. */
+  statement(site: Site): string {
+    return this.#draw.percent(50) ? this.#plain(site) : this.#other(site);
+  }
+
+  /** Returns statements on rows with generated keys, and on those that refer to them. */
+  referring(): string {
+    const last = '(SELECT max(id) FROM guest)';
+    const pass = `INSERT INTO pass (v, holder, guest)
+      SELECT ${this.token()}, v, id FROM guest WHERE id = ${last}`;
+    const guest = `INSERT INTO guest (v) VALUES (${this.token()})`;
+    return this.#draw.pick([
+      `${guest}; ${pass}`,
+      guest,
+      pass,
+      `DELETE FROM guest WHERE id = ${last}`,
+    ]);
+  }
+
+  /** Returns a migration that only a single writer may make without an operator. */
+  soleMigration(site: Site): string {
+    const [draw, name, token] = [this.#draw, `y${++this.#serial}`, this.token()];
+    const table = draw.pick(['one', 'two']);
+    const key = draw.pick(['id INTEGER PRIMARY KEY, v', 'id, v, PRIMARY KEY (id, v)']);
+    const indexes = site.rows(`SELECT name FROM sqlite_schema WHERE name GLOB 'y*'`).flat();
+    return draw.pick([
+      `ALTER TABLE one RENAME TO new; ALTER TABLE two RENAME TO one; ALTER TABLE new RENAME TO two`,
+      `CREATE TABLE new (${key}); INSERT INTO new SELECT id, min(v) FROM ${table} GROUP BY id;
+        DROP TABLE ${table}; ALTER TABLE new RENAME TO ${table}`,
+      `UPDATE ${table} SET v = v || id; CREATE UNIQUE INDEX ${name} ON ${table} (v)`,
+      `ALTER TABLE ${table} ADD ${name}; UPDATE ${table} SET ${name} = ${token}`,
+      `INSERT INTO ${table} (id, v) SELECT max(id) + 1, min(v) FROM ${table}`,
+      ...indexes.slice(0, 2).map((index) => `DROP INDEX ${String(index)}`),
+    ]);
+  }
+
+  /** Returns a random migration. */
+  migration(site: Site): string {
     const draw = this.#draw;
     const table = draw.pick(['plain', 'person']);
     const name = `x${++this.#serial}`;
@@ -78,9 +129,7 @@ export class Application {
       const isRenamed = old.endsWith('r') || (table === 'person' && draw.percent(50));
       choices.push(isRenamed ? `${alter} RENAME ${old} TO ${name}r` : `${alter} DROP ${old}`);
     }
-    const sql = draw.pick(choices);
-    this.#hasRebuilt ||= sql.includes('DROP TABLE plain');
-    return this.#execute(site, `BEGIN; ${sql}; COMMIT`);
+    return draw.pick(choices);
   }
 
   /** Asserts that a file has a prefix of each site's transactions on `pair`. */
@@ -102,6 +151,8 @@ export class Application {
     for (const [{ node }, count] of this.#inserted)
       assert.deepEqual(first.rows(`SELECT count(*) FROM auto WHERE site = '${node}'`), [[count]]);
     assert.deepEqual(first.rows('SELECT * FROM span WHERE low > high'), []);
+    const strangers = 'SELECT * FROM pass JOIN guest ON guest.id = guest WHERE holder != guest.v';
+    assert.deepEqual(first.rows(strangers), [], "A row refers to another node's row");
     // Right after a rebuild, no trigger tells a REPLACE from an update of all columns.
     const own = this.#hasRebuilt ? 'false' : `columns GLOB '*"n[1-3]"*'`;
     const needless = `SELECT * FROM ${CONFLICTS} WHERE table_name IN ('auto', 'pair') OR ${own}`;

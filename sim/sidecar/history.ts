@@ -16,6 +16,7 @@ import { World } from '../cluster/world.ts';
 import { banNondeterminism } from '../common/globals.ts';
 import { type Draw, Randomness, STREAM } from '../common/random.ts';
 import { Application, SCHEMA } from './application.ts';
+import { Failover } from './failover.ts';
 import { Host } from './host.ts';
 import { STEPS } from './site.ts';
 
@@ -37,6 +38,11 @@ export interface Outcome {
   readonly hash: number;
 }
 
+/** Whether the sidecars of a seed run the application, so that one node writes at a time. */
+export function hasCommand(seed: number): boolean {
+  return seed % 2 === 0;
+}
+
 /** Runs the simulation for a seed. Throws if an invariant of docs/TESTING.md is broken. */
 export async function runHistory(
   seed: number,
@@ -45,7 +51,7 @@ export async function runHistory(
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-sites-'));
   const world = new World(planOf(seed), print);
   const ban = banNondeterminism();
-  const history = new History(world, folder.path);
+  const history = new (hasCommand(seed) ? Failover : History)(world, folder.path);
   try {
     await world.run(history.run());
   } finally {
@@ -58,7 +64,7 @@ export async function runHistory(
 
 function planOf(seed: number): Plan {
   const draw = new Randomness(seed).stream(STREAM.plan, 1);
-  const faults = Array.from({ length: draw.between(1, 6) }, () => ({
+  const faults = Array.from({ length: seed % 10 === 0 ? 0 : draw.between(1, 6) }, () => ({
     atMs: draw.below(WORK_MS),
     kind: draw.pick(FAULTS),
     forMs: draw.pick([100, 1000, 3000, 8000]),
@@ -66,7 +72,16 @@ function planOf(seed: number): Plan {
     other: draw.below(60),
   }));
   const roles = ['voter', 'voter', 'voter'] as const;
-  return { ...drawPlan(seed), roles, workMs: WORK_MS, faults, ambushes: [], aim: null };
+  return {
+    ...drawPlan(seed),
+    roles,
+    workMs: WORK_MS,
+    faults,
+    ambushes: [],
+    aim: null,
+    application: null,
+    hasArchive: false,
+  };
 }
 
 class History {

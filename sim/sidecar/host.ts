@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 
 import { nodeShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
 import type { Shards } from '../../src/apps/sidecar/cluster/shards.ts';
-import { WAITING } from '../../src/apps/sidecar/file/layout.ts';
+import { LOG, WAITING } from '../../src/apps/sidecar/file/layout.ts';
 import { scan, SCAN_START } from '../../src/apps/sidecar/rows/scan.ts';
 import { QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Machine, Running } from '../cluster/machine.ts';
@@ -30,6 +30,10 @@ export class Host {
   readonly site: Site;
   /** Requests that were reported as timed out, but will still be delivered to the shard later. */
   readonly late: (() => Promise<unknown>)[] = [];
+  readonly machine: Machine;
+  /** The path of a copy of the file, if one was made. */
+  backup: string | null = null;
+  isStepping = false;
   readonly #options: HostOptions;
   readonly #draw: Draw;
   #process: { readonly running: Running; readonly shards: Shards } | null = null;
@@ -37,6 +41,7 @@ export class Host {
   constructor(options: HostOptions) {
     const { world, machine, path } = options;
     this.#options = options;
+    this.machine = machine;
     this.#draw = world.drawFor(`host ${machine.id}`);
     this.site = new Site({ path, node: machine.id, shards: this.#shards(), clock: world.clock });
   }
@@ -53,6 +58,7 @@ export class Host {
         shards: nodeShards(running.node.databases, { count, sink: null }),
       };
     }
+    this.isStepping = true;
     try {
       return await this.site.step(...names);
     } catch (error) {
@@ -60,6 +66,7 @@ export class Host {
       world.note(machine.id, `sidecar: ${error.message}`);
       return true;
     } finally {
+      this.isStepping = false;
       requireNoRowMissing(this.site);
     }
   }
@@ -115,8 +122,11 @@ export class Host {
 
 /** Each row that has a version must be in its table, or wait to be applied. */
 function requireNoRowMissing({ sidecar: { isReady, replica } }: Site): void {
+  if (replica.role !== 'peer') return;
   if (!isReady || !replica.checkSchema() || replica.log.backlog.rows > 0) return;
   const isWaiting = `SELECT 1 FROM ${WAITING} WHERE slot = ? AND key = ?`;
+  // The versions of entries that were only read are not in the file yet.
+  if (replica.file.number(`SELECT 1 FROM ${LOG}`) === 1) return;
   for (const table of replica.tables.values()) {
     if (replica.scans.has(table.tracked.slot)) continue;
     for (const key of scan(replica.file, table, SCAN_START).suspects)

@@ -54,7 +54,8 @@ export class Ledger {
   }
 }
 
-function tokensOf(site: Site): ReadonlySet<string> {
+/** Returns the tokens in a site's tables. */
+export function tokensOf(site: Site): ReadonlySet<string> {
   const tables = `SELECT name FROM sqlite_schema
     WHERE type = 'table' AND name NOT GLOB '__marmot__*' AND name NOT GLOB 'sqlite_*'`;
   return new Set(site.rows(tables).flatMap(([table]) => tokensIn(site, String(table))));
@@ -68,7 +69,8 @@ function tokensIn(site: Site, table: string): string[] {
     .filter((one) => TOKEN.test(one));
 }
 
-function savedBy(site: Site): string[] {
+/** Returns the values in a site's conflicts. */
+export function savedBy(site: Site): string[] {
   return site
     .rows(`SELECT row, columns, saved_in FROM ${CONFLICTS}`)
     .flatMap(([row, columns, table]) => {

@@ -1,3 +1,4 @@
+import { renameSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
 import type { Shards } from '../../src/apps/sidecar/cluster/shards.ts';
@@ -18,6 +19,7 @@ export const STEPS = [
   'copy',
   'scan',
   'resolve',
+  'succeed',
   'maintain',
 ] as const;
 
@@ -36,7 +38,7 @@ export interface Place {
 export class Site {
   readonly path: string;
   readonly node: string;
-  readonly app: DatabaseSync;
+  app: DatabaseSync;
   readonly warnings: string[] = [];
   /** How far this machine's wall clock is ahead. */
   skewMs = 0;
@@ -60,9 +62,13 @@ export class Site {
       defer: (run) => clock.defer(run),
       soon: (run) => clock.soon(run),
     };
-    this.app = new DatabaseSync(path);
-    this.app.exec('PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL');
-    this.app.function('julianday', () => this.#clock.calendar() / 86_400_000 + 2_440_587.5);
+    this.app = this.#open();
+  }
+
+  /** Whether the running sidecar knows that this file is a standby. */
+  get isStandby(): boolean {
+    const replica = this.#replicator?.replica;
+    return replica?.role === 'standby' && replica.isAgreed && replica.file.get('tenure') === null;
   }
 
   /** Returns the sidecar, starting it if necessary. */
@@ -76,6 +82,7 @@ export class Site {
       transactionRows: 100_000,
       keys: null,
       drops: null,
+      hasCommand: false,
       node: this.node,
       random: this.#random,
       warn: (message) => void this.warnings.push(message),
@@ -109,5 +116,19 @@ export class Site {
   close(): void {
     this.crash();
     this.app.close();
+  }
+
+  /** Stops all, and puts the file at `path` in the place of this one. */
+  replace(path: string): void {
+    this.close();
+    renameSync(path, this.path);
+    this.app = this.#open();
+  }
+
+  #open(): DatabaseSync {
+    const app = new DatabaseSync(this.path);
+    app.exec('PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL');
+    app.function('julianday', () => this.#clock.calendar() / 86_400_000 + 2_440_587.5);
+    return app;
   }
 }

@@ -10,6 +10,8 @@ import { nodeShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
 import type { Shards } from '../../src/apps/sidecar/cluster/shards.ts';
 import type { Clock } from '../../src/base/pure/clock.ts';
 import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
+import { decodeWork } from '../../src/sqlite/request/decode.ts';
+import { encodeWork } from '../../src/sqlite/request/encode.ts';
 import { TestCluster } from '../../test/cluster/nodes.ts';
 import { contentOf } from '../../test/sidecar/content.ts';
 import { Site, STEPS } from './site.ts';
@@ -61,6 +63,23 @@ export class World implements AsyncDisposable {
     for (const site of sites) site.options = options;
     await this.converge();
     return sites;
+  }
+
+  /** Gives the first term to a site, as its supervisor would. All sites need `hasCommand`. */
+  async activate(site: Site): Promise<void> {
+    const { succession } = site.sidecar;
+    const hosts = this.sites.map(({ node }) => node);
+    // The first check ends the time in which all nodes write.
+    await Promise.allSettled([succession.ask({ kind: 'check', hosts }), this.settle()]);
+    // This world has one node and no supervisor, so its shards name no term.
+    site.shards.execute = ({ work, ...request }) => {
+      const decoded = decodeWork(work) ?? assert.fail();
+      return this.shards.execute({
+        ...request,
+        work: encodeWork({ ...decoded, writer: undefined }),
+      });
+    };
+    await Promise.all([succession.ask({ kind: 'begin', term: 1 }), this.settle()]);
   }
 
   /** Advances the clock and executes `sql` as the application of `site`. */

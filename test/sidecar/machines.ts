@@ -11,6 +11,9 @@ import { contentOf, rowsOf } from './content.ts';
 /** The timeout for conditions that involve several processes on a busy machine. */
 export const TIMEOUT_MS = 120_000;
 
+/** The end of a sidecar's command line, for a test that writes in place of the application. */
+export const IDLE_COMMAND: readonly string[] = ['--', 'sleep', '3600'];
+
 /** Opens a file as an application does. */
 export function openApp(path: string): DatabaseSync {
   const app = new DatabaseSync(path, { timeout: 30_000 });
@@ -47,6 +50,19 @@ export function statusWhen(
   return until(String(holds), look, TIMEOUT_MS);
 }
 
+/** Waits until one node, other than those in `except`, runs the command. Returns its index. */
+export function activeOf(cluster: FaultCluster, ...except: readonly number[]): Promise<number> {
+  const look = async (): Promise<number | null> => {
+    for (const at of cluster.others(...except)) {
+      const response = await fetch(`${cluster.url(at)}/active`).catch(() => null);
+      await response?.text().catch(() => '');
+      if (response?.ok === true) return at;
+    }
+    return null;
+  };
+  return until('an active node', look, TIMEOUT_MS);
+}
+
 /** Three sidecar processes, and an application connection to each one's file. */
 export class Machines implements AsyncDisposable {
   readonly cluster: FaultCluster;
@@ -58,18 +74,26 @@ export class Machines implements AsyncDisposable {
     this.apps = [open(0), open(1), open(2)];
   }
 
-  /** Starts sidecars on empty files, then creates `schema` in the first file. */
-  static async start(schema: string, args: readonly string[] = STABLE_LEADER): Promise<Machines> {
+  /**
+   * Starts sidecars on empty files, then creates `schema` in the first file. With a `command` after
+   * `--`, it creates it in the active file.
+   */
+  static async start(
+    schema: string,
+    args: readonly string[] = STABLE_LEADER,
+    command: readonly string[] = [],
+  ): Promise<Machines> {
     const cluster = await FaultCluster.start(async (directory) =>
       (await loopbackSpecs(directory, args)).map((spec) => ({
         ...spec,
         command: 'sidecar',
-        args: [...spec.args, '--db', fileOf(spec)],
+        args: [...spec.args, '--db', fileOf(spec), ...command],
       })),
     );
     await using undo = new AsyncDisposableStack();
     const machines = undo.use(new Machines(cluster));
-    machines.apps[0].exec(`BEGIN IMMEDIATE; ${schema}; COMMIT`);
+    const at = command.length === 0 ? 0 : await activeOf(cluster);
+    machines.apps[at]?.exec(`BEGIN IMMEDIATE; ${schema}; COMMIT`);
     await machines.converged();
     undo.move();
     return machines;

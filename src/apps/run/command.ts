@@ -23,7 +23,7 @@ const SIGNALLED = 128;
 export interface CommandLine {
   readonly words: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** A directory that must not outlive this process. */
+  /** A directory that must not outlive this process, or '' for none. */
   readonly scratch: string;
 }
 
@@ -70,6 +70,11 @@ export class Command {
     this.#killAt = Math.min(this.#killAt, performance.now() + graceMs);
     const timer = globalThis.setTimeout(() => this.#signalGroup('SIGKILL'), graceMs);
     void this.exited.then(() => clearTimeout(timer));
+  }
+
+  /** Like `stop`, with SIGINT if that is the reason of `signal`, and otherwise with SIGTERM. */
+  stopLike(signal: AbortSignal, graceMs: number): void {
+    this.stop(signal.reason === 'SIGINT' ? 'SIGINT' : 'SIGTERM', graceMs);
   }
 
   async #wait(): Promise<number> {

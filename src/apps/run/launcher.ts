@@ -61,7 +61,7 @@ export class Launcher {
     this.#running = command;
     return {
       exited: command.exited.finally(cleanUp).then((code) => (isMisled ? null : code)),
-      stop: (graceMs) => command.stop(signal.reason === 'SIGINT' ? 'SIGINT' : 'SIGTERM', graceMs),
+      stop: (graceMs) => command.stopLike(signal, graceMs),
     };
   }
 }

@@ -2,6 +2,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promi
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Request } from './active/succession.ts';
 import { isInstalled } from './file/install.ts';
 import { FileWatcher } from './file/watcher.ts';
 import type { Replicator } from './replicator.ts';
@@ -75,6 +76,13 @@ export class Driver {
     await this.#drain();
   }
 
+  /** See `Succession.ask`. */
+  async ask(request: Request): Promise<void> {
+    this.#woken.resolve();
+    await this.#replicator.succession.ask(request);
+    this.#reportNow();
+  }
+
   async #drain(): Promise<void> {
     const replicator = this.#replicator;
     try {
@@ -105,6 +113,7 @@ export class Driver {
       () => replicator.copy(),
       () => replicator.scan(),
       () => replicator.resolve(),
+      () => replicator.succeed(),
       () => replicator.maintain(),
     ]) {
       try {
@@ -125,7 +134,8 @@ export class Driver {
     if (!this.#isTickDue) return false;
     this.#isTickDue = false;
     await this.#replicator.connect();
-    if (this.#hasProgress) await this.#replicator.save();
+    if (!this.#hasProgress || !this.#replicator.replica.mayTidy()) return false;
+    await this.#replicator.save();
     this.#hasProgress = false;
     return false;
   }
@@ -153,12 +163,17 @@ export class Driver {
     this.#isReportDue = true;
     setTimeout(() => {
       this.#isReportDue = false;
-      try {
-        if (isInstalled(this.#replicator.replica.file)) this.#status = statusOf(this.#replicator);
-      } catch (error) {
-        this.#error ||= messageOf(error);
-      }
-      this.#report({ ...this.#status, error: this.#error });
+      this.#reportNow();
     }, PAUSE_MS);
+  }
+
+  #reportNow(): void {
+    try {
+      if (isInstalled(this.#replicator.replica.file)) this.#status = statusOf(this.#replicator);
+      else if (this.#status !== STARTING) this.#status = { ...this.#status, state: 'repairing' };
+    } catch (error) {
+      this.#error ||= messageOf(error);
+    }
+    this.#report({ ...this.#status, error: this.#error });
   }
 }

@@ -43,9 +43,9 @@ test('rows, keys and hashes match their expected encodings', () => {
 });
 
 test('lineages, digests and deletions match their expected encodings', () => {
-  const { birth } = inserted({ time: 1n, writer: writerOf('a') }, null);
+  const born = inserted({ time: 1n, writer: writerOf('a') }, null);
   const stamp = stampAfter({ time: 3n, writer: 5 }, [stampAfter({ time: 2n, writer: 4 }, [])]);
-  const lineage = { birth, updates: new Map([[7, stamp]]) };
+  const lineage = { ...born, updates: new Map([[7, stamp]]) };
   const data = withLineage(fromHex(DATA), encodeLineage(lineage));
   assert.equal(
     toHex(data),
@@ -57,6 +57,19 @@ test('lineages, digests and deletions match their expected encodings', () => {
   assert.equal(toHex(digestsOf(data)), '012229304f0275f509ff048797c275072b7a0074');
   const deletion = { time: 5n << 10n, hash: deletionOf(9) };
   assert.deepEqual([deletion.hash, repetitionOf(deletion)], [2 ** 48 + 9, 2 ** 52 + 5]);
+});
+
+test('the parents of a row and the reuse of its key match their expected encodings', () => {
+  const parents = new Map([[2, { time: 3n, writer: 4, key: 5n, hash: 6 }]]);
+  const born = inserted({ time: 1n, writer: 9 }, null);
+  const lineage = { ...born, parents, reuse: { time: 7n, writer: 8 } };
+  assert.equal(
+    toHex(encodeLineage(lineage)),
+    '00090100000000000000' +
+      '8280400104030000000000000086808080100500000000000000' +
+      '80804000080700000000000000',
+  );
+  assert.deepEqual(decodeLineage(encodeLineage(lineage)), lineage);
 });
 
 test('decode() skips unknown columns and rejects a truncated row', () => {

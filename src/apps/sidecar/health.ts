@@ -12,7 +12,7 @@ export interface Problem {
 }
 
 /** The status of a sidecar. One of release 0.2 lacks some fields. */
-export type Reported = Omit<SidecarStatus, 'orphans' | 'unprotected'> &
+export type Reported = Omit<SidecarStatus, 'orphans' | 'unprotected' | 'role'> &
   Partial<SidecarStatus> & { readonly file: string };
 
 /** Returns the problems in a sidecar's status, for the log, `/readyz` and `quorlite doctor`. */

@@ -1,23 +1,27 @@
 import { assert } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
-import { foldName } from '../../base/pure/text.ts';
+import { Follower } from './active/follow.ts';
+import type { Tenure } from './cluster/tenures.ts';
 import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
 import { install, isInstalled } from './file/install.ts';
-import { OUTBOX, VERSIONS, WAITING } from './file/layout.ts';
-import { isSameSql } from './file/sql-text.ts';
-import { ChangeLog } from './rows/change-log.ts';
-import { hasCounter, moveCounter } from './rows/keys.ts';
-import { writerOf } from './rows/lineage.ts';
+import { STATE, WAITING } from './file/layout.ts';
+import type { Remembered } from './file/repair.ts';
+import { switchShards } from './file/switch-shards.ts';
+import type { ChangeLog } from './rows/change-log.ts';
+import { Collector, type Role } from './rows/collector.ts';
+import { hasCounter } from './rows/keys.ts';
 import { Merge } from './rows/merge.ts';
-import { BATCH, Outbox } from './rows/outbox.ts';
+import type { Outbox } from './rows/outbox.ts';
+import { link } from './rows/references.ts';
+import { rowWith } from './rows/row.ts';
 import { SCAN_START, type ScanPosition } from './rows/scan.ts';
-import { Table } from './rows/table.ts';
-import { Writes } from './rows/writes.ts';
+import type { Table } from './rows/table.ts';
 import { followSchema } from './schema/capture.ts';
-import { keyColumns } from './schema/columns.ts';
-import { unbind } from './schema/match.ts';
-import { listsMigrations, type TablePatterns } from './schema/objects.ts';
+import { keptCounter } from './schema/keep-counter.ts';
+import type { TablePatterns } from './schema/objects.ts';
+import { disputedOf, openTables } from './schema/open-tables.ts';
 import { type Policy, Reconciliation } from './schema/reconcile.ts';
 import type { Revision } from './schema/revision.ts';
 import {
@@ -31,10 +35,23 @@ import {
 /** How long one transaction may spend moving recorded local writes to the send queue. */
 const COLLECT_MS = 100;
 
+/** The same for the only writer. It can send nothing until it has emptied the log once. */
+const SOLE_COLLECT_MS = 1000;
+
+const DROPPED = "another program has dropped the sidecar's tables";
+
+/** A node counts as writing alone when it has received no row for this long. */
+const ALONE_MS = 60_000;
+
+/** The sidecar's own bookkeeping waits until the application has not written for this long. */
+const QUIET_MS = 10_000;
+
 /** Which tables a replica has, and on which node. */
 export interface ReplicaOptions extends TablePatterns {
   readonly node: string;
   readonly random: Random;
+  /** Reports a problem that the operator should know about, but that needs no retry. */
+  readonly warn: (message: string) => void;
 }
 
 /** What the cluster has decided for this node. */
@@ -50,6 +67,13 @@ export interface Reconciled {
   /** Whether a second call can apply a change that has failed in this one. */
   readonly isDueAgain: boolean;
 }
+
+interface Compared {
+  readonly reconciliation: Reconciliation;
+  readonly proposals: readonly Revision[];
+}
+
+const KEEPS = { peer: null, standby: 'cluster', heir: 'local', writer: 'local' } as const;
 
 /**
  * Manages the application's database file as a replica. This class never contacts the cluster.
@@ -67,24 +91,29 @@ export class FileReplica {
   readonly outbox: Outbox;
   /** The position of each unfinished table scan, by the table's slot (its id in this file). */
   readonly scans: Map<number, ScanPosition> = new Map();
-  /**
-   * A random id attached to the rows that this sidecar sends. When the cluster sends those rows
-   * back, the sidecar recognizes the id and skips them. The id is replaced after a schema change,
-   * because the sidecar may then need the rows that it sent earlier, for example to refill a table
-   * that was dropped.
-   */
-  sender: number;
+  readonly collector: Collector;
   /**
    * Set when another connection has changed the schema. Such a change can be a sign that the
    * database file was restored from a backup.
    */
   mayBeRestored = false;
+  role: Role = 'peer';
+  /** Set when the sidecar has restored its own tables, until it has compared all rows. */
+  isRepaired = false;
+  /** When rows of other nodes were last applied, by `clock.now`. */
+  receivedAt: number = -Infinity;
+  /** Whether rows that disappear without a DELETE are deleted on all nodes. */
+  replicatesDrops = false;
+  /** The tables whose changes are sent to the cluster, keyed by their local table id. */
+  sending: ReadonlyMap<number, Table> = new Map();
   readonly #options: ReplicaOptions;
-  #replicatesDrops = false;
+  readonly #follower: Follower;
+  /** Whether a table may have unlogged writes, and not only because some time has passed. */
+  #mustScan = false;
+  /** The rows of the table `STATE` after the last commit, in case a tool drops it. */
+  #state: Remembered['state'] = [];
   #tracked: readonly Tracked[] = [];
   #revisions: readonly Revision[] = [];
-  /** The tables whose changes are sent to the cluster, keyed by their local table id. */
-  #sending: ReadonlyMap<number, Table> = new Map();
   #tables: ReadonlyMap<number, Table> = new Map();
   /** The schema's fingerprint at the last update of the triggers that record local writes. */
   #captured = '';
@@ -96,19 +125,16 @@ export class FileReplica {
   /** The schema fingerprint after the last call to `reconcile`, if a migration failed in it. */
   #failed = '';
   #hasHiddenTriggers = false;
-  /** The rows to compare with their versions when the change log is empty. */
-  readonly #repeated: Writes['repeated'] = new Map();
-  /** The clock before a transaction of which the change log still has a part; otherwise null. */
-  #partStart: bigint | null = null;
   /** The last `schema_version` at which the sidecar's internal tables were found in the file. */
   #installedVersion: number | undefined;
 
   constructor(file: AppFile, options: ReplicaOptions) {
     this.file = file;
-    this.log = new ChangeLog(file);
-    this.outbox = new Outbox(file);
+    this.collector = new Collector(this, options.node);
+    [this.log, this.outbox] = [this.collector.log, this.collector.outbox];
+    this.#follower = new Follower(file, this.outbox);
     this.#options = options;
-    this.sender = this.#newSender();
+    this.collector.renewSender(options.random);
   }
 
   /** Whether a replicated table is being scanned. */
@@ -117,6 +143,16 @@ export class FileReplica {
       this.scans.size > 0 &&
       [...this.#tables.values()].some(({ tracked }) => this.scans.has(tracked.slot))
     );
+  }
+
+  /** Whether the outbox has got all that the application has written. */
+  get isCollected(): boolean {
+    return !this.collector.progress.isOpen && !this.#isUnscanned && !this.log.observe();
+  }
+
+  /** Whether `merge` is needed to complete the writer's last transaction. */
+  get isEndDue(): boolean {
+    return this.collector.progress.isOpen && !this.#isUnscanned;
   }
 
   /** This node's lane of keys, as stored in the file; null if it has none. */
@@ -137,16 +173,7 @@ export class FileReplica {
 
   /** The local ids of the tables whose unique indexes conflict with the cluster's schema. */
   get disputed(): readonly number[] {
-    const names = this.#tracked
-      .filter(
-        ({ object, stopped }) =>
-          stopped !== null && object.sql?.startsWith('CREATE UNIQUE') === true,
-      )
-      .map(({ object }) => foldName(object.table));
-    if (names.length === 0) return [];
-    return this.#tracked
-      .filter(({ object }) => names.includes(foldName(object.name)))
-      .map(({ slot }) => slot);
+    return disputedOf(this.#tracked);
   }
 
   /** Whether the schema matches the cluster's. If not, call `reconcile` before exchanging rows. */
@@ -160,25 +187,61 @@ export class FileReplica {
     return this.isAgreed;
   }
 
+  /** Whether a commit that can wait is unlikely to disturb the application now. */
+  mayTidy(): boolean {
+    const { file } = this;
+    if (!this.#writesAlone) return true;
+    return file.clock.now() - this.collector.loggedAt >= QUIET_MS && !file.hasReaders();
+  }
+
+  /** Changes the role. `sent` says how far the cluster has the file's own tenure. */
+  become(role: Role, sent: Tenure | null): void {
+    [this.role, this.#follower.sent] = [role, sent];
+    // A writer that loses power must not forget batches of which it has sent a part.
+    this.file.setDurable(role !== 'peer' && role !== 'standby');
+  }
+
+  /** Continues the file's tenure. Entries of the log that were sent are sent again, as newer. */
+  async resume(tenure: Tenure): Promise<void> {
+    const { file } = this;
+    const { clock } = this.collector;
+    await file.write(() => {
+      file.set('clock', String(tenure.clock > clock ? tenure.clock : clock));
+      file.set('position', Math.max(file.get('position'), tenure.position));
+    });
+    this.outbox.continueAfter(tenure.position);
+    [this.role, this.collector.progress.isOpen] = ['writer', true];
+  }
+
   /** Creates or updates the triggers that record each table's writes in the change log. */
   async capture(): Promise<void> {
     if (this.#captured !== '' && this.#captured === this.#cookie()) return;
     this.#captured = await this.#changeSchema(() => {
-      install(this.file);
       this.scan(followSchema(this.file, this.#options));
-      this.#moveCounters(loadTracked(this.file).filter(hasCounter));
+      this.collector.moveCounters(loadTracked(this.file).filter(hasCounter));
       return this.#cookie();
     });
   }
 
-  /** Adds a scan of each table that has none. */
+  /** Adds a scan of each table that has none. Nothing waits for these scans. */
   scanAll(): void {
-    this.scan(this.#tracked.flatMap(({ slot }) => (this.scans.has(slot) ? [] : [slot])));
+    this.#mustScan = this.#isUnscanned;
+    for (const { slot } of this.#tracked)
+      if (!this.scans.has(slot)) this.scans.set(slot, SCAN_START);
   }
 
   /** Starts scanning tables for rows to replicate. `slots` are local table ids (default: all). */
   scan(slots: Iterable<number> = loadTracked(this.file).map(({ slot }) => slot)): void {
-    for (const slot of slots) this.scans.set(slot, SCAN_START);
+    for (const slot of slots) {
+      this.scans.set(slot, SCAN_START);
+      this.#mustScan = true;
+    }
+  }
+
+  /** Makes a standby look at all rows of a table, and withdraw those that the cluster lacks. */
+  suspect({ tracked }: Table): void {
+    this.scan([tracked.slot]);
+    this.#agreed = '';
   }
 
   /** Scans the rows that were skipped because of these migrations, whose own rows have arrived. */
@@ -198,74 +261,77 @@ export class FileReplica {
    * row is sent again with its existing timestamp.
    */
   async useShards(ids: readonly string[]): Promise<void> {
-    const { file } = this;
-    await this.#changeSchema(() => {
-      const [first] = file.get('shards');
-      const isNewSchema = first !== ids[0];
-      for (const one of loadTracked(file)) {
-        // A new cluster numbers the columns from 1. Lineages and digests refer to the old numbers.
-        if (isNewSchema && one.columns.some(({ id }, at) => id !== at + 1))
-          file.run(
-            `UPDATE ${VERSIONS} SET lineage = NULL, digests = NULL WHERE slot = ?`,
-            one.slot,
-          );
-        saveTracked(file, {
-          ...(isNewSchema ? unbind(one) : one),
-          needsResend: first !== undefined,
-        });
-      }
-      // A file without versions cannot have missed a deletion.
-      if (first === undefined) file.set('seen', Math.floor(file.clock.calendar()));
-      // The new shards will assign new table ids. Discard the queued incoming and outgoing rows,
-      // because they carry the old ids.
-      if (isNewSchema)
-        file.exec(`DELETE FROM ${VERSIONS} WHERE (slot, key) IN (SELECT slot, key FROM ${WAITING});
-          DELETE FROM ${WAITING}; DELETE FROM ${OUTBOX}`);
-      file.set('shards', ids);
-      file.set('applied', []);
-    });
+    await this.#changeSchema(() => switchShards(this.file, ids));
     this.scan();
   }
 
   /**
    * Applies the cluster's schema changes to the file. Returns the file's own schema changes as
-   * `proposals` for the cluster.
+   * `proposals` for the cluster. Those of the only writer are final, and are in its outbox.
    */
   async reconcile(revisions: readonly Revision[], { lane, ...terms }: Terms): Promise<Reconciled> {
     const { node } = this.#options;
-    this.#replicatesDrops = terms.replicatesDrops;
+    this.replicatesDrops = terms.replicatesDrops;
     const { cookie, ...outcome } = await this.#changeSchema(() => {
       const isRetry = this.#failed === this.#cookie();
       this.#failed = '';
-      if (isRetry) {
+      if (isRetry && this.role === 'peer') {
         this.log.rewind();
-        this.#collect(Infinity);
+        this.collector.collect(Infinity);
       }
-      const reconciliation = new Reconciliation(this.file, revisions, {
+      const policy: Policy = {
         ...this.#options,
         ...terms,
-      });
-      const proposals = reconciliation.run().map((one) => ({ ...one, by: node }));
-      const { recaptured, restored, failures } = reconciliation;
-      this.scan(recaptured);
-      this.#openTables(revisions);
+        keeps: KEEPS[this.role],
+        keepsCounters: lane !== null,
+      };
+      const { reconciliation, proposals } =
+        this.role === 'standby'
+          ? this.#follow(revisions, policy)
+          : this.#compare(revisions, policy);
+      const { restored, failures, counted } = reconciliation;
+      for (const name of counted) this.#options.warn(keptCounter(name));
       this.file.set('keys', lane === null ? null : { node, lane });
-      this.#moveCounters(this.#tracked.filter(hasCounter));
+      this.#openTables(revisions);
+      this.collector.moveCounters(this.#tracked.filter(hasCounter));
       this.file.exec(`UPDATE ${WAITING} SET is_due = 0 WHERE slot IN (${this.disputed.join()})`);
       // The outbox (the send queue) holds back a transaction until its last write arrives from the
       // change log. That write may never arrive, because dropping a table can delete logged writes.
       // So if the log is empty, mark the transaction as complete.
-      if (!this.log.observe()) this.outbox.end();
-      if (restored.size > 0) this.#collect(Infinity);
+      if (this.role === 'peer' && !this.log.observe()) this.outbox.end();
+      if (restored.size > 0) this.collector.collect(Infinity);
       for (const slot of restored) forgetVersions(this.file, slot);
       const isDueAgain = reconciliation.needsEmptyLog && !isRetry;
       return { proposals, hasFailures: failures.size > 0, isDueAgain, cookie: this.#cookie() };
     });
-    this.sender = this.#newSender();
+    this.collector.renewSender(this.#options.random);
+    if (this.role === 'standby') this.scans.clear();
     if (outcome.hasFailures) this.#failed = cookie;
     this.#captured = cookie;
     if (outcome.proposals.length === 0) this.#agreed = cookie;
     return outcome;
+  }
+
+  /**
+   * Queues the logged writes without writing to the file, and then runs `look` on the same
+   * snapshot. Returns false, and does neither, if that needs `merge`. See ahead.ts.
+   */
+  readAhead(rowsMax: number, look: () => void = () => {}): boolean {
+    if (!this.#writesAlone || !this.#hasHiddenTriggers) return false;
+    if (this.role === 'writer' && this.#isUnscanned) return false;
+    return this.file.read(() => {
+      if (!this.checkSchema()) return false;
+      try {
+        if (!this.collector.collectAhead(rowsMax)) return false;
+      } catch (error) {
+        // The log still has all entries. A comparison of the schemas makes it start over.
+        this.collector.forgetAhead();
+        this.#agreed = '';
+        throw error;
+      }
+      look();
+      return true;
+    });
   }
 
   /**
@@ -274,92 +340,111 @@ export class FileReplica {
    * changed, or if moving the changes takes too long.
    */
   async merge(work: (merge: Merge) => void): Promise<boolean> {
-    const { file } = this;
-    let hasBegun = false;
-    const transaction = (): boolean => {
+    const { file, role, collector } = this;
+    if (!this.checkSchema()) return false;
+    return await this.#write(() => {
+      if (role === 'standby' && this.log.observe()) this.#agreed = '';
       if (!this.checkSchema()) return false;
-      hasBegun = true;
       if (!this.#hasHiddenTriggers) this.#hideTriggers();
-      this.outbox.trim();
-      if (!this.#collect(file.clock.now() + COLLECT_MS)) return false;
-      const writes = this.#newWrites();
+      const collectMs = role === 'writer' ? SOLE_COLLECT_MS : COLLECT_MS;
+      if (!collector.collect(file.clock.now() + collectMs)) return false;
+      const writes = collector.newWrites();
       const merge = new Merge(file, { writes, revisions: this.#revisions, unscanned: this.scans });
-      for (const [table, key] of this.#repeated.values()) {
-        const present = this.#tables.get(table.revision.object);
-        if (present === table) writes.correct(table, key);
-        else if (present !== undefined) this.scan([present.tracked.slot]);
-      }
-      this.#repeated.clear();
+      collector.correctRepeated(writes);
       work(merge);
       merge.finish();
       assert(!this.log.observe(), () => 'A row from another node was recorded as a local write');
-      this.#finish(writes);
-      const [rows, createdMs] = [writes.outgoing, Math.floor(file.clock.calendar())];
-      if (rows.length > 0) this.outbox.add({ rows, sender: this.sender, createdMs, isEnd: true });
+      collector.finish(writes);
+      const isEnd = role !== 'writer' || !this.#isUnscanned;
+      if (role !== 'standby' && (writes.outgoing.length > 0 || this.isEndDue))
+        collector.queue(writes.outgoing, { isEnd });
       return true;
-    };
-    return await file.write(transaction).catch((error: unknown) => {
-      // The file was rolled back but the in-memory state was not. Force a schema comparison, which
-      // reloads that state from the file.
-      if (hasBegun) this.#agreed = '';
-      throw error;
     });
   }
 
-  /**
-   * Moves recorded local writes from the change log to the outbox (the queue of rows to send),
-   * stopping at `deadline`. Returns whether the change log is now empty.
-   */
-  #collect(deadline: number): boolean {
-    do {
-      const taken = this.log.take(this.#sending);
-      if (taken === null) return true;
-      const { entries, isEnd } = taken;
-      const writes = this.#newWrites(this.#partStart);
-      for (const entry of entries) writes.logged(entry);
-      this.#finish(writes);
-      this.#partStart = isEnd ? null : writes.start;
-      for (const [id, row] of writes.repeated) {
-        if (this.#repeated.size < BATCH.rows) this.#repeated.set(id, row);
-        else if (!this.#repeated.has(id)) this.scan([row[0].tracked.slot]);
-      }
-      const createdMs = entries[0]?.createdMs ?? Math.floor(this.file.clock.calendar());
-      this.outbox.add({ rows: writes.outgoing, sender: this.sender, createdMs, isEnd });
-    } while (this.file.clock.now() < deadline);
-    return !this.log.observe();
+  get #isUnscanned(): boolean {
+    return this.#mustScan && this.isScanning;
   }
 
-  #newWrites(start: bigint | null = null): Writes {
-    const writer = writerOf(this.#options.node);
-    return new Writes(this.file, { writer, replicatesDrops: this.#replicatesDrops }, start);
+  get #writesAlone(): boolean {
+    if (this.role !== 'peer') return this.role === 'writer';
+    return this.file.clock.now() - this.receivedAt >= ALONE_MS;
   }
 
-  #finish({ clock, touched }: Writes): void {
-    if (touched.size === 0) return;
-    this.file.set('clock', String(clock));
-    this.#moveCounters([...touched].filter((one) => one.hasCounter).map(({ tracked }) => tracked));
+  /** Runs `work` in a write transaction, after storing what was read ahead. */
+  async #write<T>(work: () => T): Promise<T> {
+    const { file, collector } = this;
+    let before = null as Collector['progress'] | null;
+    try {
+      const result = await file.write(() => {
+        before = { ...collector.progress, repeated: new Map(collector.progress.repeated) };
+        this.#storeAhead();
+        const outcome = work();
+        if (outcome === false && !isInstalled(file)) throw new QuorliteError('not-ready', DROPPED);
+        this.outbox.finish();
+        this.#state = file.all(`SELECT * FROM ${STATE}`);
+        return outcome;
+      });
+      this.outbox.onCommit();
+      collector.forgetAhead();
+      return result;
+    } catch (error) {
+      if (before === null) throw error;
+      // The file was rolled back but the in-memory state was not. Force a schema comparison, which
+      // reloads the rest of that state from the file.
+      collector.progress = before;
+      this.#agreed = '';
+      throw error;
+    }
   }
 
-  #moveCounters(tables: readonly Tracked[]): void {
-    const lane = tables.length === 0 ? null : this.lane;
-    if (lane !== null) for (const one of tables) moveCounter(this.file, one, lane);
+  #storeAhead(): void {
+    const { file, collector } = this;
+    // After a change of the schema, all counters are moved anyway.
+    const isSame = this.#captured === this.#cookie();
+    if (!isSame && !isInstalled(file)) return;
+    if (isSame || !collector.isRewound) return collector.storeAhead({ movesCounters: isSame });
+    file.set('tenure', null);
+    collector.forgetAhead();
   }
 
-  #newSender(): number {
-    const { random } = this.#options;
-    return 1 + random.uint32() * 2 ** 14 + (random.uint32() >>> 18);
+  #onRepair(warning: string): void {
+    this.file.set('clock', String(this.collector.clock));
+    this.isRepaired = true;
+    this.#options.warn(warning);
+  }
+
+  /** Compares the schemas. The only writer queues its changes, which need no agreement. */
+  #compare(revisions: readonly Revision[], policy: Policy): Compared {
+    const reconciliation = new Reconciliation(this.file, revisions, policy);
+    const tenure = this.role === 'writer' ? this.file.get('tenure') : null;
+    const origin = { by: this.#options.node, ...(tenure === null ? {} : { tenure: tenure.term }) };
+    const proposals = reconciliation.run().map((one) => ({ ...one, ...origin }));
+    this.scan(reconciliation.recaptured);
+    if (tenure !== null && proposals.length > 0)
+      this.collector.queue(proposals.map(rowWith), { isEnd: false });
+    return { reconciliation, proposals };
+  }
+
+  #follow(revisions: readonly Revision[], policy: Policy): Compared {
+    const unscanned = this.#mustScan ? this.scans.keys() : [];
+    this.collector.progress = { repeated: new Map(), partStart: null, isOpen: false };
+    const reconciliation = this.#follower.reconcile({ revisions, policy, unscanned });
+    return { reconciliation, proposals: [] };
   }
 
   #changeSchema<T>(change: () => T): Promise<T> {
-    return this.file.write(() => {
+    return this.#write(() => {
       this.#agreed = '';
       this.#hasHiddenTriggers = false;
       this.file.reloadSchema();
       const isForeign = this.#captured !== '' && this.#captured !== this.#cookie();
       this.mayBeRestored ||= isForeign;
+      const warning = install(this.file, { state: this.#state, tracked: this.#tracked });
+      if (warning !== null) this.#onRepair(warning);
       const result = change();
       // A table with an unchanged definition may have had a column dropped and added again.
-      if (isForeign) this.scanAll();
+      if (isForeign) this.scan();
       return result;
     });
   }
@@ -367,26 +452,17 @@ export class FileReplica {
   #openTables(revisions: readonly Revision[]): void {
     this.#revisions = revisions;
     this.#tracked = loadTracked(this.file);
-    // A list of applied migrations must not claim a change that the file or the cluster lacks.
-    const isStopped = this.#tracked.some(({ stopped }) => stopped !== null);
-    const tables = this.#tracked.flatMap((one) => {
-      if (isStopped && listsMigrations(one.object.name)) return [];
-      const revision = revisions[one.revision - 1];
-      if (revision === undefined || keyColumns(revision.columns).length === 0) return [];
-      // Include dropped tables, so that changes logged before the drop are still sent.
-      const isKnown =
-        one.object.sql === null
-          ? one.columns.map(({ id }) => id).join() === revision.columns.map(({ id }) => id).join()
-          : isSameSql(one.object.sql, revision.sql);
-      return isKnown ? [new Table(this.file, one, revision)] : [];
-    });
-    this.#sending = new Map(tables.map((table) => [table.tracked.slot, table]));
+    const tables = openTables(this.file, this.#tracked, revisions);
+    this.sending = new Map(tables.map((table) => [table.tracked.slot, table]));
+    const [isPeer, hasLane] = [this.role === 'peer', this.lane !== null];
+    const present = tables.filter(({ tracked }) => tracked.object.sql !== null);
+    link(this.file, present, (one) => isPeer && one.generatesKeys && !(one.hasCounter && hasLane));
     this.#listTables();
     this.log.rewind();
   }
 
   #listTables(): void {
-    const running = [...this.#sending.values()].filter(({ tracked }) => tracked.stopped === null);
+    const running = [...this.sending.values()].filter(({ tracked }) => tracked.stopped === null);
     this.#tables = new Map(running.map((table) => [table.revision.object, table]));
   }
 

@@ -1,5 +1,6 @@
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { sleep } from '../../base/system/waiting.ts';
+import { Succession } from './active/succession.ts';
 import type { Choices } from './cluster/choices.ts';
 import { SCHEMA, SETTINGS } from './cluster/layout.ts';
 import { type Held, release, resumeFrom } from './cluster/order.ts';
@@ -9,14 +10,12 @@ import { type Received, Store } from './cluster/store.ts';
 import type { AppFile } from './file/app-file.ts';
 import { WAITING } from './file/layout.ts';
 import { FileReplica, type ReplicaOptions } from './replica.ts';
-import { BATCH } from './rows/outbox.ts';
 import type { Key, Row } from './rows/row.ts';
-import { scan } from './rows/scan.ts';
-import type { Table } from './rows/table.ts';
 import { calendarOf } from './rows/version.ts';
+import { scanNext } from './scanning.ts';
 import { hasData, listsMigrations } from './schema/objects.ts';
 import { latestOf, type Revision } from './schema/revision.ts';
-import { markIncomplete, saveTracked } from './schema/tracked.ts';
+import { markIncomplete } from './schema/tracked.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** If a schema migration fails after running for time T, it is retried after T * RETRY_FACTOR. */
@@ -30,10 +29,10 @@ export interface ReplicatorOptions extends ReplicaOptions {
   /** The choices that this node makes for the cluster when it starts; null to keep them. */
   readonly keys: Choices['keys'] | null;
   readonly drops: Choices['drops'] | null;
+  /** Whether the node runs the application whenever it has the active copy. */
+  readonly hasCommand: boolean;
   /** A transaction that changes more than this number of rows is replicated in several parts. */
   readonly transactionRows: number;
-  /** Reports a problem that the operator should know about, but that needs no retry. */
-  readonly warn: (message: string) => void;
 }
 
 /**
@@ -59,6 +58,7 @@ export class Replicator {
   readonly settings: Settings;
   readonly options: ReplicatorOptions;
   upkeep: Upkeep = new Upkeep(this);
+  readonly succession: Succession = new Succession(this);
   readonly #file: AppFile;
   readonly #shards: Shards;
   /** Received rows that wait for the rest of their transaction, or for earlier ones. */
@@ -112,6 +112,7 @@ export class Replicator {
       this.applied = [];
       await this.replica.useShards(ids);
     }
+    if (this.replica.mayBeRestored && this.replica.role !== 'peer') this.applied = [];
     if (this.replica.mayBeRestored && this.applied.length > 0) {
       [this.applied, this.#held] = [this.#file.get('applied'), []];
       [this.#copying, this.#barrier] = [null, null];
@@ -125,10 +126,22 @@ export class Replicator {
     this.replica.scan();
     const indexes = await Promise.all(ids.map((_, shard) => this.store.prepare(shard)));
     await this.settings.register(this.options);
+    this.revisions = await this.store.revisionsAfter(0);
+    await this.succession.assess();
     const stored = this.#file.get('applied');
+    if (this.#hasTenure) {
+      const unsent = this.replica.outbox.revisionsAfter(this.succession.head?.position ?? 0);
+      this.revisions = [...this.revisions, ...unsent];
+    }
     if (stored.length === 0) await this.#beginCopy(indexes);
+    else if (this.#hasTenure) this.applied = indexes;
     else if (this.#file.get('lacksLineages')) await this.#beginCopy(stored);
     else this.applied = stored;
+  }
+
+  /** Makes the next `agree` or `connect` start over, and give the file its role. */
+  reconnect(): void {
+    this.applied = [];
   }
 
   /** Applies the cluster's schema changes to the file, and proposes local ones to the cluster. */
@@ -136,21 +149,30 @@ export class Replicator {
     if (this.isReady && this.replica.checkSchema()) return false;
     await this.replica.capture();
     if (this.applied.length === 0 || this.replica.mayBeRestored) await this.connect();
-    if (this.#proposals.length > 0) await this.store.propose(this.#proposals);
-    this.#proposals = [];
-    await this.#readRevisions();
+    const { role } = this.replica;
+    if (role === 'heir') return false;
+    if (this.#proposals.length > 0) await this.#propose();
+    if (role !== 'writer') await this.#readRevisions();
+    if (this.applied.length === 0) return true;
     const { settings } = this;
     await settings.read();
     this.#terms = termsOf(settings);
+    const isPeer = role === 'peer';
     const { clock } = this.#file;
     const start = clock.now();
     const { proposals, hasFailures, isDueAgain } = await this.replica.reconcile(this.revisions, {
-      lane: settings.lane,
-      replicatesDrops: settings.choices.drops === 'replicate',
-      isSettled: (revision) => settings.isSettled(revision),
+      lane: isPeer && !this.options.hasCommand ? settings.lane : null,
+      replicatesDrops: !isPeer || settings.choices.drops === 'replicate',
+      isSettled: (revision) => isPeer && settings.isSettled(revision),
     });
     this.#retryAt = hasFailures ? start + RETRY_FACTOR * (clock.now() - start) : Infinity;
     this.#mayLackRevisions = this.replica.mayBeRestored || isDueAgain;
+    if (role === 'writer') this.revisions = [...this.revisions, ...proposals];
+    if (role === 'standby') [this.succession.hasCaughtUp, this.#copying] = [false, null];
+    if (!isPeer) {
+      if (proposals.length === 0) await this.save();
+      return true;
+    }
     const drops = proposals.filter((one) => one.sql === null && hasData(one));
     const isDelayed = drops.some(({ object }) => !this.#dropped.has(object));
     if (!isDelayed) this.#dropped.clear();
@@ -164,8 +186,9 @@ export class Replicator {
 
   /** Moves the application's newly logged changes to the queue of rows to send to the cluster. */
   async collect(): Promise<boolean> {
-    if (!this.isReady || !this.replica.log.observe()) return false;
-    await this.save();
+    const { replica } = this;
+    if (!this.isReady || !(replica.log.observe() || replica.isEndDue)) return false;
+    if (!replica.readAhead(this.#rowsMax)) await this.save();
     return true;
   }
 
@@ -179,10 +202,13 @@ export class Replicator {
   async send(): Promise<boolean> {
     const { outbox } = this.replica;
     const count = this.applied.length;
-    const unit = count === 0 ? null : outbox.next(this.#rowsMax);
+    const isPeer = this.replica.role === 'peer';
+    const maySend = count > 0 && (isPeer || this.succession.term !== null);
+    const unit = maySend ? outbox.next(this.#rowsMax) : null;
     if (unit === null) return false;
     try {
-      if (unit.count > 0)
+      if (!isPeer) await this.succession.send(unit);
+      else if (unit.count > 0)
         await this.store.write(outbox.rowsOf(unit), {
           sender: unit.sender,
           node: this.options.node,
@@ -220,13 +246,18 @@ export class Replicator {
    */
   async receive(shards: readonly number[]): Promise<boolean> {
     if (!this.isReady) return false;
-    const { sender } = this.replica;
+    const { role } = this.replica;
+    const sender = role === 'writer' ? null : this.replica.collector.sender;
     const applied = [...this.applied];
     const batches: Received[] = [];
     for (const shard of shards) {
       const after = applied[shard] ?? 0;
       try {
         const batch = await this.store.receive(shard, { after, sender });
+        if (batch.tenure !== null && !this.succession.observe(batch.tenure)) {
+          this.reconnect();
+          return true;
+        }
         // The method `resolve` waits for the log entry with index `#barrier[shard]`. That entry may
         // never arrive, because a shard sends only entries that change rows. So when the shard has
         // nothing more to send, end the wait by setting the index to 0.
@@ -235,9 +266,11 @@ export class Replicator {
         batches.push(batch);
       } catch (error) {
         if (!hasCode(error, 'not-kept')) throw error;
-        await this.#beginCopy(
-          resumeFrom(this.applied, this.#held).with(shard, await this.store.prepare(shard)),
-        );
+        const index = await this.store.prepare(shard);
+        // The changes that are gone may have begun another tenure.
+        if (!(await this.succession.keepsRole())) return true;
+        if (role === 'writer') this.applied = this.applied.with(shard, index);
+        else await this.#beginCopy(resumeFrom(this.applied, this.#held).with(shard, index));
         return true;
       }
     }
@@ -247,7 +280,9 @@ export class Replicator {
       ? this.#held.map((one) => ({ ...one, sinceMs }))
       : this.#held;
     const parts = batches.flatMap((batch) => batch.parts.map((part) => ({ ...part, sinceMs })));
-    const { rows, held, overdue } = release([...older, ...parts], applied, sinceMs);
+    // No part from before the first tenure will be sealed any more.
+    const nowMs = role === 'peer' ? sinceMs : Infinity;
+    const { rows, held, overdue } = release([...older, ...parts], applied, nowMs);
     if (batches.some(({ news }) => news.has(SETTINGS))) await this.#readSettings();
     const hasMoved = applied.join() !== this.applied.join();
     if (rows.length > 0 && !(await this.#apply(rows, resumeFrom(applied, held)))) return true;
@@ -256,16 +291,29 @@ export class Replicator {
       this.options.warn(
         `Applied a transaction of node ${node} in part: its rows in other shards are overdue`,
       );
-    this.#mayLackRevisions ||= batches.some(({ news }) => news.has(SCHEMA));
+    this.#mayLackRevisions ||= role !== 'writer' && batches.some(({ news }) => news.has(SCHEMA));
     const writtenMs = calendarOf(rows.at(-1)?.time ?? 0n);
     if (writtenMs > 0) this.counts.delayMs = Math.round(this.#file.clock.calendar() - writtenMs);
     return hasMoved;
+  }
+
+  /** Receives all that the cluster has now. Returns false if other steps must run first. */
+  async catchUp(): Promise<boolean> {
+    const barrier = await Promise.all(this.applied.map((_, shard) => this.store.catchUp(shard)));
+    this.#barrier = barrier;
+    const behind = (): number[] =>
+      barrier.flatMap((index, shard) => (index > (this.applied[shard] ?? 0) ? [shard] : []));
+    const mayGoOn = (): boolean => this.isReady && this.incomplete.length === 0;
+    while (mayGoOn() && behind().length > 0 && (await this.receive(behind())));
+    this.#barrier = null;
+    return mayGoOn() && behind().length === 0;
   }
 
   /** Copies one batch of rows from the cluster into a local table that may have missed changes. */
   async copy(): Promise<boolean> {
     const [first] = this.isReady ? this.incomplete : [];
     if (first === undefined) return false;
+    this.succession.hasCaughtUp = false;
     const { object, shard, after } = this.#copying ?? { object: first, shard: 0, after: null };
     const rows = await this.store.page(shard, { object, after });
     const last = rows.at(-1);
@@ -292,42 +340,10 @@ export class Replicator {
    * being copied from the cluster, to avoid sending rows that the cluster already has.
    */
   async scan(): Promise<boolean> {
-    const { scans, tables, outbox } = this.replica;
-    // Other nodes may be waiting for the rows of the table that was migrated last.
-    const rankOf = ({ revision: { number, object } }: Table): number =>
-      number > object ? number : 0;
-    const [table] = [...tables.values()]
-      .filter(({ tracked }) => scans.has(tracked.slot))
-      .sort((a, b) => rankOf(b) - rankOf(a));
-    const position = scans.get(table?.tracked.slot ?? 0);
-    if (table === undefined || position === undefined || !this.isReady) return false;
-    if (this.incomplete.length > 0 || outbox.backlog.rows > BATCH.rows) return false;
-    if (!this.replica.checkSchema()) return true;
-    const { tracked } = table;
-    const { suspects, keyless, next } = scan(this.#file, table, position);
-    if (suspects.length > 0 || next === null) {
-      const isDone = await this.replica.merge((merge) => {
-        if (!suspects.every((key) => merge.writes.correct(table, key)))
-          tracked.missingRows = 'found';
-        else if (next === null) {
-          Object.assign(tracked, { hasOwnRows: false, needsResend: false, missingRows: 'none' });
-          delete tracked.copied;
-        }
-        saveTracked(this.#file, tracked);
-      });
-      // 'found' means that rows have disappeared although no DELETE was logged. Setting
-      // `#mayLackRevisions` forces a schema check. That check pauses replication of any table with
-      // missing rows until the operator intervenes.
-      if (tracked.missingRows === 'found') this.#mayLackRevisions = true;
-      if (!isDone || !this.isReady) return true;
-    }
-    if (keyless > 0)
-      this.options.warn(
-        `Table ${tracked.object.name} has rows whose primary key is NULL. They are not replicated`,
-      );
-    if (next === null) scans.delete(tracked.slot);
-    else scans.set(tracked.slot, next);
-    return true;
+    const outcome = await scanNext(this, this.#rowsMax);
+    // A comparison of the schemas stops a table whose rows have disappeared without a DELETE.
+    this.#mayLackRevisions ||= outcome === 'lacks-rows';
+    return outcome !== 'idle';
   }
 
   /**
@@ -336,7 +352,8 @@ export class Replicator {
    */
   async resolve(): Promise<boolean> {
     const file = this.#file;
-    if (!this.isReady || file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 0) return false;
+    if (!this.isReady || this.replica.role !== 'peer') return false;
+    if (file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 0) return false;
     // Skip tables that have a unique index on this node but not on the others. A uniqueness
     // conflict is resolved by deleting a row on all nodes. That would be wrong here, because the
     // row is valid on the nodes without the index.
@@ -370,6 +387,22 @@ export class Replicator {
     return this.upkeep.step();
   }
 
+  /** Prepares the file for a term of the active copy, or ends one. */
+  succeed(): Promise<boolean> {
+    return this.succession.step();
+  }
+
+  get #hasTenure(): boolean {
+    return this.replica.role === 'writer' || this.replica.role === 'heir';
+  }
+
+  async #propose(): Promise<void> {
+    await this.store.propose(this.#proposals).catch(async (error: unknown) => {
+      if (!hasCode(error, 'sql') || (await this.succession.keepsRole())) throw error;
+    });
+    this.#proposals = [];
+  }
+
   /**
    * Writes received rows to the local file. Returns false, without writing them, if the file's
    * schema must first be synchronized with the cluster's schema.
@@ -378,7 +411,7 @@ export class Replicator {
     const isKnown = (): boolean => rows.every(({ revision }) => revision <= this.revisions.length);
     if (!isKnown()) {
       await this.#readRevisions();
-      if (!isKnown())
+      if (this.applied.length > 0 && !isKnown())
         throw new QuorliteError(
           'corrupt',
           'Cannot apply a replicated row: the cluster has no record of the schema it uses',
@@ -399,6 +432,8 @@ export class Replicator {
         for (const row of rows) {
           const table = this.replica.tables.get(row.object);
           if (table === undefined) missed.add(row.object);
+          else if (this.replica.role === 'standby') merge.follow(table, row);
+          else if (this.replica.role === 'writer') merge.learn(table, row);
           else merge.receive(table, row);
         }
         if (missed.size > 0) markIncomplete(this.#file, missed);
@@ -406,6 +441,7 @@ export class Replicator {
       });
       if (isDone) {
         this.counts.received += rows.length;
+        this.replica.receivedAt = this.#file.clock.now();
         return true;
       }
       await this.send();
@@ -418,7 +454,7 @@ export class Replicator {
    * shard. The copy covers the changes up to that index, and later changes are received as usual.
    */
   async #beginCopy(applied: readonly number[]): Promise<void> {
-    await this.#readRevisions();
+    if (!(await this.#readRevisions())) return;
     await this.#file.write(() => {
       const tables = [...latestOf(this.revisions).values()].filter(
         ({ kind, sql }) => kind === 'table' && sql !== null,
@@ -436,14 +472,20 @@ export class Replicator {
   /** Reads the settings. If they affect the schema, it is compared again. */
   async #readSettings(): Promise<void> {
     await this.settings.read();
+    if (this.replica.role !== 'peer') return;
     const hasFailures = this.#retryAt < Infinity;
     this.#mayLackRevisions ||= hasFailures || this.#terms !== termsOf(this.settings);
   }
 
-  async #readRevisions(): Promise<void> {
+  /** Returns false if the revisions show that the file needs another role. */
+  async #readRevisions(): Promise<boolean> {
     this.#mayLackRevisions = true;
     const newer = await this.store.revisionsAfter(this.revisions.length);
-    this.revisions = [...this.revisions, ...newer];
+    const isOutdated =
+      this.replica.role === 'peer' && newer.some(({ tenure }) => tenure !== undefined);
+    if (isOutdated) this.reconnect();
+    else this.revisions = [...this.revisions, ...newer];
+    return !isOutdated;
   }
 }
 

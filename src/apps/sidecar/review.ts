@@ -74,6 +74,8 @@ export function restoreConflict(file: AppFile, id: number, how: Restoring): Prom
       if (conflict.savedIn !== null) return restoreTable(file, conflict, conflict.savedIn);
       if (conflict.reason.startsWith('not replicated'))
         throw new Error('the row was never removed from this file. Correct it there');
+      if (conflict.reason === REASONS.unsentDeletion || conflict.reason === REASONS.unsentSchema)
+        throw new Error(`it has no values. Repeat the change with SQL, and use --dismiss ${id}`);
       if (conflict.reason === REASONS.equal)
         throw new Error(
           'both nodes wrote the values that the rows have. If the writes should have added up, ' +

@@ -11,6 +11,7 @@ import type { RunningNode } from '../../cluster/catalog/node-options.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import type { Exposition } from '../../server/metrics/exposition.ts';
 import { checkSinks } from '../../sqlite/request/sink-settings.ts';
+import type { Request } from './active/succession.ts';
 import { spreadLeaders } from './cluster/leaders.ts';
 import { nodeShards } from './cluster/node-shards.ts';
 import { serveShards } from './cluster/remote-shards.ts';
@@ -20,7 +21,7 @@ import { lockFile, openFile } from './file/install.ts';
 import { problemsOf } from './health.ts';
 import type { Revision } from './schema/revision.ts';
 import { type SidecarStatus, STARTING } from './status.ts';
-import type { WorkerData, WorkerMessage } from './worker.ts';
+import type { WorkerData, WorkerMessage, WorkerOrder } from './worker.ts';
 
 /**
  * Replicated rows are spread over several databases, called shards. This is how often a node checks
@@ -60,6 +61,11 @@ export class Sidecar {
    */
   #isMember = false;
   #notices: ReadonlySet<string> = new Set();
+  #worker: Worker | null = null;
+  /** The last request to the worker. An earlier one is given up. */
+  #asked = { id: 0, ...Promise.withResolvers<void>() };
+  /** Called when the file is no longer the active one. */
+  #onLeft = (): void => {};
   #revisionOf: (number: number) => Promise<Revision | undefined> = () =>
     Promise.reject(new QuorliteError('not-ready', 'The sidecar is still starting'));
 
@@ -77,7 +83,7 @@ export class Sidecar {
     return { sidecar: { file: this.#settings.path, ...this.#status } };
   }
 
-  /** Returns the sidecar's lines of `/readyz`. The node is not ready while a table is stopped. */
+  /** Returns the sidecar's lines of `/readyz`. They fail for a repair or a stopped table. */
   readiness(): readonly { readonly line: string; readonly fails: boolean }[] {
     const problems = problemsOf({ ...this.#status, file: this.#settings.path });
     const lines = problems.map(({ kind, message }) => {
@@ -88,6 +94,8 @@ export class Sidecar {
       };
     });
     const { state } = this.#status;
+    if (state === 'repairing')
+      return [...lines, { line: '[+]sidecar not ok: it is repairing its tables', fails: true }];
     if (state === 'replicating' && lines.length > 0) return lines;
     return [
       ...lines,
@@ -150,6 +158,23 @@ export class Sidecar {
     return showChanges(part, this.#revisionOf);
   }
 
+  /** See `Succession.ask`. */
+  ask(request: Request): Promise<void> {
+    const asked = { id: this.#asked.id + 1, ...Promise.withResolvers<void>() };
+    this.#asked = asked;
+    if (this.#worker === null) asked.reject(new QuorliteError('stopping', 'the sidecar has ended'));
+    else this.#worker.postMessage({ id: asked.id, request } satisfies WorkerOrder);
+    return asked.promise;
+  }
+
+  /** Resolves when the file is no longer the active one. */
+  left(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onLeft = resolve;
+      if (this.#status.role !== 'active') resolve();
+    });
+  }
+
   /** Replicates until `signal` is aborted. Rejects on a fatal error. Can run again afterwards. */
   async run(node: RunningNode, signal: AbortSignal): Promise<void> {
     const { shards: count, sink, ...options } = this.#settings;
@@ -164,12 +189,15 @@ export class Sidecar {
     const workerData: WorkerData = { ...options, node: node.id, port };
     const worker = new Worker(url, { workerData, transferList: [port] });
     worker.on('message', (message: WorkerMessage) => this.#onMessage(message));
+    this.#worker = worker;
     const failed = once(worker, 'exit');
     try {
       await Promise.race([failed, this.#balance(node, signal)]);
       worker.postMessage('drain');
       await Promise.race([failed, delay(DRAIN_MS, null, { ref: false })]);
     } finally {
+      this.#worker = null;
+      this.#onLeft();
       await worker.terminate();
       port1.close();
       this.#lock?.[Symbol.dispose]();
@@ -180,7 +208,8 @@ export class Sidecar {
   async #balance({ databases, id }: RunningNode, signal: AbortSignal): Promise<void> {
     for (let pauseMs = BALANCE_MS; !signal.aborted;) {
       try {
-        await spreadLeaders(databases, id);
+        // The only writer leads the shard that it writes to.
+        if (this.#status.role === 'peer') await spreadLeaders(databases, id);
         pauseMs = BALANCE_MS;
       } catch (error) {
         pauseMs = Math.min(1.5 * pauseMs, BALANCE_MS_MAX);
@@ -197,6 +226,13 @@ export class Sidecar {
       this.#logger.warn?.(message);
       return;
     }
+    if ('id' in message) {
+      if (message.id !== this.#asked.id) return;
+      if (message.failure === null) this.#asked.resolve();
+      else this.#asked.reject(new QuorliteError('not-ready', message.failure));
+      return;
+    }
+    if (message.role !== 'active') this.#onLeft();
     const notices = noticesOf(message, this.#settings.path);
     for (const notice of notices)
       if (this.#isMember && !this.#notices.has(notice)) this.#logger.warn?.(notice);

@@ -10,7 +10,9 @@ import type { Tracked } from './schema/tracked.ts';
 
 /** The section `sidecar` of `/status`; docs/sidecar.md explains the fields. */
 export interface SidecarStatus {
-  readonly state: 'starting' | 'copying' | 'scanning' | 'replicating';
+  readonly state: 'starting' | 'repairing' | 'copying' | 'scanning' | 'replicating';
+  /** `peer` if all nodes write. */
+  readonly role: 'peer' | 'active' | 'standby' | '';
   readonly error: string;
   readonly tables: readonly string[];
   readonly stopped: Readonly<Record<string, string>>;
@@ -31,6 +33,7 @@ export interface SidecarStatus {
 /** The sidecar's status during startup, until it has installed the triggers that record changes. */
 export const STARTING: SidecarStatus = {
   state: 'starting',
+  role: '',
   error: '',
   tables: [],
   stopped: {},
@@ -60,8 +63,11 @@ export function statusOf(replicator: Replicator): SidecarStatus {
         return reason === null ? [] : [[one.object.name, reason]];
       }),
     );
+  const state = stateOf(replicator);
+  replica.isRepaired &&= state !== 'replicating';
   return {
-    state: stateOf(replicator),
+    state: replica.isRepaired ? 'repairing' : state,
+    role: roleOf(replicator),
     error: '',
     tables: [...replica.tables.values()].map(({ revision }) => revision.name),
     stopped: reasons(({ stopped }) => stopped),
@@ -86,14 +92,21 @@ export function statusOf(replicator: Replicator): SidecarStatus {
   };
 }
 
-function stateOf({ isReady, incomplete, replica }: Replicator): SidecarStatus['state'] {
+function roleOf({ applied, replica, succession }: Replicator): SidecarStatus['role'] {
+  if (succession.term !== null) return 'active';
+  if (replica.role !== 'peer') return 'standby';
+  return applied.length === 0 ? '' : 'peer';
+}
+
+function stateOf({ isReady, incomplete, replica, succession }: Replicator): SidecarStatus['state'] {
   if (!isReady) return 'starting';
-  if (incomplete.length > 0) return 'copying';
+  if (incomplete.length > 0 || (replica.role === 'standby' && !succession.isLevel))
+    return 'copying';
   return replica.isScanning ? 'scanning' : 'replicating';
 }
 
-function whyUnprotected(table: Table, { settings }: Replicator): string | null {
-  if (!table.generatesKeys) return null;
+function whyUnprotected(table: Table, { settings, replica, options }: Replicator): string | null {
+  if (!table.generatesKeys || replica.role !== 'peer' || options.hasCommand) return null;
   if (!table.hasCounter)
     return (
       'Its INTEGER PRIMARY KEY lacks AUTOINCREMENT. Add that in a migration, ' +

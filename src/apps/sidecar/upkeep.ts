@@ -45,14 +45,15 @@ export class Upkeep {
     if (!isReady || !replica.checkSchema()) return false;
     this.#logConflicts();
     if (incomplete.length > 0) return false;
-    if (!replica.isScanning) this.#findOrphans();
+    // Only concurrent writes make orphans.
+    if (!replica.isScanning && replica.role === 'peer') this.#findOrphans();
     if (replica.outbox.backlog.rows > 0) return false;
-    if (await this.#reportSettled()) return true;
+    if (replica.role === 'peer' && (await this.#reportSettled())) return true;
     if (replica.isScanning) return false;
     const { file } = replica;
     if (this.#pruning === null) {
       const isDue =
-        file.clock.now() >= this.#pruneAt ||
+        this.#isPruningDue() ||
         file.get('seen') < settings.pruned ||
         this.#settledMigrations().length > 0;
       if (!isDue || replica.tracked.some(({ stopped }) => stopped !== null)) return false;
@@ -61,6 +62,13 @@ export class Upkeep {
     this.#pruning = null;
     if ((await pruning.next()).done !== true) this.#pruning = pruning;
     return true;
+  }
+
+  /** Pruning writes to the file, so it waits some time for a pause of the application. */
+  #isPruningDue(): boolean {
+    const { replica } = this.#replicator;
+    const lateMs = replica.file.clock.now() - this.#pruneAt;
+    return this.#pruneAt === 0 || lateMs >= PRUNE_MS || (lateMs >= 0 && replica.mayTidy());
   }
 
   #logConflicts(): void {
@@ -112,6 +120,7 @@ export class Upkeep {
   /** The migrations whose rows scans still skip, although their nodes have sent them all. */
   #settledMigrations(): readonly number[] {
     const { replica, revisions, settings } = this.#replicator;
+    if (replica.role !== 'peer') return [];
     return [...replica.tables.values()]
       .flatMap(({ tracked }) => revisions[tracked.scanFrom - 1] ?? [])
       .filter((revision) => settings.isSettled(revision))
@@ -134,7 +143,8 @@ export class Upkeep {
     const { pruned } = settings;
     if (file.get('seen') < pruned)
       for (const table of replica.tables.values()) if (!(yield* sweep(parts, table))) return;
-    await file.write(() => file.set('seen', Math.max(file.get('seen'), pruned, seen)));
+    const latest = Math.max(file.get('seen'), pruned, seen);
+    if (!(await replica.merge(() => file.set('seen', latest)))) return;
     const sent =
       replica.outbox.backlog.sinceMs || replica.log.backlog.sinceMs || file.clock.calendar();
     await settings.report({ sent, seen });

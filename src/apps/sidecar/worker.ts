@@ -3,7 +3,9 @@
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 
+import { messageOf } from '../../base/pure/errors.ts';
 import { SystemRandom } from '../../base/system/system.ts';
+import type { Request } from './active/succession.ts';
 import { remoteShards } from './cluster/remote-shards.ts';
 import { Driver } from './driver.ts';
 import { openFile } from './file/install.ts';
@@ -16,14 +18,29 @@ export interface WorkerData extends Omit<ReplicatorOptions, 'warn' | 'random'> {
   readonly port: MessagePort;
 }
 
-/** A message from the worker thread: its status or a warning. */
-export type WorkerMessage = SidecarStatus | string;
+/** A message to the worker thread. */
+export type WorkerOrder = 'drain' | { readonly id: number; readonly request: Request };
+
+/** A message from the worker thread: its status, a warning, or the answer to a request. */
+export type WorkerMessage =
+  | SidecarStatus
+  | string
+  | { readonly id: number; readonly failure: string | null };
 
 const { path, port, ...options } = workerData as WorkerData;
 const post = (message: WorkerMessage): void => parentPort?.postMessage(message);
 const shards = remoteShards(port);
 const stopping = new AbortController();
-parentPort?.once('message', () => stopping.abort());
 const all = { ...options, warn: post, random: new SystemRandom() };
-await new Driver(new Replicator(openFile(path), shards, all), post).run(stopping.signal);
+const driver = new Driver(new Replicator(openFile(path), shards, all), post);
+parentPort?.on('message', (order: WorkerOrder) => {
+  if (order === 'drain') return stopping.abort();
+  const answer = (failure: string | null): void => post({ id: order.id, failure });
+  void driver
+    .ask(order.request)
+    .then(() => null, messageOf)
+    .then(answer);
+});
+await driver.run(stopping.signal);
 port.close();
+parentPort?.close();

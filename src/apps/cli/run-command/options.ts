@@ -4,14 +4,38 @@ import { type ServeOptions, serveOptions } from '../serve/options.ts';
 
 const group = 'Application:';
 
-/** Options of `quorlite run`. Times are in milliseconds. */
-export interface RunOptions extends ServeOptions {
-  readonly active: 'one' | 'all';
-  readonly file: readonly string[];
-  readonly exclude: readonly string[];
+/** Options of a node that runs a command. Times are in milliseconds. */
+export interface SupervisionOptions {
   readonly cutOff: number;
   readonly stopTimeout: number;
   readonly restarts: number | null;
+}
+
+/** Definitions of the options that `run` and `sidecar` share. */
+export const supervisionOptions: OptionTable<SupervisionOptions> = {
+  cutOff: option(duration({ min: '100ms', max: '24h' }), {
+    group,
+    about: 'stop the active copy when its node has had no majority for this long',
+    default: '10s',
+  }),
+  stopTimeout: option(duration({ min: '0', max: '1h' }), {
+    group,
+    about: 'kill the command if it has not ended this long after SIGTERM or SIGINT',
+    default: '10s',
+  }),
+  restarts: optional(count({ min: 0, max: 1_000_000 }), {
+    group,
+    about:
+      "exit with the command's code after this many restarts in a row " +
+      '(default: 3 on a single node, else never)',
+  }),
+};
+
+/** Options of `quorlite run`. */
+export interface RunOptions extends ServeOptions, SupervisionOptions {
+  readonly active: 'one' | 'all';
+  readonly file: readonly string[];
+  readonly exclude: readonly string[];
 }
 
 /** Option definitions for `run`, which include all options of `serve`. */
@@ -31,21 +55,6 @@ export const runOptions: OptionTable<RunOptions> = {
     about: 'leave these paths to the original module, on each machine; * and ** are wildcards',
     default: '',
   }),
-  cutOff: option(duration({ min: '100ms', max: '24h' }), {
-    group,
-    about: 'stop the active copy when its node has had no majority for this long',
-    default: '10s',
-  }),
-  stopTimeout: option(duration({ min: '0', max: '1h' }), {
-    group,
-    about: 'kill the command if it has not ended this long after SIGTERM or SIGINT',
-    default: '10s',
-  }),
-  restarts: optional(count({ min: 0, max: 1_000_000 }), {
-    group,
-    about:
-      "exit with the command's code after this many restarts in a row " +
-      '(default: 3 on a single node, else never)',
-  }),
+  ...supervisionOptions,
   ...serveOptions,
 };

@@ -1,6 +1,5 @@
 import path from 'node:path';
 
-import { QuorliteError } from '../../../base/pure/errors.ts';
 import { abortable } from '../../../base/system/abortable.ts';
 import { checkName } from '../../../cluster/catalog/names.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
@@ -10,14 +9,11 @@ import { DiskFiles } from '../../run/local-files.ts';
 import { createLogger } from '../logger.ts';
 import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
-
-/** The signals that mean nothing to the node, and go to the command. */
-const PASSED_ON = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
+import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 /** `quorlite run`: resolves with the exit code once the command and the node have stopped. */
 export async function runCommand(options: RunOptions, words: readonly string[]): Promise<number> {
   if (options.role === 'witness') throw refusal('a witness has no data. Start it with serve');
-  if (process.platform === 'win32') throw refusal('it needs Linux or macOS. Use WSL');
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
   const local = new DiskFiles(process.cwd(), logger);
   const names = new Map(options.file.map((given) => mappingOf(given, local)));
@@ -25,7 +21,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
   const settings = { ...settingsOf(options, logger), applicationFiles: local };
   checkSettings(settings, FLAGS);
   let launcher: Launcher | null = null;
-  for (const name of PASSED_ON) process.on(name, () => launcher?.signal(name));
+  passSignals((name) => launcher?.signal(name));
   const accompany = async (
     { application }: AssembledNode,
     signal: AbortSignal,
@@ -40,9 +36,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     const supervision = {
       start: launching.start.bind(launching),
       runsEverywhere: options.active === 'all',
-      cutOffMs: options.cutOff,
-      stopMs: options.stopTimeout,
-      restarts: options.restarts,
+      ...limitsOf(options),
     };
     return await application.supervise(supervision, signal);
   };
@@ -55,8 +49,4 @@ function mappingOf(given: string, local: DiskFiles): [path: string, name: string
   const name = given.slice(at + 1);
   checkName(name);
   return [local.shorten(given.slice(0, at)), name];
-}
-
-function refusal(reason: string): QuorliteError {
-  return new QuorliteError('configuration', `Cannot run the command: ${reason}`);
 }

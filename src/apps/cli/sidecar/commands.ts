@@ -3,6 +3,13 @@ import type { Command } from 'commander';
 import { addCommand, addGoCommand } from '../command.ts';
 import { conflictOptions, resumeOptions, sidecarOptions } from './options.ts';
 
+const SIDECAR_NOTES =
+  'Run a sidecar beside the application on each machine. Give it the command of the\n' +
+  'application after --. Then one node runs that command, and another starts it if that\n' +
+  'node fails. GET /active answers 200 on the node that runs it.\n' +
+  'Without a command, every machine may write, and concurrent writes are merged.\n' +
+  'This command also accepts all options of `quorlite serve`. See docs/sidecar.md.\n';
+
 /** Adds `sidecar`, `sidecar-resume`, `sidecar-conflicts` and `marmot`. */
 export function addSidecarCommands(program: Command, onExit: (code: number) => void): void {
   addCommand(
@@ -10,14 +17,13 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     {
       name: 'sidecar',
       summary: 'Replicate the SQLite file of an unmodified application.',
-      notes:
-        'Run a sidecar beside the application on each machine. Every machine may write.\n' +
-        'If two machines change the same column, the later value wins and the other is saved.\n' +
-        'This command also accepts all options of `quorlite serve`. See docs/sidecar.md.\n',
+      notes: SIDECAR_NOTES,
       argument: null,
+      rest: { name: '[command...]', about: 'the application and its arguments' },
       options: sidecarOptions,
       envPrefix: 'QUORLITE_',
-      run: async (options) => (await import('./sidecar.ts')).sidecar(options),
+      run: async (options, _first, _second, words) =>
+        (await import('./sidecar.ts')).sidecar(options, words),
     },
     onExit,
   );

@@ -3,12 +3,13 @@ import { SHARDS_MAX } from '../../sidecar/cluster/shards.ts';
 import type { Keep } from '../../sidecar/file/layout.ts';
 import { option, optional, type OptionTable, withDefault } from '../options/table.ts';
 import { count, filePath, flag, oneOf, text, textList } from '../options/value.ts';
+import { type SupervisionOptions, supervisionOptions } from '../run-command/options.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
 
 const group = 'Sidecar:';
 
 /** Options of `quorlite sidecar`. */
-export interface SidecarOptions extends ServeOptions {
+export interface SidecarOptions extends ServeOptions, SupervisionOptions {
   readonly db: string | null;
   readonly include: readonly string[];
   readonly exclude: readonly string[];
@@ -87,6 +88,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
     about: 'let --cleanup discard unsent changes, conflicts and saved rows',
     default: 'false',
   }),
+  ...supervisionOptions,
   ...serveOptions,
   // The sidecar has longer default intervals than `quorlite serve`, to spend less CPU on
   // heartbeats. Elections can take longer as a result. That does not block the application, which

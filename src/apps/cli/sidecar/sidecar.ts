@@ -1,20 +1,27 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { abortable } from '../../../base/system/abortable.ts';
 import { checkSettings } from '../../../node/check.ts';
+import { Command } from '../../run/command.ts';
+import { stepsOf } from '../../sidecar/active/supervision.ts';
 import { cleanUp, openExisting } from '../../sidecar/file/install.ts';
 import { effectOf, resume } from '../../sidecar/resume.ts';
 import { Sidecar } from '../../sidecar/sidecar.ts';
 import { createLogger } from '../logger.ts';
-import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
+import { limitsOf, passSignals, refusal } from '../run-command/supervised.ts';
+import { type Companion, FLAGS, runNode, settingsOf } from '../serve/serve.ts';
 import type { ResumeOptions, SidecarOptions } from './options.ts';
 
 /** `quorlite sidecar`: resolves with the exit code once it has stopped. */
-export async function sidecar(options: SidecarOptions): Promise<number> {
+export async function sidecar(options: SidecarOptions, words: readonly string[]): Promise<number> {
+  if (words.length > 0) checkForCommand(options);
   if (options.cleanup) return await cleanUpFile(options);
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
   const settings = settingsOf(options, logger);
   checkSettings(settings, FLAGS);
-  return await runNode({ ...settings, sidecar: sidecarOf(options, logger) }, () => {});
+  const own = sidecarOf(options, logger, words.length > 0);
+  const companion = words.length > 0 ? companionOf(own, words, options) : null;
+  return await runNode({ ...settings, sidecar: own }, () => {}, companion);
 }
 
 /**
@@ -23,7 +30,7 @@ export async function sidecar(options: SidecarOptions): Promise<number> {
  *
  * @throws {QuorliteError} if the file cannot be used, or this node is a witness (stores no data)
  */
-export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
+export function sidecarOf(options: SidecarOptions, logger: Logger, hasCommand = false): Sidecar {
   const { include, exclude, shards, sink, transactionRows, keys, drops } = options;
   if (options.role === 'witness') {
     const text =
@@ -32,7 +39,17 @@ export function sidecarOf(options: SidecarOptions, logger: Logger): Sidecar {
     throw new QuorliteError('configuration', text);
   }
   return new Sidecar(
-    { path: pathOf(options), include, exclude, shards, sink, transactionRows, keys, drops },
+    {
+      path: pathOf(options),
+      include,
+      exclude,
+      shards,
+      sink,
+      transactionRows,
+      keys,
+      drops,
+      hasCommand,
+    },
     logger,
   );
 }
@@ -74,4 +91,30 @@ export function pathOf({ db }: { readonly db: string | null }): string {
     'configuration',
     "Cannot start: set --db to the application's SQLite file",
   );
+}
+
+function checkForCommand({ cleanup, shards, keys, drops }: SidecarOptions): void {
+  if (cleanup) throw refusal('--cleanup only changes the file. Leave out one of them');
+  const given = { '--shards': shards > 1, '--keys': keys !== null, '--drops': drops !== null };
+  for (const [flag, isGiven] of Object.entries(given))
+    if (isGiven) throw refusal(`${flag} is for sidecars that all write. Leave it out`);
+}
+
+function companionOf(own: Sidecar, words: readonly string[], options: SidecarOptions): Companion {
+  let running: Command | null = null;
+  passSignals((name) => running?.signal(name));
+  return async ({ application }, signal) => {
+    if ((await abortable(() => application.share(), signal).catch(() => null)) === null) return 0;
+    const steps = stepsOf({
+      ask: (request) => own.ask(request),
+      left: () => own.left(),
+      async start() {
+        const command = await Command.start({ words, environment: process.env, scratch: '' });
+        running = command;
+        return { exited: command.exited, stop: (graceMs) => command.stopLike(signal, graceMs) };
+      },
+    });
+    const supervision = { ...steps, ...limitsOf(options), runsEverywhere: false };
+    return await application.supervise(supervision, signal);
+  };
 }

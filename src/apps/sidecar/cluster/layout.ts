@@ -23,6 +23,12 @@ export const ORDER = 'sidecar_order';
 /** The table that holds the cluster's settings. It is empty in every shard except the first. */
 export const SETTINGS = 'sidecar_settings';
 
+/** The table that holds the last tenure of each node. Only the first shard uses it. */
+export const TENURES = 'sidecar_tenures';
+
+/** The table that holds the AUTOINCREMENT counters of tenures. Only the first shard uses it. */
+export const COUNTERS = 'sidecar_counters';
+
 /** Idempotent statements that create the tables of a shard. */
 export const CREATE_TABLES: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS ${ROWS} (object INTEGER, key, time INTEGER, hash INTEGER,
@@ -32,6 +38,9 @@ export const CREATE_TABLES: readonly string[] = [
   `CREATE TABLE IF NOT EXISTS ${ORDER} (id INTEGER PRIMARY KEY, node TEXT, seal TEXT,
     count INTEGER)`,
   `CREATE TABLE IF NOT EXISTS ${SETTINGS} (name TEXT PRIMARY KEY, value TEXT) WITHOUT ROWID`,
+  `CREATE TABLE IF NOT EXISTS ${TENURES} (node TEXT PRIMARY KEY, term INTEGER, position INTEGER,
+    sent_at INTEGER, clock INTEGER, is_whole INTEGER) WITHOUT ROWID`,
+  `CREATE TABLE IF NOT EXISTS ${COUNTERS} (object INTEGER PRIMARY KEY, counter INTEGER)`,
 ];
 
 /** The number of columns of `ROWS`. */

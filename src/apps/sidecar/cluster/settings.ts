@@ -18,7 +18,9 @@ export type Report =
   /** The time in milliseconds up to which the cluster has all writes of the node. */
   | 'sent'
   /** The time in milliseconds up to which the node has the writes of all members. */
-  | 'seen';
+  | 'seen'
+  /** 1 once a node with a command has sent all that its file had before the first tenure. */
+  | 'ready';
 
 /** The settings of the cluster, as one node has last read them. */
 export class Settings {

@@ -9,12 +9,22 @@ import { readTyped } from '../../../sqlite/result/typed-reader.ts';
 import { ChangesReader } from '../../../sqlite/rows/reader.ts';
 import { writeCell } from '../rows/cell.ts';
 import { BATCH } from '../rows/outbox.ts';
-import { type Key, malformedRow, type Row, sizeOf } from '../rows/row.ts';
+import { type Key, malformedRow, revisionIn, type Row, sizeOf } from '../rows/row.ts';
 import { hashOf, IS_NEWER } from '../rows/version.ts';
 import { decodeRevision, encodeRevision, type Revision } from '../schema/revision.ts';
-import { CREATE_TABLES, ORDER, ROW_WIDTH, ROWS, SCHEMA, SENDER, storedRow } from './layout.ts';
+import {
+  CREATE_TABLES,
+  ORDER,
+  ROW_WIDTH,
+  ROWS,
+  SCHEMA,
+  SENDER,
+  storedRow,
+  TENURES,
+} from './layout.ts';
 import type { Part } from './order.ts';
 import type { Shards } from './shards.ts';
+import { type Tenure, tenuresOf } from './tenures.ts';
 
 /**
  * The number of rows in a multi-row INSERT. Leftover rows are inserted one by one, so that only two
@@ -29,6 +39,8 @@ const MARK_SENDER = `INSERT INTO ${SENDER} VALUES (1, ?1, 0)
 const MARK_ORDER = `INSERT INTO ${ORDER} VALUES (1, ?1, ?2, 0)
   ON CONFLICT DO UPDATE SET node = ?1, seal = ?2, count = count + 1`;
 
+const ADD_REVISION = `INSERT OR IGNORE INTO ${SCHEMA} VALUES (?, ?)`;
+
 const NEXT_ROWS = `FROM ${ROWS} WHERE object = ?1 AND key > ?2 ORDER BY key`;
 const SELECT_PAGE = `SELECT * ${NEXT_ROWS} LIMIT 1 + (
   SELECT count(*) FROM (SELECT sum(size) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM (
@@ -42,6 +54,8 @@ export interface Received {
   readonly through: number;
   /** The names of the shard's tables that have changed. */
   readonly news: ReadonlySet<string>;
+  /** The state of the tenure after the last of the transactions that has one. */
+  readonly tenure: Tenure | null;
   /** Whether reading stopped at the size of a batch. */
   readonly isFull: boolean;
   /** Whether the stream had nothing new, not even the start of a transaction. */
@@ -118,6 +132,18 @@ export class Store {
     this.#isConfirmed = true;
   }
 
+  /**
+   * Writes rows and revisions of a tenure. All go to the first shard, as one transaction.
+   *
+   * @throws {QuorliteError} `forbidden` if the term `writer` is over
+   */
+  async append(
+    rows: Iterable<Row>,
+    { marks, writer }: { readonly marks: readonly Change[]; readonly writer: number },
+  ): Promise<void> {
+    await this.commit(0, requestsOf(rows, marks), writer);
+  }
+
   /** Returns the next page of a table's rows in a shard, in key order; empty at the end. */
   async page(
     shard: number,
@@ -141,17 +167,25 @@ export class Store {
   }
 
   /**
-   * Reads a shard's transactions after the log index `after`, omitting rows sent by `sender`.
+   * Reads a shard's transactions after the log index `after`, omitting rows sent by `sender`, or
+   * all rows if that is null.
    *
    * @throws {QuorliteError} `not-kept` if the cluster no longer has these changes
    */
   async receive(
     shard: number,
-    { after, sender }: { readonly after: number; readonly sender: number },
+    { after, sender }: { readonly after: number; readonly sender: number | null },
   ): Promise<Received> {
     const parts: Part[] = [];
     const news = new Set<string>();
-    const begin = (): Draft => ({ rows: [], node: null, seal: null, isOwn: false });
+    const begin = (): Draft => ({
+      rows: [],
+      node: null,
+      seal: null,
+      tenure: null,
+      isOwn: sender === null,
+    });
+    let tenure: Tenure | null = null;
     let [draft, isOpen, count, start] = [begin(), false, 0, after];
     for (let from = after; ;) {
       const ahead = this.#ahead.get(shard);
@@ -167,6 +201,7 @@ export class Store {
             if (rows.length > 0 || seal !== null)
               parts.push({ shard, after: start, index, rows, node, seal });
             count += rows.length;
+            tenure = draft.tenure ?? tenure;
             draft = begin();
           } else if (change.kind !== 'schema' && change.after !== null) {
             news.add(change.table.name);
@@ -177,13 +212,14 @@ export class Store {
         if (isOpen) continue;
         start = index;
         if (count >= BATCH.rows)
-          return { parts, through: index, news, isFull: true, isCaughtUp: false };
+          return { parts, through: index, news, tenure, isFull: true, isCaughtUp: false };
       }
-      if (!isOpen) return { parts, through, news, isFull: false, isCaughtUp: through === after };
+      if (!isOpen)
+        return { parts, through, news, tenure, isFull: false, isCaughtUp: through === after };
       // Only the start of a transaction could be read, because this node has not applied the rest
       // yet. Return no rows, so that the next call reads the transaction from its start.
       if (records.length === 0)
-        return { parts: [], through: after, news, isFull: false, isCaughtUp: false };
+        return { parts: [], through: after, news, tenure: null, isFull: false, isCaughtUp: false };
       from = through;
     }
   }
@@ -202,10 +238,16 @@ export class Store {
 
   /**
    * Executes `requests` as one transaction. To save time, the next request is encoded while the
-   * cluster executes the current one.
+   * cluster executes the current one. `writer` is the term of a tenure's transaction.
    */
-  async commit(shard: number, requests: Iterable<readonly Change[]>): Promise<Reply> {
+  async commit(
+    shard: number,
+    requests: Iterable<readonly Change[]>,
+    writer?: number,
+  ): Promise<Reply> {
     let transaction: string | null = null;
+    const encode = (changes: readonly Change[], isAtomic: boolean): Uint8Array =>
+      encodeWork({ ...workOf(changes, isAtomic), writer });
     const execute = async (work: Uint8Array, mayStayOpen: boolean): Promise<Reply> => {
       const reply = await this.#shards.execute({ shard, work, transaction, mayStayOpen });
       transaction = reply.transaction;
@@ -215,9 +257,7 @@ export class Store {
     let held: readonly Change[] | null = null;
     let running = null as Promise<Reply> | null;
     const sendPart = async (part: readonly Change[]): Promise<void> => {
-      const work = encodeWork(
-        workOf(running === null ? [['BEGIN IMMEDIATE'], ...part] : part, false),
-      );
+      const work = encode(running === null ? [['BEGIN IMMEDIATE'], ...part] : part, false);
       await running;
       running = execute(work, true);
     };
@@ -226,10 +266,10 @@ export class Store {
         if (held !== null) await sendPart(held);
         held = request;
       }
-      if (running === null) return await execute(encodeWork(workOf(held ?? [], true)), false);
+      if (running === null) return await execute(encode(held ?? [], true), false);
       await sendPart(held ?? []);
       await running;
-      return await execute(encodeWork(workOf([['COMMIT']], false)), false);
+      return await execute(encode([['COMMIT']], false), false);
     } finally {
       await running?.catch(() => {});
       if (transaction !== null) await this.#shards.abandon({ shard, transaction });
@@ -242,6 +282,7 @@ interface Draft {
   readonly rows: Row[];
   node: string | null;
   seal: readonly number[] | null;
+  tenure: Tenure | null;
   isOwn: boolean;
 }
 
@@ -251,10 +292,11 @@ function note(
     table,
     values,
     sender,
-  }: { readonly table: string; readonly values: readonly Value[]; readonly sender: number },
+  }: { readonly table: string; readonly values: readonly Value[]; readonly sender: number | null },
 ): void {
   if (table === ROWS && !draft.isOwn) draft.rows.push(storedRow(values));
-  else if (table === SENDER) draft.isOwn = values[1] === sender;
+  else if (table === SENDER) draft.isOwn ||= values[1] === sender;
+  else if (table === TENURES) draft.tenure = tenuresOf(values)[0] ?? null;
   else if (table === ORDER) {
     draft.node = String(values[1]);
     draft.seal = JSON.parse(String(values[2])) as number[] | null;
@@ -280,6 +322,11 @@ function* requestsOf(rows: Iterable<Row>, marks: readonly Change[]): Generator<r
     return taken;
   };
   for (const row of rows) {
+    const revision = revisionIn(row);
+    if (revision !== null) {
+      statements.push([ADD_REVISION, revision.number, encodeRevision(revision)]);
+      continue;
+    }
     if (count >= BATCH.rows || (count > 0 && bytes + sizeOf(row) > BATCH.bytes)) yield take();
     count++;
     bytes += sizeOf(row);

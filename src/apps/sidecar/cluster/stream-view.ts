@@ -8,7 +8,9 @@ import { valueOf } from '../rows/cell.ts';
 import { RowCodec } from '../rows/codec.ts';
 import { dropSql } from '../schema/objects.ts';
 import { decodeRevision, type Revision } from '../schema/revision.ts';
-import { ROWS, SCHEMA, SENDER, SETTINGS, storedRow } from './layout.ts';
+import { ROWS, SCHEMA, SENDER, SETTINGS, storedRow, TENURES } from './layout.ts';
+
+const OWN = new Set([ROWS, SCHEMA, SENDER, SETTINGS, TENURES]);
 
 interface Shown extends WrittenTable {
   readonly codec: RowCodec;
@@ -28,7 +30,7 @@ export async function showChanges(
   const shown = [];
   for (const record of records) {
     const reader = new ChangesReader(record.bytes);
-    if (!reader.tables.some(({ name }) => [ROWS, SCHEMA, SENDER, SETTINGS].includes(name))) {
+    if (!reader.tables.some(({ name }) => OWN.has(name))) {
       shown.push(record);
       continue;
     }

@@ -30,6 +30,8 @@ export class AppFile implements Disposable {
   readonly clock: Clock;
   /** When the sidecar's last write transaction ended, by `clock.now`. */
   writtenAt = 0;
+  /** Whether `work` of `write` is running. */
+  isWriting = false;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   #pauseUntil = 0;
@@ -108,6 +110,7 @@ export class AppFile implements Disposable {
   async write<T>(work: () => T): Promise<T> {
     await this.#lock();
     const start = this.clock.now();
+    this.isWriting = true;
     try {
       const result = work();
       this.exec('COMMIT');
@@ -117,9 +120,38 @@ export class AppFile implements Disposable {
       throw this.#explained(error);
     } finally {
       const end = this.clock.now();
+      this.isWriting = false;
       this.writtenAt = end;
       const pauseMs = Math.max(0, this.#pauseUntil - start) + end - start;
       this.#pauseUntil = end + Math.min(pauseMs, PAUSE_MS_MAX);
+    }
+  }
+
+  /** Runs `work`, which must not write, on one snapshot of the file. */
+  read<T>(work: () => T): T {
+    this.exec('BEGIN');
+    try {
+      return work();
+    } finally {
+      if (this.#database.isTransaction) this.exec('ROLLBACK');
+    }
+  }
+
+  /** Makes the next commits durable before they return, or leaves that to later ones. */
+  setDurable(isDurable: boolean): void {
+    if (this.number('PRAGMA synchronous') > 0)
+      this.exec(`PRAGMA synchronous = ${isDurable ? 'FULL' : 'NORMAL'}`);
+  }
+
+  /** Whether another connection has a read transaction open, as far as a checkpoint shows. */
+  hasReaders(): boolean {
+    // The first checkpoint copies the pages without a lock, so that the second one is short.
+    this.exec('PRAGMA busy_timeout = 0');
+    try {
+      const [[, frames, copied] = []] = this.all<bigint[]>('PRAGMA wal_checkpoint(PASSIVE)');
+      return frames !== copied || this.number('PRAGMA wal_checkpoint(RESTART)') === 1;
+    } finally {
+      this.exec(`PRAGMA busy_timeout = ${LOCK_WAIT_MS}`);
     }
   }
 

@@ -8,15 +8,18 @@ import { quoted } from '../../../sqlite/text/quote.ts';
 import { AppFile } from './app-file.ts';
 import {
   CONFLICTS,
+  CREATE_INDEX,
   CREATE_TABLES,
   FILE_VERSION,
   LOG,
   OUTBOX,
   PREFIX,
   STATE,
+  TABLES,
   UPGRADE_TABLES,
   WAITING,
 } from './layout.ts';
+import { hasRemainder, type Remembered, repair } from './repair.ts';
 
 /** The oldest Node.js version whose node:sqlite has all the options we use, such as `defensive`. */
 const NODE_MIN = '24.12';
@@ -66,8 +69,12 @@ export function lockFile(path: string): Disposable {
   }
 }
 
-/** Adds or upgrades the sidecar's tables. Must be called inside a write transaction. */
-export function install(file: AppFile): void {
+/**
+ * Adds, repairs or upgrades the sidecar's tables. Returns a warning after a repair, and otherwise
+ * null. Must be called inside a write transaction.
+ */
+export function install(file: AppFile, remembered: Remembered): string | null {
+  const warning = !isInstalled(file) && hasRemainder(file) ? repair(file, remembered) : null;
   if (!isInstalled(file)) {
     // Marmot, another replication tool, may have left tables and triggers in this file. Remove
     // them, because their names would conflict with the sidecar's.
@@ -75,11 +82,15 @@ export function install(file: AppFile): void {
     file.exec(CREATE_TABLES);
   }
   if (file.get('version') === 1) file.exec(UPGRADE_TABLES);
+  // A tool may have dropped only the index.
+  file.exec(CREATE_INDEX);
+  return warning;
 }
 
-/** Whether the file has the sidecar's tables. */
+/** Whether the file has all of the sidecar's tables. */
 export function isInstalled(file: AppFile): boolean {
-  return file.number('SELECT 1 FROM sqlite_schema WHERE name = ?', STATE) === 1;
+  const sql = `SELECT count(*) FROM sqlite_schema WHERE name IN (${TABLES.map(() => '?').join()})`;
+  return file.number(sql, ...TABLES) === TABLES.length;
 }
 
 /**
@@ -122,13 +133,21 @@ export function openExisting(path: string): AppFile {
 
 /** Counts what may exist only in the sidecar's tables of this file. */
 function countUnique(file: AppFile): readonly (readonly [count: number, what: string])[] {
-  const count = (sql: string): number => (isInstalled(file) ? file.number(`SELECT ${sql}`) : 0);
+  const isOurs = hasRemainder(file);
+  const count = (table: string, what = 'count(*)', filter = 'true'): number =>
+    isOurs && (table === 'sqlite_schema' || hasTable(file, table))
+      ? file.number(`SELECT ${what} FROM ${table} WHERE ${filter}`)
+      : 0;
   const saved = `type = 'table' AND name GLOB '${PREFIX}*_saved_*[0-9]'`;
   return [
-    [count(`count(*) FROM ${LOG}`) + count(`total(count) FROM ${OUTBOX}`), 'unsent change(s)'],
-    [count(`count(*) FROM ${CONFLICTS}`) + count(`count(*) FROM ${WAITING}`), 'conflict(s)'],
-    [count(`count(*) FROM sqlite_schema WHERE ${saved}`), 'table(s) of saved rows'],
+    [count(LOG) + count(OUTBOX, 'total(count)'), 'unsent change(s)'],
+    [count(CONFLICTS) + count(WAITING), 'conflict(s)'],
+    [count('sqlite_schema', 'count(*)', saved), 'table(s) of saved rows'],
   ];
+}
+
+function hasTable(file: AppFile, name: string): boolean {
+  return file.number('SELECT 1 FROM sqlite_schema WHERE name = ?', name) === 1;
 }
 
 function uninstall(file: AppFile): void {
@@ -150,7 +169,7 @@ function check(file: AppFile): void {
     );
   if (pragma('encoding') !== 'UTF-8')
     throw new Error('the database uses UTF-16. Dump it, and load the dump into a UTF-8 database');
-  if (isInstalled(file) && file.get('version') > FILE_VERSION)
+  if (hasTable(file, STATE) && file.get('version') > FILE_VERSION)
     throw new QuorliteError(
       'wrong-version',
       'the database was used by a newer version of quorlite. Upgrade quorlite',

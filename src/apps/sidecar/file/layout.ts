@@ -33,6 +33,17 @@ export const WAITING = '__marmot__waiting';
 /** The table of rows that lost a conflict or could not be replicated, kept for manual review. */
 export const CONFLICTS = '__marmot__conflicts';
 
+/** The tables that each file has. */
+export const TABLES: readonly string[] = [
+  LOG,
+  STATE,
+  OBJECTS,
+  VERSIONS,
+  OUTBOX,
+  WAITING,
+  CONFLICTS,
+];
+
 /**
  * SQL that creates the sidecar's tables in version 1. It avoids AUTOINCREMENT, which would add the
  * table sqlite_sequence to the file permanently.
@@ -50,6 +61,10 @@ export const CREATE_TABLES: string = `
     reason TEXT, row TEXT);
   INSERT INTO ${STATE} VALUES ('version', 1)`;
 
+/** SQL that creates the index of version 2, unless it is there. */
+export const CREATE_INDEX: string = `CREATE UNIQUE INDEX IF NOT EXISTS ${CONFLICTS}_by_mark
+  ON ${CONFLICTS} (mark)`;
+
 /** SQL that converts the sidecar's tables from version 1 to version 2. */
 export const UPGRADE_TABLES: string = `
   ALTER TABLE ${VERSIONS} ADD lineage BLOB;
@@ -57,7 +72,7 @@ export const UPGRADE_TABLES: string = `
   ALTER TABLE ${CONFLICTS} ADD columns TEXT;
   ALTER TABLE ${CONFLICTS} ADD saved_in TEXT;
   ALTER TABLE ${CONFLICTS} ADD mark TEXT;
-  CREATE UNIQUE INDEX ${CONFLICTS}_by_mark ON ${CONFLICTS} (mark);
+  ${CREATE_INDEX};
   INSERT INTO ${CONFLICTS} (created_at, table_name, reason, row, saved_in)
     SELECT unixepoch() * 1000, substr(name, ${PREFIX.length + 1},
     length(rtrim(name, '0123456789')) - ${PREFIX.length + '_saved_'.length}),
@@ -98,6 +113,10 @@ export interface FileState {
   readonly seen: number;
   /** Whether all rows must be copied again, because version 1 did not store their lineages. */
   readonly lacksLineages: boolean;
+  /** The id of the last batch that was added to the outbox. */
+  readonly position: number;
+  /** The tenure that this file has written, until it has withdrawn its unsent changes. */
+  readonly tenure: { readonly node: string; readonly term: number } | null;
 }
 
 /** The values of keys that were never set. */
@@ -111,6 +130,8 @@ export const INITIAL_STATE: FileState = {
   keys: null,
   seen: 0,
   lacksLineages: false,
+  position: 0,
+  tenure: null,
 };
 
 /**

@@ -6,6 +6,8 @@ import type { Cell } from './cell.ts';
 import { BATCH } from './outbox.ts';
 import type { Table } from './table.ts';
 
+const RANGE = `FROM ${LOG} WHERE id > ? AND id <= ?`;
+
 /** An entry of the change log. For a deleted row, `cells` has only the primary key. */
 export interface Logged {
   readonly id: number;
@@ -13,6 +15,19 @@ export interface Logged {
   readonly cells: readonly Cell[];
   readonly type: 'insert' | 'update' | 'delete';
   readonly createdMs: number;
+}
+
+/** The size of the entries that have not been taken. */
+export interface Pending {
+  readonly rows: number;
+  readonly bytes: number;
+}
+
+/** Entries in order, the last id of their range, and whether a transaction ends there. */
+export interface Taken {
+  readonly entries: readonly Logged[];
+  readonly through: number;
+  readonly isEnd: boolean;
 }
 
 /**
@@ -72,27 +87,58 @@ export class ChangeLog {
   }
 
   /** Removes and returns the next batch of entries; null if there is none. Needs the write lock. */
-  take(tables: ReadonlyMap<number, Table>): { entries: readonly Logged[]; isEnd: boolean } | null {
+  take(tables: ReadonlyMap<number, Table>): Taken | null {
     if (!this.observe()) return null;
     const file = this.#file;
     const after = this.#after;
     const limit = this.#limit();
     const end = this.#ends.findLast((id) => id <= limit);
     const through = end ?? limit;
-    const range = `FROM ${LOG} WHERE id > ? AND id <= ?`;
+    const entries = this.#read(tables, through);
+    for (const { tracked } of new Set(entries.map(({ table }) => table)))
+      file.run(`DELETE ${RANGE} AND slot = ?`, after, through, tracked.slot);
+    this.pass(file.number(`SELECT max(id) FROM ${LOG} WHERE id <= ?`, through), through);
+    return { entries, through, isEnd: end !== undefined };
+  }
+
+  /** Returns all pending entries, and leaves them in the log. Needs a snapshot, but no lock. */
+  peek(tables: ReadonlyMap<number, Table>): Taken {
+    const through = this.#file.number(`SELECT max(id) FROM ${LOG}`);
+    return { entries: this.#read(tables, through), through, isEnd: true };
+  }
+
+  /** Makes the next read start after the id `after`. The entries up to `through` are dealt with. */
+  pass(after: number, through: number = after): void {
+    this.#after = after;
+    this.#ends = this.#ends.filter((id) => id > through);
+  }
+
+  /** Notes that the entries which were passed have been deleted, so that their ids are free. */
+  onDeleted(): void {
+    this.#after = this.#file.number(`SELECT max(id) FROM ${LOG} WHERE id <= ?`, this.#after);
+  }
+
+  /** Measures up to `rowsMax` pending entries. */
+  measure(rowsMax: number): Pending {
+    const sql = `SELECT count(*), total(size) FROM
+      (SELECT ${this.#sizes} AS size FROM ${LOG} WHERE id > ? LIMIT ?)`;
+    const [[rows, bytes] = []] = this.#file.all<unknown[]>(sql, this.#after, rowsMax);
+    return { rows: Number(rows), bytes: Number(bytes) };
+  }
+
+  #read(tables: ReadonlyMap<number, Table>, through: number): readonly Logged[] {
+    const after = this.#after;
+    const slots = this.#file.all<[bigint]>(`SELECT DISTINCT slot ${RANGE}`, after, through);
     const entries: Logged[] = [];
-    for (const [slot] of file.all<[bigint]>(`SELECT DISTINCT slot ${range}`, after, through)) {
+    for (const [slot] of slots) {
       const table = tables.get(Number(slot));
       if (table === undefined) continue;
       for (const cells of table.logged({ after, through })) {
         const [createdMs, type] = [Number(cells.pop()), cells.pop() as Logged['type']];
         entries.push({ id: Number(cells.pop()), table, cells, type, createdMs });
       }
-      file.run(`DELETE ${range} AND slot = ?`, after, through, slot);
     }
-    this.#after = file.number(`SELECT max(id) FROM ${LOG} WHERE id <= ?`, through);
-    this.#ends = this.#ends.filter((id) => id > through);
-    return { entries: entries.sort((a, b) => a.id - b.id), isEnd: end !== undefined };
+    return entries.sort((a, b) => a.id - b.id);
   }
 
   /** The id of the last entry that fits in a batch. */

@@ -70,6 +70,11 @@ export class RowCodec {
     return Buffer.from(writer.view());
   }
 
+  /** Whether a key column is NULL. */
+  lacksKey(cells: readonly Cell[]): boolean {
+    return this.#keyPlaces.some((at) => (cells[at] ?? null) === null);
+  }
+
   /** Decodes a key into the values of the primary key columns, in key order. */
   cellsOf(key: Key): readonly Cell[] {
     if (typeof key === 'bigint') return [key];

@@ -1,7 +1,7 @@
 // Decides what remains of two versions of a row. The result does not depend on which one is local.
 
 import type { Cell } from './cell.ts';
-import { compareDots, hasSeen, type Lineage, type Stamp, stampOf } from './lineage.ts';
+import { compareDots, hasSeen, type Lineage, type Parent, type Stamp, stampOf } from './lineage.ts';
 import { isCorrection } from './version.ts';
 
 /** A version of a row that is not deleted. */
@@ -52,6 +52,7 @@ export function isSameCell(left: Cell | undefined, right: Cell | undefined): boo
 
 function byColumn(newer: Side, older: Side, ids: readonly number[]): Joined {
   const updates = new Map<number, Stamp>();
+  const parents = new Map<number, Parent>();
   const lost = new Map<Side, number[]>();
   const equal: Loss[] = [];
   let isMixed = false;
@@ -61,6 +62,8 @@ function byColumn(newer: Side, older: Side, ids: readonly number[]): Joined {
     const [kept, replaced] = [winner.lineage.updates.get(id), loser.lineage.updates.get(id)];
     isMixed ||= isOlder;
     if (kept !== undefined) updates.set(id, kept);
+    const parent = winner.lineage.parents.get(id);
+    if (parent !== undefined) parents.set(id, parent);
     const isConcurrent = kept !== undefined && replaced !== undefined && !hasSeen(kept, replaced);
     if (isConcurrent && !isSameCell(winner.cells[at], loser.cells[at]))
       lost.set(loser, [...(lost.get(loser) ?? []), at]);
@@ -69,7 +72,7 @@ function byColumn(newer: Side, older: Side, ids: readonly number[]): Joined {
       equal.push({ side: loser, places: [at], isEqual: true });
     return winner.cells[at] ?? null;
   });
-  const lineage = { birth: newer.lineage.birth, updates };
+  const lineage = { ...newer.lineage, updates, parents };
   return {
     result: isMixed ? { lineage, isImplied: false, cells } : newer,
     losses: [...[...lost].map(([side, places]) => ({ side, places, isEqual: false })), ...equal],

@@ -13,7 +13,15 @@ import { tokensIn } from '../../../sqlite/text/names.ts';
 import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { keyColumns } from '../schema/columns.ts';
+import type { Revision } from '../schema/revision.ts';
 import type { Tracked } from '../schema/tracked.ts';
+
+/** What the counters need of a `Table`. */
+interface Counted {
+  readonly tracked: Tracked;
+  readonly revision: Pick<Revision, 'object' | 'name'>;
+  readonly hasCounter: boolean;
+}
 
 /** The number of nodes that can have keys of their own. */
 export const LANES = 16;
@@ -43,20 +51,52 @@ export function counterFor(lane: number, largest: bigint | null, counter: bigint
 }
 
 /** Moves the counter of a table that has one. Needs the write lock. */
-export function moveCounter(file: AppFile, { object, columns }: Tracked, lane: number): void {
-  const [key] = keyColumns(columns);
-  if (key === undefined) return;
-  const { name } = object;
-  const select = `SELECT (SELECT max(${quoted(key.name)}) FROM ${quoted(name)}),
-    (SELECT CAST(seq AS INTEGER) FROM sqlite_sequence WHERE name = ?)`;
-  const [[largest = null, counter = null] = []] = file.all<(bigint | null)[]>(select, name);
-  const next = counterFor(lane, largest, counter ?? 0n);
-  if (counter === null) file.run('INSERT INTO sqlite_sequence VALUES (?, ?)', name, next);
-  else if (next !== counter)
-    file.run('UPDATE sqlite_sequence SET seq = ? WHERE name = ?', next, name);
+export function moveCounter(file: AppFile, tracked: Tracked, lane: number): void {
+  const [largest, counter] = readKeys(file, tracked);
+  setCounter(file, tracked, { counter, next: counterFor(lane, largest, counter ?? 0n) });
+}
+
+/** Whether a table's counter is where `moveCounter` would leave it, if it kept no keys free. */
+export function hasRoom(file: AppFile, tracked: Tracked, lane: number): boolean {
+  const counter = readKeys(file, tracked)[1] ?? 0n;
+  return counterFor(lane, null, counter) === counter;
+}
+
+/** Makes a table's counter at least `least`. Needs the write lock. */
+export function raiseCounter(file: AppFile, { tracked }: Counted, least: bigint): void {
+  const [, counter] = readKeys(file, tracked);
+  if (least > (counter ?? 0n)) setCounter(file, tracked, { counter, next: least });
+}
+
+/** Returns the counters of those tables that have one, by the table's id. */
+export function readCounters(file: AppFile, tables: Iterable<Counted>): Map<number, bigint> {
+  const counted = [...tables].filter((table) => table.hasCounter);
+  if (counted.length === 0) return new Map();
+  const sql = 'SELECT name, CAST(seq AS INTEGER) FROM sqlite_sequence';
+  const byName = new Map(file.all<[string, bigint]>(sql));
+  return new Map(counted.map(({ revision }) => [revision.object, byName.get(revision.name) ?? 0n]));
 }
 
 /** Whether a table is declared with AUTOINCREMENT. */
-export function hasCounter({ object: { kind, sql } }: Tracked): boolean {
+export function hasCounter({ object: { kind, sql } }: Pick<Tracked, 'object'>): boolean {
   return kind === 'table' && tokensIn(sql ?? '').some(({ text }) => /^autoincrement$/i.test(text));
+}
+
+/** Returns the largest key of a table, and its counter. */
+function readKeys(file: AppFile, { object, columns }: Tracked): [bigint | null, bigint | null] {
+  const { name } = object;
+  const key = quoted(keyColumns(columns)[0]?.name ?? '_rowid_');
+  const select = `SELECT (SELECT max(${key}) FROM ${quoted(name)}),
+    (SELECT CAST(seq AS INTEGER) FROM sqlite_sequence WHERE name = ?)`;
+  return file.all<[bigint | null, bigint | null]>(select, name)[0] ?? [null, null];
+}
+
+function setCounter(
+  file: AppFile,
+  { object: { name } }: Tracked,
+  { counter, next }: { readonly counter: bigint | null; readonly next: bigint },
+): void {
+  if (counter === null) file.run('INSERT INTO sqlite_sequence VALUES (?, ?)', name, next);
+  else if (next !== counter)
+    file.run('UPDATE sqlite_sequence SET seq = ? WHERE name = ?', next, name);
 }

@@ -25,6 +25,19 @@ export interface Lineage {
   readonly birth: Stamp;
   /** The last update of each column that has changed since the insert, by column id. */
   readonly updates: ReadonlyMap<number, Stamp>;
+  /** The rows that it refers to, by column id; see references.ts. */
+  readonly parents: ReadonlyMap<number, Parent>;
+  /**
+   * When the key of a deleted row was used for another one, if it was. It names a writer only if
+   * that one has made both the deletion and the insert.
+   */
+  readonly reuse: Dot | null;
+}
+
+/** The insert of a row that another refers to, with the key and hash that the writer saw. */
+export interface Parent extends Dot {
+  readonly key: bigint;
+  readonly hash: number;
 }
 
 /** Writers from this number on are unknown. The rest of the number is the hash of the row. */
@@ -33,7 +46,13 @@ const UNKNOWN_WRITER = 2 ** 32;
 /** In a row's data, the lineage is a blob with this column id. It comes before the values. */
 const LINEAGE_ID = 0;
 
-const NO_UPDATES: Lineage['updates'] = new Map();
+/**
+ * `reuse` is encoded as the update of a column with this id, and a parent with this plus the id of
+ * its column. Release 0.3 ignores them.
+ */
+const PARENT_ID = 2 ** 20;
+
+const PLAIN: Omit<Lineage, 'birth'> = { updates: new Map(), parents: new Map(), reuse: null };
 const scratch = new ByteWriter();
 
 /** Returns the number that stands for a node in stamps. */
@@ -46,13 +65,13 @@ export function writerOf(node: string): number {
  * 0.2. Equal copies of such a row get equal births.
  */
 export function impliedBy({ time, hash }: Version): Lineage {
-  return { birth: { time, writer: UNKNOWN_WRITER + hash, seen: [] }, updates: NO_UPDATES };
+  return { birth: { time, writer: UNKNOWN_WRITER + hash, seen: [] }, ...PLAIN };
 }
 
 /** Returns the lineage of a new row. `replaced` is that of the row that had its key before. */
 export function inserted(dot: Dot, replaced: Lineage | null): Lineage {
   const earlier = replaced === null ? [] : [replaced.birth, ...replaced.updates.values()];
-  return { birth: stampAfter(dot, earlier), updates: NO_UPDATES };
+  return { birth: stampAfter(dot, earlier), ...PLAIN };
 }
 
 /** Returns the stamp of a write that has seen `earlier`. */
@@ -94,7 +113,7 @@ export function hasSeen(later: Stamp, earlier: Dot): boolean {
 }
 
 /** Encodes a lineage: the birth, and then the column id and stamp of each update. */
-export function encodeLineage({ birth, updates }: Lineage): Uint8Array {
+export function encodeLineage({ birth, updates, parents, reuse }: Lineage): Uint8Array {
   const write = (stamp: Stamp): void => {
     scratch.varint(stamp.seen.length);
     for (const { writer, time } of [stamp, ...stamp.seen]) scratch.varint(writer).i64(time);
@@ -104,6 +123,14 @@ export function encodeLineage({ birth, updates }: Lineage): Uint8Array {
   for (const [column, stamp] of updates) {
     scratch.varint(column);
     write(stamp);
+  }
+  for (const [column, { time, writer, key, hash }] of parents) {
+    scratch.varint(PARENT_ID + column);
+    write({ time, writer, seen: [{ writer: UNKNOWN_WRITER + hash, time: key }] });
+  }
+  if (reuse !== null) {
+    scratch.varint(PARENT_ID);
+    write({ ...reuse, seen: [] });
   }
   return Buffer.from(scratch.view());
 }
@@ -125,8 +152,22 @@ export function decodeLineage(bytes: Uint8Array): Lineage {
   };
   const birth = read();
   const updates = new Map<number, Stamp>();
-  while (reader.left > 0) updates.set(reader.varint(), read());
-  return { birth, updates };
+  let { parents, reuse } = PLAIN;
+  while (reader.left > 0) {
+    const [id, stamp] = [reader.varint(), read()];
+    const {
+      time,
+      writer,
+      seen: [seen],
+    } = stamp;
+    if (id < PARENT_ID) updates.set(id, stamp);
+    else if (seen === undefined) reuse = { time, writer };
+    else {
+      const parent = { time, writer, key: seen.time, hash: seen.writer - UNKNOWN_WRITER };
+      parents = new Map(parents).set(id - PARENT_ID, parent);
+    }
+  }
+  return { birth, updates, parents, reuse };
 }
 
 /** Returns a row's data, given its encoded values and lineage. */

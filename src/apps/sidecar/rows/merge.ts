@@ -11,7 +11,8 @@ import type { Revision } from '../schema/revision.ts';
 import type { Cell } from './cell.ts';
 import { REASONS } from './conflicts.ts';
 import { isSameCell, join, type Side } from './join.ts';
-import { decodeLineage, impliedBy, lineageIn, stampAfter } from './lineage.ts';
+import { compareDots, decodeLineage, impliedBy, lineageIn, stampAfter } from './lineage.ts';
+import { childrenOf, displaces, lostParents } from './references.ts';
 import { type Key, readRows, type Row } from './row.ts';
 import { lineageOf, type StoredVersion, type Table } from './table.ts';
 import { accountsFor, reachOf, repetitionOf } from './tombstone.ts';
@@ -43,6 +44,8 @@ export class Merge {
   readonly #file: AppFile;
   readonly #context: MergeContext;
   readonly #refused: (readonly [Table, Row])[] = [];
+  /** The rows whose parents may have lost their keys. */
+  readonly #suspects: (readonly [Table, Key])[] = [];
 
   constructor(file: AppFile, context: MergeContext) {
     this.writes = context.writes;
@@ -61,6 +64,26 @@ export class Merge {
     if (local === null) this.#adopt(table, row, null);
     else if (local.isDeleted) this.#onDeleted(table, row, local);
     else this.#onPresent(table, row, local);
+    if (row.data === null) return;
+    if (table.parents.length > 0) this.#suspects.push([table, row.key]);
+    if (local === null || table.children.length === 0) return;
+    const now = table.version(row.key);
+    if (now !== null && displaces(lineageOf(now), lineageOf(local).birth))
+      for (const [{ child }, key] of childrenOf(table, row.key)) this.#suspects.push([child, key]);
+  }
+
+  /** Notes the version of a row in the cluster, and leaves the row in the file as it is. */
+  learn(table: Table, row: Row): void {
+    this.writes.observe(table, row.time);
+    const local = table.version(row.key);
+    if (local === null || compareVersions(row, local) > 0) table.setVersion(row, local);
+  }
+
+  /** Applies a row of the only node that writes. Call `finish` after the last row. */
+  follow(table: Table, row: Row): void {
+    this.writes.observe(table, row.time);
+    const local = table.version(row.key);
+    if (local === null || compareVersions(row, local) > 0) this.#adopt(table, row, local);
   }
 
   /** Retries the received rows that violated a constraint. Those that fail again keep waiting. */
@@ -68,6 +91,7 @@ export class Merge {
     for (const [table, row] of this.#refused)
       if (isCurrent(table, row) && store(this.#file, table, row))
         stopWaiting(this.#file, table, row.key);
+    for (const [table, key] of this.#suspects) this.#checkParents(table, key);
   }
 
   /** Applies or discards a batch of the rows that were set aside for violating a constraint. */
@@ -78,6 +102,28 @@ export class Merge {
     for (const row of this.#file.all<[Uint8Array]>(sql).flat().flatMap(readRows)) {
       const table = tables.get(row.object);
       if (table !== undefined) this.#resolve(table, row);
+      if (table !== undefined && table.parents.length > 0) this.#suspects.push([table, row.key]);
+    }
+  }
+
+  #checkParents(table: Table, key: Key): void {
+    const [cells, version] = [table.read(key), table.version(key)];
+    if (cells === null || version === null) return;
+    const lineage = lineageOf(version);
+    const { isLost, equal } = lostParents(table, cells, lineage);
+    if (isLost) return this.#removeOrphan(table, key);
+    const parents = new Map([...lineage.parents, ...equal]);
+    if (equal.size > 0) this.#publish(table, key, { cells, lineage: { ...lineage, parents } });
+  }
+
+  /** The key of a removed row can be generated again, so the rows that refer to it go too. */
+  #removeOrphan(table: Table, key: Key): void {
+    const orphans: (readonly [Table, Key])[] = [[table, key]];
+    for (const [one, its] of orphans) {
+      const [cells, version] = [one.read(its), one.version(its)];
+      if (cells === null || version === null) continue;
+      this.#remove(one, { ...version, key: its }, cells, REASONS.parent);
+      for (const [{ child }, next] of childrenOf(one, its)) orphans.push([child, next]);
     }
   }
 
@@ -116,6 +162,10 @@ export class Merge {
     if (cells === null) return isNewer ? this.#adopt(table, row, local) : undefined;
     const isImplied = local.lineage === null;
     const own: Live = { version: local, lineage: lineageOf(local), isImplied, cells };
+    // After a crash, a write that was sent is read from the log again, and may have new columns.
+    if (row.data !== null && row.time === local.time && row.revision < local.revision)
+      if (isSameWrite(own, liveOf(table, row, row.data)))
+        return isNewer ? this.#publish(table, key, own) : undefined;
     if (row.data !== null) return this.#join(table, row, own, liveOf(table, row, row.data));
     if (survives(own, row)) return isNewer ? this.#publish(table, key, own) : undefined;
     if (!accountsFor(row, local)) table.report(cells, REASONS.deleted, { time: local.time });
@@ -172,7 +222,7 @@ export class Merge {
   }
 
   /** Stores a merged row, and sends it with a time that is later than all that this node knows. */
-  #publish(table: Table, key: Key, { cells, lineage }: Side): void {
+  #publish(table: Table, key: Key, { cells, lineage }: Omit<Side, 'isImplied'>): void {
     const row = table.rowOf(key, cells, this.writes.next().time, lineage);
     this.writes.publish(table, row, null);
     this.#store(table, row);
@@ -223,16 +273,17 @@ export class Merge {
   }
 
   /**
-   * Deletes a row that lost a UNIQUE conflict. The deletion gets the timestamp of the deleted row,
-   * so any later write to that row wins over the deletion.
+   * Deletes a row that lost a UNIQUE conflict, or its parent. The deletion gets the timestamp of
+   * the deleted row, so any later write to that row wins over the deletion.
    */
   #remove(
     table: Table,
     { key, time, hash }: Version & { readonly key: Key },
     cells: readonly Cell[],
+    reason: string = REASONS.unique,
   ): void {
     table.delete(key);
-    table.report(cells, REASONS.unique, { time });
+    table.report(cells, reason, { time });
     const row = table.tombstoneOf(key, { time, hash: hash + 1 });
     this.writes.publish(table, row, table.version(key));
   }
@@ -254,6 +305,11 @@ function liveOf(table: Table, version: Version, data: Uint8Array): Live {
   const bytes = lineageIn(data);
   const lineage = bytes === null ? impliedBy(version) : decodeLineage(bytes);
   return { version, lineage, isImplied: bytes === null, cells: table.codec.decode(data) };
+}
+
+function isSameWrite(own: Live, received: Live): boolean {
+  const isKnown = !own.isImplied && !received.isImplied;
+  return isKnown && compareDots(own.lineage.birth, received.lineage.birth) === 0;
 }
 
 /** Whether a row wins over a deletion. */

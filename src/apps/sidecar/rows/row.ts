@@ -1,5 +1,6 @@
 import { ByteReader, type ByteWriter } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { decodeRevision, encodeRevision, type Revision } from '../schema/revision.ts';
 import { readCell, writeCell } from './cell.ts';
 import type { Version } from './version.ts';
 
@@ -39,6 +40,17 @@ export function readRows(bytes: Uint8Array): Row[] {
     if (reader.failed) throw malformedRow();
   }
   return rows;
+}
+
+/** Returns a row that carries a revision through the outbox. No table has the id 0. */
+export function rowWith(revision: Revision): Row {
+  const data = Buffer.from(encodeRevision(revision));
+  return { object: 0, revision: revision.number, key: 0n, time: 0n, hash: 0, data };
+}
+
+/** Reverses `rowWith`. Returns null for a row of a table. */
+export function revisionIn({ object, data }: Row): Revision | null {
+  return object === 0 && data !== null ? decodeRevision(Buffer.from(data).toString()) : null;
 }
 
 /** Creates the error for a row that cannot be decoded. */

@@ -6,7 +6,7 @@ import { hasPrimaryKey, hasRowidKey, keyColumns } from '../schema/columns.ts';
 import type { Revision } from '../schema/revision.ts';
 import type { Tracked } from '../schema/tracked.ts';
 import { CREATED_AT, matchesKey } from '../schema/triggers.ts';
-import { type Cell, cellColumn, cellParameter } from './cell.ts';
+import { type Cell, cellColumn, cellParameter, cellToHex } from './cell.ts';
 import { digestsOf, readDigests, RowCodec } from './codec.ts';
 import { countEqual, type SavedRow, saveRow } from './conflicts.ts';
 import { hasCounter } from './keys.ts';
@@ -45,6 +45,15 @@ export function lineageOf(version: StoredVersion): Lineage {
   return version.lineage === null ? impliedBy(version) : decodeLineage(version.lineage);
 }
 
+/** A foreign key to a table in which two nodes can generate the same key. */
+export interface Reference {
+  readonly child: Table;
+  readonly parent: Table;
+  /** The position and the id of the child's column. */
+  readonly at: number;
+  readonly id: number;
+}
+
 /** Reads and writes the rows of one replicated table, and their versions. */
 export class Table {
   readonly tracked: Tracked;
@@ -56,8 +65,13 @@ export class Table {
   readonly hasCounter: boolean;
   /** Whether SQLite generates the key of a row that is inserted without one. */
   readonly generatesKeys: boolean;
+  /** The references from this table, and to it. `link` finds them. */
+  parents: Reference[] = [];
+  children: Reference[] = [];
   readonly #file: AppFile;
   readonly #sql: ReturnType<typeof statementsOf>;
+  /** The versions that were made without the write lock; see ahead.ts. */
+  readonly #unstored = new Map<bigint | string, readonly [Key, StoredVersion]>();
 
   constructor(file: AppFile, tracked: Tracked, revision: Revision) {
     this.tracked = tracked;
@@ -111,6 +125,15 @@ export class Table {
     return this.#file.all<Cell[]>(this.#sql.read, ...this.codec.cellsOf(key))[0] ?? null;
   }
 
+  /** Returns the keys of the rows that have `value` in the column at the position `at`. */
+  keysWith(at: number, value: Key): readonly Key[] {
+    const sql = `${this.#sql.select} WHERE ${quoted(this.revision.columns[at]?.name ?? '')} = ?`;
+    return this.#file.all<Cell[]>(sql, value).flatMap((cells) => {
+      const key = this.codec.keyOf(cells);
+      return key === null ? [] : [key];
+    });
+  }
+
   /** Iterates over the rows after `key` in primary key order, or over all rows if `key` is null. */
   rowsAfter(key: Key | null): Iterable<Cell[]> {
     const statement = this.#file.prepare(key === null ? this.#sql.all : this.#sql.after);
@@ -150,6 +173,9 @@ export class Table {
   }
 
   version(key: Key): StoredVersion | null {
+    const isInMemory = this.#unstored.size > 0 && !this.#file.isWriting;
+    const unstored = isInMemory ? this.#unstored.get(idOf(key)) : undefined;
+    if (unstored !== undefined) return unstored[1];
     const [row] = this.#file.all<VersionRow>(SELECT_VERSION, this.tracked.slot, key);
     if (row === undefined) return null;
     const [time, hash, revision, deleted, lineage, digests] = row;
@@ -160,7 +186,23 @@ export class Table {
   /** Stores the version of `row`. A deletion keeps the lineage of `last`, the previous version. */
   setVersion({ key, time, hash, revision, data }: Row, last: StoredVersion | null): void {
     const lineage = data === null ? last && encodeLineage(lineageOf(last)) : lineageIn(data);
-    const version = [time, hash, revision, Number(data === null), lineage, data && digestsOf(data)];
+    const digests = data && digestsOf(data);
+    const version = { time, hash, revision, isDeleted: data === null, lineage, digests };
+    if (this.#file.isWriting) this.#store(key, version);
+    else this.#unstored.set(idOf(key), [key, version]);
+  }
+
+  /** Writes the versions that were made without the write lock. Needs that lock. */
+  storeVersions(): void {
+    for (const [key, version] of this.#unstored.values()) this.#store(key, version);
+  }
+
+  forgetUnstored(): void {
+    this.#unstored.clear();
+  }
+
+  #store(key: Key, { time, hash, revision, isDeleted, lineage, digests }: StoredVersion): void {
+    const version = [time, hash, revision, Number(isDeleted), lineage, digests];
     this.#file.prepare(REPLACE_VERSION).get(this.tracked.slot, key, ...version);
   }
 
@@ -212,6 +254,7 @@ function statementsOf(file: AppFile, { name, columns, sql }: Revision) {
   return {
     logged: `SELECT ${names.map((_, at) => cellColumn(`val_${at + 1}`)).join()}, CAST(id AS REAL),
       type, ${CREATED_AT} FROM ${LOG} WHERE slot = ? AND id > ? AND id <= ?`,
+    select: `SELECT ${cells} FROM ${table}`,
     read: `SELECT ${cells} FROM ${table} WHERE ${isRow}`,
     all: `SELECT ${cells} FROM ${table} ORDER BY ${order}`,
     after: `SELECT ${cells} FROM ${table} WHERE (${keyNames.join()}) > (${bound.join()})
@@ -225,4 +268,8 @@ function statementsOf(file: AppFile, { name, columns, sql }: Revision) {
       RETURNING ${cells}`,
     delete: `DELETE FROM ${table} WHERE ${isRow}`,
   };
+}
+
+function idOf(key: Key): bigint | string {
+  return typeof key === 'bigint' ? key : cellToHex(key);
 }

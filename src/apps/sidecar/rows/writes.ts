@@ -8,6 +8,7 @@ import type { Logged } from './change-log.ts';
 import { REASONS, ROW_MIB_MAX } from './conflicts.ts';
 import {
   type Dot,
+  encodeLineage,
   inserted,
   lastTimeOf,
   type Lineage,
@@ -15,17 +16,24 @@ import {
   stampOf,
   withLineage,
 } from './lineage.ts';
+import { isReferredTo, parentsOf } from './references.ts';
 import { type Key, type Row, sizeOf } from './row.ts';
 import { lineageOf, type StoredVersion, type Table } from './table.ts';
 import { deletionOf, repetitionOf } from './tombstone.ts';
 import { hashOf, nextTime, UNKNOWN_TIME, type Version } from './version.ts';
 import { waitingCells } from './waiting.ts';
 
+const NO_WRITER = 0;
+
 /** How a node's writes are marked and handled. */
 export interface Author {
   readonly writer: number;
   /** Whether rows that disappear without a DELETE are deleted on all nodes, without an operator. */
   readonly replicatesDrops: boolean;
+  /** Whether no other node writes, so that no write is concurrent with another. */
+  readonly isSole: boolean;
+  /** The clock, if it is ahead of the one in the file. */
+  readonly clock: bigint | null;
 }
 
 /** What a row needs, according to a comparison with its last version. */
@@ -53,7 +61,7 @@ export class Writes {
 
   /** `start` is the clock before the application's transaction, if a part of it is done. */
   constructor(file: AppFile, author: Author, start: bigint | null = null) {
-    this.clock = BigInt(file.get('clock'));
+    this.clock = author.clock ?? BigInt(file.get('clock'));
     this.start = start ?? this.clock;
     this.hasWaiting = file.number(`SELECT 1 FROM ${WAITING} LIMIT 1`) === 1;
     this.#file = file;
@@ -91,17 +99,23 @@ export class Writes {
       live !== null && this.#mayBeOutdated(table, live, type === 'update' ? cells : null);
     if (type === 'delete') {
       const hash = deletionOf(isBlind ? 0 : (live?.hash ?? 0));
-      this.publish(table, table.tombstoneOf(key, { time: dot.time, hash }), last);
+      this.publish(
+        table,
+        table.tombstoneOf(key, { time: dot.time, hash }),
+        deletedBy(dot, table, last),
+      );
     } else if (type === 'insert' || live === null || isUnseen || isBlind) {
       if (type === 'update' && last?.isDeleted === true && table.tracked.copied !== undefined)
         table.report(cells, REASONS.revived, { time: last.time });
-      const lineage = inserted(dot, last === null || isBlind ? null : lineageOf(last));
-      this.publish(table, table.rowOf(key, cells, dot.time, lineage), null);
+      const before = last === null || isBlind ? null : lineageOf(last);
+      const reuse = last === null ? null : this.#reuseOf(table, { key, dot, last });
+      const lineage = { ...inserted(dot, before), reuse };
+      this.publish(table, table.rowOf(key, cells, dot.time, linked(table, cells, lineage)), null);
     } else {
       const values = table.codec.encode(cells);
       if (hashOf(values) === live.hash) return;
       const lineage = updated(lineageOf(live), table.changed(live, values), () => dot);
-      this.publish(table, table.rowOf(key, cells, dot.time, lineage), null);
+      this.publish(table, table.rowOf(key, cells, dot.time, linked(table, cells, lineage)), null);
     }
   }
 
@@ -141,7 +155,10 @@ export class Writes {
     const { writer } = this.#author;
     const last = table.version(key);
     let row: Row;
-    if (last === null) row = table.rowOf(key, cells, UNKNOWN_TIME, null);
+    if (this.#author.isSole) {
+      const dot = this.next();
+      row = table.rowOf(key, cells, dot.time, inserted(dot, null));
+    } else if (last === null) row = table.rowOf(key, cells, UNKNOWN_TIME, null);
     else if (last.isDeleted || this.#saveUnseen(table, key, last)) {
       const time = nextTime(last.time, 0);
       row = table.rowOf(key, cells, time, inserted({ time, writer }, lineageOf(last)));
@@ -158,7 +175,8 @@ export class Writes {
         const { time } = stampOf(before, id);
         return { time: (time > own ? time : own) + 1n, writer };
       };
-      row = table.rowOf(key, cells, last.time + 1n, updated(before, changed, dotOf));
+      const lineage = linked(table, cells, updated(before, changed, dotOf));
+      row = table.rowOf(key, cells, last.time + 1n, lineage);
     }
     this.publish(table, row, null);
     return row;
@@ -192,6 +210,19 @@ export class Writes {
     });
   }
 
+  /** Returns `Lineage.reuse` for an insert that follows the version `last`. */
+  #reuseOf(
+    table: Table,
+    { key, dot, last }: { readonly key: Key; readonly dot: Dot; readonly last: StoredVersion },
+  ): Dot | null {
+    if (table.children.length === 0) return null;
+    const { reuse } = lineageOf(last);
+    if (!last.isDeleted) return reuse;
+    // A row that is deleted and inserted at once, while others refer to it, stays the same row.
+    if (last.time > this.start && isReferredTo(table, key, last.time)) return null;
+    return reuse?.time === last.time ? dot : { time: dot.time, writer: NO_WRITER };
+  }
+
   /** The application cannot see a waiting row. If its write replaces one, saves that row. */
   #saveUnseen(table: Table, key: Key, version: Version): boolean {
     const cells = this.waiting(table, key, version);
@@ -219,8 +250,19 @@ export function needOf(
   return isOlder && table.changed(last, values).length === 0 ? 'nothing' : 'correction';
 }
 
+/** Notes in the lineage that a deletion keeps that this node has made it. */
+function deletedBy(dot: Dot, table: Table, last: StoredVersion | null): StoredVersion | null {
+  if (last === null || table.children.length === 0) return last;
+  return { ...last, lineage: encodeLineage({ ...lineageOf(last), reuse: dot }) };
+}
+
+function linked(table: Table, cells: readonly Cell[], lineage: Lineage): Lineage {
+  if (table.parents.length === 0) return lineage;
+  return { ...lineage, parents: parentsOf(table, cells, lineage.parents) };
+}
+
 function updated(
-  { birth, updates }: Lineage,
+  { updates, ...rest }: Lineage,
   columns: readonly number[],
   dotOf: (column: number) => Dot,
 ): Lineage {
@@ -229,5 +271,5 @@ function updated(
     const earlier = updates.get(id);
     next.set(id, stampAfter(dotOf(id), earlier === undefined ? [] : [earlier]));
   }
-  return { birth, updates: next };
+  return { ...rest, updates: next };
 }

@@ -4,7 +4,7 @@ import { BUILT_IN } from '../../../base/pure/built-in.ts';
 import { foldName } from '../../../base/pure/text.ts';
 import { quoted } from '../../../sqlite/text/quote.ts';
 import type { AppFile } from '../file/app-file.ts';
-import { FILE_VERSION, LOG, PREFIX } from '../file/layout.ts';
+import { FILE_VERSION, LOG, logNameOf, PREFIX } from '../file/layout.ts';
 import { keyColumns, readColumns } from './columns.ts';
 import { idOf, isIncluded, readObjects, type SchemaObject, type TablePatterns } from './objects.ts';
 import { forget, loadTracked, saveTracked, track, type Tracked } from './tracked.ts';
@@ -92,6 +92,12 @@ function readDigests(file: AppFile): (table: SchemaObject) => string {
   const tables = Map.groupBy(file.all<[string, string]>(select), ([table]) => foldName(table));
   return ({ name, sql }) => {
     const statements = tables.get(foldName(name))?.map((row) => row.slice(1)) ?? [];
+    // The triggers fail if a tool has dropped their helper table.
+    const helper = foldName(`${logNameOf(name)}_replaced`);
+    const usesHelper = statements.some(([text]) =>
+      foldName(text ?? '').includes(`delete from ${quoted(helper)}`),
+    );
+    if (usesHelper && !tables.has(helper)) statements.push([helper]);
     return sql === null ? '' : hash('sha256', JSON.stringify([FILE_VERSION, statements]), 'base64');
   };
 }

@@ -1,10 +1,11 @@
 import { must } from '../../../base/pure/assert.ts';
 import { foldName } from '../../../base/pure/text.ts';
 import type { AppFile } from '../file/app-file.ts';
-import { type FileState, LOG } from '../file/layout.ts';
+import { type FileState, type Keep, LOG } from '../file/layout.ts';
 import { Table } from '../rows/table.ts';
 import { followSchema } from './capture.ts';
 import { keyColumns } from './columns.ts';
+import { keepCounter } from './keep-counter.ts';
 import { misfitsOf, saveLosses } from './losses.ts';
 import { bind, type Match, match } from './match.ts';
 import { create, fillIndex, rebuild, rename, reshape } from './migrate.ts';
@@ -16,6 +17,10 @@ import { forget, loadTracked, markIncomplete, saveTracked, type Tracked } from '
 /** What a reconciliation needs to know besides the two schemas. */
 export interface Policy extends TablePatterns {
   readonly replicatesDrops: boolean;
+  /** Whether the nodes' keys are kept apart, which needs AUTOINCREMENT. */
+  readonly keepsCounters: boolean;
+  /** Whose schema counts if only one node writes: this file's or the cluster's. */
+  readonly keeps: Keep | null;
   /** Whether the cluster has all rows that the migration of this revision has changed. */
   readonly isSettled: (revision: Revision) => boolean;
 }
@@ -42,6 +47,8 @@ export class Reconciliation {
    * may succeed, for example after rows that violate a new constraint have been deleted.
    */
   readonly failures: Map<number, string> = new Map();
+  /** The names of the tables that have got their AUTOINCREMENT back. */
+  readonly counted: string[] = [];
   /** Whether a failed change would have succeeded with an empty change log. */
   needsEmptyLog = false;
   readonly #file: AppFile;
@@ -62,6 +69,9 @@ export class Reconciliation {
    */
   run(): readonly Revision[] {
     let matches = this.#match();
+    for (const one of this.#policy.keepsCounters ? matches : [])
+      if (keepCounter(this.#file, one)) this.counted.push(one.tracked.object.name);
+    if (this.counted.length > 0) matches = this.#match();
     const blocked = stoppedTables(matches);
     const wanted = matches.filter((one) => this.#isWanted(one, blocked));
     if (wanted.length > 0) {
@@ -75,8 +85,10 @@ export class Reconciliation {
       if (this.#resume[tracked.slot] === 'local' && tracked.missingRows === 'found')
         tracked.missingRows = 'confirmed';
       const isWaiting = !hasData(tracked.object) && waitsFor(stopped, one);
-      const isKept =
-        this.#resume[tracked.slot] === 'local' && (one.isChanged || one.newer.length > 0);
+      const keep = this.#policy.keeps === 'local' ? 'local' : this.#resume[tracked.slot];
+      const isKept = keep === 'local' && (one.isChanged || one.newer.length > 0);
+      // No other node has written while the table was copied.
+      if (this.#policy.keeps !== null) delete tracked.copied;
       tracked.stopped = isWaiting || isKept ? null : this.#whyStopped(one);
       if (tracked.stopped === null && !isWaiting && (one.isChanged || isKept)) changes.push(one);
       if (tracked.stopped !== null && hasData(tracked.object))
@@ -213,7 +225,7 @@ export class Reconciliation {
     const exists = before.object.sql !== null;
     const isForced = slot in this.#resume;
     const base = this.#revisions[before.revision - 1];
-    if (exists) saveLosses(file, before, { base, target, isForced });
+    if (exists && this.#policy.keeps === null) saveLosses(file, before, { base, target, isForced });
     const keyOf = (columns: Revision['columns'] | Tracked['columns']): string =>
       foldName(
         keyColumns([...columns])

@@ -25,6 +25,8 @@ export interface Revision extends SchemaObject {
   readonly columns: readonly SharedColumn[];
   /** The node that made the change. Release 0.2 does not say. */
   readonly by?: string;
+  /** The tenure in which the change was made, if only one node writes. */
+  readonly tenure?: number;
 }
 
 /** The newest revision of each object, by its id. */

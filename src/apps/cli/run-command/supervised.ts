@@ -1,0 +1,26 @@
+// What `quorlite run` and `quorlite sidecar` share when they run a command.
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { Supervision } from '../../../cluster/application/supervisor.ts';
+import type { SupervisionOptions } from './options.ts';
+
+/** The signals that mean nothing to the node, and go to the command. */
+const PASSED_ON = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
+
+/** Passes signals on from now on. @throws {QuorliteError} if this platform runs no command */
+export function passSignals(signal: (name: NodeJS.Signals) => void): void {
+  if (process.platform === 'win32') throw refusal('it needs Linux or macOS. Use WSL');
+  for (const name of PASSED_ON) process.on(name, () => signal(name));
+}
+
+/** Returns the limits that the options give a supervisor. */
+export function limitsOf(
+  options: SupervisionOptions,
+): Pick<Supervision, 'cutOffMs' | 'stopMs' | 'restarts'> {
+  return { cutOffMs: options.cutOff, stopMs: options.stopTimeout, restarts: options.restarts };
+}
+
+/** Returns the error for a command that cannot be run. */
+export function refusal(reason: string): QuorliteError {
+  return new QuorliteError('configuration', `Cannot run the command: ${reason}`);
+}
