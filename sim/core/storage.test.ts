@@ -60,11 +60,11 @@ test('L12: a node that lost acknowledged entries must not vote', () => {
 
 /** All nodes repeatedly lose power at the same instant, while writes are in progress. */
 function blackout(seed: number): Plan {
-  // With many clients and slow syncs, a power loss often interrupts a large write.
+  // With many clients, a power loss often interrupts a large write.
   const busy = {
-    clients: 16,
+    clients: 32,
     thinkMs: 20,
-    syncMs: 20,
+    syncMs: 5,
     compactBytes: 20_000,
     sync: 'background',
   } as const;
