@@ -6,6 +6,7 @@ import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { PERSIST_DEFAULT } from '../../replication/replica/compaction.ts';
 import { encodeEntries } from './block.ts';
 import { HistoryStore } from './store.ts';
 
@@ -44,6 +45,16 @@ test('HistoryStore keeps its limit at the cost of the largest history, oldest fi
   assert(store.bytes <= 24_000 && store.givenUp > 0);
   assert.deepEqual([indexes(1), indexes(2).at(-1)], [[1], 100]);
   assert(indexes(2).length >= 18);
+});
+
+test('HistoryStore keeps the entries since a checkpoint that is older than a short window', () => {
+  const { clock, store, append, indexes } = setUp(null);
+  store.keepingOf = (lineage) => ({ windowMs: 10_000, endedMs: null, isEnding: false, lineage });
+  append(1, 1);
+  clock.advance(PERSIST_DEFAULT.intervalMs + 10_000);
+  assert.deepEqual(indexes(1), [1]);
+  clock.advance(3 * MINUTE_MS);
+  assert.deepEqual(indexes(1), []);
 });
 
 test('HistoryStore gives up everything before the disk is full', () => {

@@ -323,7 +323,7 @@ export class HistoryStore {
         this.#clear(group);
         continue;
       }
-      const ageMs = windowMs + Math.min(windowMs, CHECKPOINT_MS);
+      const ageMs = windowMs + CHECKPOINT_MS;
       const isOld = ({ summary }: HistoryFile): boolean =>
         isExpired(clock, summary.newestMs, ageMs) && isExpired(clock, summary.lastMs, ageMs);
       for (const file of kept.files.slice()) {
