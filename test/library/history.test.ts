@@ -5,7 +5,9 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
+import { silentLogger } from '../../src/base/pure/logger.ts';
 import { below, Sfc32 } from '../../src/base/pure/prng.ts';
+import { openSurvivor } from '../../src/cluster/catalog/survivor.ts';
 import type { Quorlite } from '../../src/index.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
@@ -208,4 +210,40 @@ test('erase() deletes the dropped databases of a name, and leaves the present on
   const isKept = (name: string): boolean => [1, id].includes(Number.parseInt(name, 10));
   const folder = join(cluster.root, 'n1', 'history');
   await until('the deletion', async () => (await readdir(folder)).every(isKept) || null);
+});
+
+test('an index that a recovery has lost stays refused when its content is replaced', async () => {
+  await using cluster = await LibraryCluster.start(1);
+  const { index } = await cluster.node(0).execute('CREATE TABLE t AS SELECT 1 AS a');
+  await cluster.node(0).close();
+  const survivor = await openSurvivor(join(cluster.root, 'n1'), silentLogger);
+  await survivor.makeCluster();
+  await survivor.close();
+  cluster.nodes[0] = await cluster.open(0);
+  const db = cluster.node(0);
+  const lost = { at: index + 100 };
+  await db.execute('INSERT INTO t VALUES (2)');
+  await assert.rejects(db.databases.fork('main', 'lost', lost), /were lost/);
+  const { undo } = await db.databases.restore('main', { at: index });
+  await assert.rejects(db.databases.fork('main', 'lost', lost), /were lost/);
+  await db.databases.restore('main', { at: undo ?? assert.fail() });
+  assert.deepEqual(await values(db), [1, 2]);
+});
+
+test('a dropped database comes back after another one has used its name, and is erased', async () => {
+  await using cluster = await LibraryCluster.start(1);
+  const { databases } = cluster.node(0);
+  const db = cluster.node(0).database('x');
+  await databases.create('x');
+  await db.execute('CREATE TABLE t AS SELECT 1 AS a');
+  await databases.drop('x');
+  await databases.create('x');
+  const { index } = await db.execute('CREATE TABLE t AS SELECT 2 AS a');
+  await databases.restore('x', { at: index });
+  await databases.rename('x', 'y');
+  await databases.drop('y');
+  await databases.erase('y');
+  assert.equal((await databases.dropped())[0]?.name, 'x');
+  await databases.restore('x');
+  assert.deepEqual(await values(db), [1]);
 });

@@ -37,7 +37,7 @@ export interface Span extends Base {
 }
 
 /** A group that is or was a database. */
-export interface Archived extends Omit<Holder, 'namedMs' | 'order'> {
+export interface Archived extends Omit<Holder, 'namedMs' | 'order' | 'isReplaced'> {
   readonly lineage: string;
   /** When the archive learnt of the group. */
   readonly sinceMs: number;

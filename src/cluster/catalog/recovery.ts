@@ -23,6 +23,18 @@ const LOST_GROUPS_MAX = 100_000;
 
 const AGAIN_MS = 200;
 
+/** A group keeps its jumps when it is dropped or replaced, because its history stays. */
+const COLUMNS: readonly Change[] = [
+  ["ALTER TABLE databases ADD COLUMN jumps TEXT NOT NULL DEFAULT '[]'"],
+  ["ALTER TABLE retired ADD COLUMN jumps TEXT NOT NULL DEFAULT '[]'"],
+  [
+    `CREATE TRIGGER keep_jumps AFTER INSERT ON retired BEGIN
+       UPDATE retired SET jumps = d.jumps FROM databases AS d
+       WHERE d.id = new.id AND retired.id = new.id;
+     END`,
+  ],
+];
+
 /** Chooses a jump for each log that ends at `ends`, and saves them in a data directory. */
 export function planJumps(
   { disk, random }: { readonly disk: Disk; readonly random: Random },
@@ -79,11 +91,10 @@ export async function noteJumps(
 }
 
 function changesFor(jumps: Readonly<Record<GroupId, Jump>>, hasColumn: boolean): Change[] {
-  const column: Change = ["ALTER TABLE databases ADD COLUMN jumps TEXT NOT NULL DEFAULT '[]'"];
   const append = `UPDATE databases SET jumps = json_insert(jumps, '$[#]', json(one.value))
     FROM json_each(?) AS one WHERE databases.id = CAST(one.key AS INTEGER)`;
   return [
-    ...(hasColumn ? [] : [column]),
+    ...(hasColumn ? [] : COLUMNS),
     [append, JSON.stringify(jumps)],
     [`UPDATE sqlite_sequence SET seq = seq + ${LOST_GROUPS_MAX} WHERE name = 'databases'`],
   ];

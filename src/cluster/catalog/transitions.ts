@@ -292,7 +292,8 @@ export function finish(token: string, expired: readonly GroupId[]): Change[] {
     // The empty database that a restored one replaces has no past.
     [`DELETE FROM names WHERE holder = (SELECT old FROM ${own} AND kind = 'restore')`],
     [
-      `INSERT INTO retired SELECT id, name, settings, revision, begins, generation, ${NOW}
+      `INSERT INTO retired(id, name, settings, revision, begins, generation, ended)
+       SELECT id, name, settings, revision, begins, generation, ${NOW}
        FROM databases WHERE id = (SELECT old FROM ${own} AND kind NOT IN ('rename', 'restore'))`,
     ],
     [`DELETE FROM databases WHERE ${isOld}`],

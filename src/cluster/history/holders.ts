@@ -69,11 +69,19 @@ function holdersOf(
     holders.push({ ...names, namedMs, endedMs, lineage, begins, record });
     endOf.set(lineage, endedMs);
   }
-  for (const [id, own] of rowsOf) {
-    if (catalog.databases.has(id) || catalog.retired.has(id)) continue;
-    const { name, until } = own.at(-1) as NameRow;
+  // The catalog has forgotten the lineages of these, but a successor begins with the same stamp.
+  const expired = [...rowsOf].filter(
+    ([id]) => !catalog.databases.has(id) && !catalog.retired.has(id),
+  );
+  const firstRows = new Map(
+    rowsOf.values().map(([first]) => [`${first?.since} ${first?.name}`, first as NameRow]),
+  );
+  for (const [id, own] of expired) {
+    const last = own.at(-1) as NameRow;
+    const { name, until: endedMs } = last;
+    const isReplaced = (firstRows.get(`${endedMs} ${name}`)?.id ?? 0) > last.id;
     const lineage = `expired ${id}`;
-    holders.push({ ...namesIn(own, name), endedMs: until, lineage, begins: 0, record: null });
+    holders.push({ ...namesIn(own, name), endedMs, lineage, isReplaced, begins: 0, record: null });
   }
   return holders;
 }

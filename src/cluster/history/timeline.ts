@@ -23,6 +23,8 @@ export interface Holder {
   /** Of two groups with the same last name, the later one has no lower number. */
   readonly order: number;
   readonly lineage: number | string;
+  /** Set if it had a successor, which its lineage does not show. */
+  readonly isReplaced?: boolean;
   /** The log index of the copy from which it started, or 0. */
   readonly begins: Index;
 }
@@ -70,7 +72,8 @@ export class Timeline<T extends Holder> {
   lastHolders(name: string): T[] {
     const holders = new Set(this.#tenures.get(name)?.map(({ holder }) => holder));
     return [...holders]
-      .filter((holder) => holder.name === name && holder === this.lineageOf(holder).at(-1))
+      .filter((holder) => holder.name === name && holder.isReplaced !== true)
+      .filter((holder) => holder === this.lineageOf(holder).at(-1))
       .reverse();
   }
 
