@@ -210,6 +210,36 @@ test('entries that no node has kept leave a gap, which a restore names', async (
   );
 });
 
+test('an erasure keeps no other database from being restored to a time', async () => {
+  const [path, directory] = [await folder(), await folder()];
+  {
+    await using db = await start({ directory, archive: url(path) });
+    await db.databases.create('secret');
+    await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+    await write(db, 'secret', 'CREATE TABLE t AS SELECT 2 a', [path]);
+  }
+  const before = new Date().toISOString();
+  {
+    // The archive is behind, and so misses the end of the database.
+    await using db = await start({ directory });
+    await db.databases.drop('secret');
+    await db.databases.erase('secret');
+    await db.databases.create('secret');
+    await db.database('secret').execute('CREATE TABLE t AS SELECT 3 a');
+  }
+  const later = new Date().toISOString();
+  {
+    await using db = await start({ directory, archive: url(path) });
+    await write(db, 'secret', 'DELETE FROM t', [path]);
+  }
+  const file = await restored(path, { db: 'secret', at: later });
+  const warnings: string[] = [];
+  const logger = { warn: (text: string) => void warnings.push(text) };
+  await using db = await start({ restoreFrom: url(path), restoreAt: before, logger });
+  assert.deepEqual([file, await db.query('SELECT a FROM t')], [[3], [{ a: 1 }]]);
+  assert.match(warnings.join('\n'), /secret is left out: the archive has it from/);
+});
+
 test('old objects expire, and the newest state stays', async () => {
   const path = await folder();
   await using db = await start({ archive: url(path), archiveRetentionMs: 1000 });

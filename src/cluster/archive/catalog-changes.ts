@@ -26,7 +26,7 @@ export interface Goal {
   readonly catalog: Catalog;
   /** An earlier catalog that the manifest matches. With null, every database is compared. */
   readonly matched: Catalog | null;
-  /** The rows in the catalog's `names` of `groupsToCompare`, by group. */
+  /** The rows in the catalog's `names` of `groupsToCompare` and `openGroupsIn`, by group. */
   readonly names: ReadonlyMap<GroupId, readonly NameRow[]>;
   /** Set if this cluster took the place of an earlier one. */
   readonly start: Start | null;
@@ -65,8 +65,9 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
       if (!isDeepStrictEqual(archived, known)) databases[key] = archived;
     } else if (known?.ending === null) {
       if (isOwn && group > catalog.newestId) throw copied();
-      const endedMs = known.endedMs ?? (isOwn ? null : startMs) ?? timeMs;
-      databases[key] = { ...known, endedMs, ending: isOwn ? 'lost' : 'whole' };
+      databases[key] = isOwn
+        ? describeGone(known, goal.names.get(group) ?? [], { ...goal, start })
+        : { ...known, endedMs: known.endedMs ?? startMs ?? timeMs, ending: 'whole' };
     }
   }
   const users = catalog.users === matched?.users ? null : [...catalog.users.entries()];
@@ -94,6 +95,12 @@ export function groupsToCompare({
   return [...new Set(groups)].filter(differs).sort((a, b) => a - b);
 }
 
+/** Returns the groups of a cluster that may still get entries. The catalog may lack some. */
+export function openGroupsIn({ databases }: Manifest, cluster: ClusterId): GroupId[] {
+  const open = Object.keys(databases).filter((key) => databases[key]?.ending === null);
+  return open.filter((key) => key === keyOf(cluster, groupOf(key))).map(groupOf);
+}
+
 function keysToCompare(manifest: Manifest, goal: Goal): Set<string> {
   const keys = [...goal.names.keys()].map((group) => keyOf(goal.cluster, group));
   return new Set(goal.matched === null ? [...Object.keys(manifest.databases), ...keys] : keys);
@@ -118,15 +125,29 @@ function describe(record: DatabaseRecord, known: Archived | undefined, goal: Goa
   const name = must(record.name, () => `Group ${record.id} has no name`);
   const lineage = keyOf(cluster, record.lineage);
   const before = known ?? { name, sinceMs: timeMs, renames: [], spans: [], ending: null };
-  const names = namesOf(before, { name, rows: goal.names.get(record.id) ?? [] }, goal);
+  const rows = goal.names.get(record.id) ?? [];
+  const names = namesOf(before, { name, rows }, startOf(known, goal));
   return { ...before, ...names, name, lineage, begins, endedMs, settings: settingsAnew(record) };
+}
+
+/** Ends a group that was erased or has expired. The catalog still has the rows of its names. */
+function describeGone(known: Archived, rows: readonly NameRow[], goal: Goal): Archived {
+  const { name = known.name, until = null } = rows.at(-1) ?? {};
+  const names = namesOf(known, { name, rows }, startOf(known, goal));
+  const endedMs = known.endedMs ?? until ?? goal.timeMs;
+  return { ...known, ...names, name, endedMs, ending: 'lost' };
+}
+
+/** A group that release 0.3 has archived may be younger than its cluster, but has no row. */
+function startOf(known: Archived | undefined, { start }: Goal): Start | null {
+  return known !== undefined && known.order === undefined ? null : start;
 }
 
 /** Adds what the catalog's rows say about the names of a group to what the archive knows. */
 function namesOf(
   known: Pick<Archived, 'renames' | 'namedMs' | 'order'>,
   { name, rows }: { readonly name: string; readonly rows: readonly NameRow[] },
-  { start }: Goal,
+  start: Start | null,
 ): Pick<Archived, 'renames' | 'namedMs' | 'order'> {
   const added = namesIn(
     rows.filter(({ id }) => id >= (known.order ?? 0)),

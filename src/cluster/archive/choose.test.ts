@@ -40,3 +40,17 @@ test('chooseAll() takes the databases of one cluster after several takeovers', (
   const second = group('second-1', [0, 10], { sinceMs: 200 });
   assert.deepEqual(choose(150, first, second), [['a first-1'], []]);
 });
+
+test('chooseAll() leaves out a database that a cluster has inherited, but never uploaded', () => {
+  const ended = { endedMs: 200, ending: 'whole' } as const;
+  const inherited = { sinceMs: 200, spans: [] };
+  const [names, warnings] = choose(
+    Infinity,
+    group('first-1', [0, 10], ended),
+    group('first-2', [0, 10], { ...ended, name: 'dropped', endedMs: 150 }),
+    group('second-1', [], { ...inherited, order: 1 }),
+    group('second-2', [], { ...inherited, order: 2, name: 'dropped' }),
+  );
+  assert.deepEqual(names, ['a first-1']);
+  assert.match(warnings.join('\n'), /dropped is left out: no copy of it/);
+});

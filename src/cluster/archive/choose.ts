@@ -87,7 +87,7 @@ export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment
     try {
       const resolved = timeline.holderAt(name, moment);
       if (resolved === null) continue;
-      const lack = lackOf(timeline.lineageOf(resolved.holder), resolved.moment);
+      const lack = lackOf(timeline, resolved);
       if (lack !== null) {
         warnings.push(`The database ${name} is left out: ${lack}`);
         continue;
@@ -174,12 +174,16 @@ function lastStored(timeline: Timeline<Keyed>, last: Keyed): Keyed {
   return earlier === undefined ? last : lastStored(timeline, earlier);
 }
 
-/** Says why the archive cannot have had a database yet at `moment`, or returns null. */
-function lackOf(lineage: readonly Keyed[], moment: Moment): string | null {
+/** Says why a cluster must do without a database at a moment, or returns null. */
+function lackOf(timeline: Timeline<Keyed>, { holder, moment }: Resolved<Keyed>): string | null {
+  const lineage = timeline.lineageOf(holder);
+  // A database that was erased before its end was uploaded must not hold up all others.
+  if (lineage.at(-1)?.ending === 'lost' && spanAt(holder, moment) === null)
+    return `the archive has ${periodsText(lineage)}`;
   const first = lineage[0] as Keyed;
-  if (first.isInherited) return null;
-  if (lineage.every(({ spans }) => spans.length === 0))
+  if (lastStored(timeline, holder).spans.length === 0)
     return 'no copy of it has reached the archive';
+  if (first.isInherited) return null;
   const [span] = first.spans;
   const isLater =
     placeTime(first.sinceMs, moment) === 'after' &&

@@ -5,7 +5,13 @@ import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
 import { type Addition, Backlogs, type Ready, type Shared } from './backlogs.ts';
-import { type CatalogChange, changeTo, type Goal, groupsToCompare } from './catalog-changes.ts';
+import {
+  type CatalogChange,
+  changeTo,
+  type Goal,
+  groupsToCompare,
+  openGroupsIn,
+} from './catalog-changes.ts';
 import { Checks } from './checks.ts';
 import type { IsOld } from './inventory.ts';
 import { type LogObject, type LogWriter, Outdated } from './log-writer.ts';
@@ -119,7 +125,8 @@ export class ArchiveWriter {
     const { agent, node, table } = this.#parts;
     const { catalog } = agent;
     const matched = this.#matched;
-    const groups = groupsToCompare({ catalog, matched });
+    const open = matched === null ? openGroupsIn(this.#log.manifest, this.#cluster) : [];
+    const groups = [...new Set([...groupsToCompare({ catalog, matched }), ...open])];
     const rows = Map.groupBy(
       groups.length === 0 ? [] : await table.readNames(null, groups),
       ({ holder }) => holder,

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { LATEST } from '../../database/history/moment.ts';
+import { catalogOf } from '../catalog/contents.ts';
+import { changeTo } from './catalog-changes.ts';
+import { chooseByName } from './choose.ts';
+import { type Archived, emptyManifest, keyOf } from './manifest.ts';
+
+const CLUSTER = 'c'.repeat(32);
+
+/** A group as release 0.3 has archived it at `sinceMs`. */
+function group(id: number, more: Pick<Archived, 'name' | 'begins' | 'sinceMs' | 'renames'>) {
+  const key = keyOf(CLUSTER, id);
+  const point = { index: more.begins, clockMs: more.sinceMs, digest: '', settings: 0 };
+  const span = { id: key, point, pageCount: 0, addedMs: 0, end: point, log: null, bytes: 0 };
+  const rest = { lineage: key, endedMs: null, settings: {}, spans: [span], ending: null };
+  return { [key]: { ...rest, ...more } };
+}
+
+test('changeTo() keeps the past of names in an archive that release 0.3 has taken over', () => {
+  const renames = [{ name: 'prod', untilMs: 3000 }];
+  const databases = {
+    ...group(2, { name: 'old', begins: 1, sinceMs: 1000, renames }),
+    ...group(3, { name: 'prod', begins: 0, sinceMs: 4000, renames: [] }),
+  };
+  const manifest = { ...emptyManifest(), cluster: CLUSTER, takenMs: 1000, databases };
+  const rows = [
+    { id: 2, name: 'old', begins: 1 },
+    { id: 3, name: 'prod' },
+  ];
+  const change = changeTo(manifest, {
+    cluster: CLUSTER,
+    catalog: catalogOf({ databases: rows, operations: [] }),
+    matched: null,
+    names: new Map(),
+    start: null,
+    timeMs: 5000,
+    isOld: () => false,
+  });
+  const upgraded = { ...manifest, databases: { ...databases, ...change.databases } };
+  for (const one of [manifest, upgraded]) {
+    const { archived } = chooseByName({ manifest: one }, 'prod', { ...LATEST, clockMs: 2000 });
+    assert.equal(archived.name, 'old');
+  }
+});
