@@ -12,7 +12,7 @@ const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   bugs: { 'docs/regressions.md': '| X1 | a bug that no test names |' },
   changelog: { 'CHANGELOG.md': '# Changes' },
   comments: { 'src/apps/cli/main.ts': 'export const a = 1;' },
-  dead: { 'src/base/a.ts': '' },
+  dead: { 'src/base/pure/a.ts': '' },
   functions: { 'sim/a.ts': `function f() {\n${'a();\n'.repeat(70)}}` },
   imports: { 'src/apps/cli/main.ts': "import '../../../sim/a.ts';" },
   packages: { 'package.json': '{ "bin": { "a": "bin/a.js" } }' },

@@ -35,11 +35,11 @@ function problemOf(path: string, specifier: string): string | null {
     const [own, other] = [areaOf(path), areaOf(target)];
     return `${own} may not import ${other}: declare what it needs as an interface in ${own}`;
   }
+  if (isPure(path) && !isTest(path) && (target === null || !isPure(target)))
+    return `this folder is pure and may not import '${specifier}': pass it in as an argument`;
   const isInArea = target !== null && areaOf(target) === areaOf(path);
   if (isInArea && !isTest(path) && placeOf(target) > placeOf(path))
     return `${folderOf(path)} may not import ${folderOf(target)}, which comes later in its area`;
-  if (isPure(path) && !isTest(path) && (target === null || !isPure(target)))
-    return `this folder is pure and may not import '${specifier}': pass it in as an argument`;
   return null;
 }
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 
-import { DatabaseNode } from '../../src/cluster/catalog/database-node.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
 import { abort } from '../../src/cluster/catalog/transitions.ts';
 import { open } from '../../src/index.ts';
@@ -56,8 +55,8 @@ test('a chain head that is unaware it was replaced cannot start a transaction', 
 
 test('conversion to a chain fails if it is aborted during the copy', async (t) => {
   const changes = t.mock.method(CatalogTable.prototype, 'change');
-  const found = Reflect.get(DatabaseNode.prototype, 'found');
-  function late(this: DatabaseNode, group: number, write: WriteCopy): Promise<void> {
+  const found = Reflect.get(NodeHost.prototype, 'found');
+  function late(this: NodeHost, group: number, write: WriteCopy): Promise<void> {
     return found.call(this, group, async (path) => {
       const index = await write(path);
       const table = changes.mock.calls[0]?.this as CatalogTable;
@@ -66,7 +65,7 @@ test('conversion to a chain fails if it is aborted during the copy', async (t) =
       return index;
     });
   }
-  t.mock.method(DatabaseNode.prototype, 'found', late);
+  t.mock.method(NodeHost.prototype, 'found', late);
   await assert.rejects(convert({}), { code: 'moved' });
   await execute(databases.main, ['UPDATE t SET x = 1']);
 });

@@ -265,7 +265,7 @@ export class NodeHost implements TransportEvents {
     if (peer.role !== 'witness') this.#abilities.set(peer.incarnation, peer.abilities ?? []);
     this.#host.onConnected(peer);
     this.#contacts.onConnected(peer);
-    this.groups.repairs.surveySoon();
+    this.groups.repairs.onConnected(peer.id);
     this.#awake.get(CLUSTER_GROUP)?.membership.onHello(peer);
   }
 

@@ -241,7 +241,6 @@ export class Groups {
 
   /** Drops the queued packets from a disconnected peer. */
   onDisconnected(peer: NodeId): void {
-    this.repairs.onDisconnected(peer);
     // A group that awaits its copy has packets although it sleeps.
     for (const { waiting } of this.#groups.values()) {
       if (waiting.length === 0) continue;

@@ -71,7 +71,7 @@ export class Repairs {
     this.members = members;
     this.#suspectAll();
     this.#repair();
-    this.surveySoon();
+    this.#surveyIn(SOON_MS);
   }
 
   /** Looks at a group that was just registered. */
@@ -79,7 +79,7 @@ export class Repairs {
     this.onClosed(hosted);
     // An outdated member list blocks nodes that join or leave, so do not wait for the survey.
     if (this.members.length > 0 && isOutdated(hosted, this.members)) this.#repairIn(0);
-    this.surveySoon();
+    this.#surveyIn(SOON_MS);
   }
 
   /** Call it when a group gets a log with which it sleeps. */
@@ -88,19 +88,15 @@ export class Repairs {
     this.#survey.onClosed(hosted.plan.group);
   }
 
-  onDisconnected(peer: NodeId): void {
-    this.#survey.onDisconnected(peer);
+  onConnected(peer: NodeId): void {
+    this.#survey.onConnected(peer);
+    this.#surveyIn(SOON_MS);
   }
 
   /** Returns the nodes without which a group may sleep. They find what they lack by a survey. */
   excusedOf(hosted: HostedGroup): readonly NodeId[] {
     const silent = [...this.#silent.keys()];
     return silent.length === 0 || this.#isDue(hosted, silent) ? [] : silent;
-  }
-
-  /** Makes the next survey happen soon. */
-  surveySoon(): void {
-    this.#surveyIn(SOON_MS);
   }
 
   /** Compares the logs with those of the other nodes now. Then starts repairs, and calls `done`. */

@@ -76,8 +76,8 @@ export class Survey {
     this.#firstMark += this.#closed.splice(0, CLOSED_MAX / 2).length;
   }
 
-  /** The next connection may be to another process, with other marks. */
-  onDisconnected(peer: NodeId): void {
+  /** A new connection may be to another process, with other marks. */
+  onConnected(peer: NodeId): void {
     this.#marks.delete(peer);
   }
 
