@@ -86,7 +86,7 @@ async function listing(): Promise<void> {
     await using db = await open({ directory });
     await db.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, v)');
     for (let commit = 0; commit < 10_000; commit++)
-      await db.execute('REPLACE INTO t VALUES (?, randomblob(160000))', [commit % 400]);
+      await db.execute('REPLACE INTO t VALUES (?, randomblob(102000))', [commit % 400]);
   }
   const files = readdirSync(join(directory, 'history'));
   const sizes = files.map((name) => statSync(join(directory, 'history', name)).size);

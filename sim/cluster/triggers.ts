@@ -37,8 +37,10 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: a lost position is accepted': hasRecovery,
   'eras: history never expires': ({ hasArchive }) => !hasArchive,
   'space: an upload pushes history out': ({ tight }) => tight === 'disk',
-  'space: a restart forgets the undos': ({ faults }) =>
-    faults.some(({ kind }) => /kill|power|blackout|restart/.test(kind)),
+  'space: a restart forgets the undos': ({ faults, roles }) =>
+    faults.some(
+      ({ kind }) => kind === 'blackout' || (roles.length === 1 && /kill|power/.test(kind)),
+    ),
   'history: a node lists only its own commits': (plan) => hasOnly(plan, 'add'),
   'history: the last entries before a drop are not synced': (plan) => hasOnly(plan, 'blackout'),
   'archive: a writer ignores that another was first': ({ bucket }) => bucket.conditions === 'obeys',

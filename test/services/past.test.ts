@@ -106,7 +106,7 @@ test('a restored cluster keeps its names, its past, and refuses old positions', 
   assert(!answers.has(200));
   assert.deepEqual([await rows(node, 'shop'), await rows(node, 'main')], ['1,2,3', '1,2']);
   for (let value = 4; value < 40; value++) await add(node, 'shop', value);
-  assert.match(await firstEvent(node, `db=shop&since=${position}`), /belongs to another database/);
+  assert.match(await firstEvent(node, `db=shop&since=${position}`), /^Cannot read the changes/);
   await add(node, 'main', 3);
   await node.untilRestored('1,2,3');
   assert.equal(await node.restored('--at', time), '1');

@@ -166,8 +166,9 @@ export class Keeper {
   async #renew(): Promise<void> {
     const tenant = this.#tenant;
     const { world } = tenant;
+    // A promise must outlast the fault that has brought the client here.
+    await world.eventually(30_000, () => (tenant.setting.isCalmSince(world.now) ? null : 'faults'));
     const [old, group] = [this.#name, this.#name === '' ? null : await this.#group()];
-    // An operation without an answer may still end, and the next load ends the last one's promise.
     if (group !== null) await this.#checkUndos(4);
     const beganMs = world.now;
     const isErased = old !== '' && (await tenant.discard(old));
