@@ -258,6 +258,8 @@ export class TimeTravel {
     const reason = 'reason' in found ? found.reason : 'it keeps no history';
     if (isForced) return { kind: 'refused', reason };
     const text = `no node could keep the present content for an undo (${reason})`;
+    if (found.kind === 'off' && record.settings.historyMs > 0)
+      throw new QuorliteError('not-kept', 'no node keeps history');
     if (found.kind === 'failed') throw new QuorliteError('moved', `${text}: try again`);
     const remedy = 'Make room, fork it instead, or restore with the option "force"';
     throw new QuorliteError('invalid-request', `${text}. ${remedy}`);
