@@ -25,6 +25,9 @@ import type { Unit } from '../rows/outbox.ts';
 import { saveTracked } from '../schema/tracked.ts';
 import type { Upkept } from '../upkeep.ts';
 
+/** How long a standby that has just started leaves the term to the node that has written last. */
+const HEIR_MS = 3000;
+
 /**
  * What the node's supervisor asks of the sidecar. `check` succeeds if this node may claim a term.
  * After `begin`, the command may start. `end` follows its exit, and sends everything.
@@ -58,6 +61,8 @@ export class Succession {
   hasCaughtUp = false;
   readonly #replicator: Succeeding;
   #asked: Asked | null = null;
+  /** When this sidecar first reached its cluster, by `clock.now`. */
+  #joinedAt = Infinity;
   /** The counters that the cluster is known to have, by the id of the table. */
   #counters: ReadonlyMap<number, bigint> = new Map();
 
@@ -87,6 +92,7 @@ export class Succession {
     const own = file.get('tenure');
     const sent = tenures.find(({ node, term }) => node === own?.node && term === own.term) ?? null;
     this.head = tenures[0] ?? null;
+    this.#joinedAt = Math.min(this.#joinedAt, file.clock.now());
     // A file that has lost commits, or was restored, lacks changes that it has sent.
     const reached = file.get('position') + file.number(`SELECT max(id) FROM ${LOG}`);
     const continues = sent === this.head && sent?.node === options.node && reached >= sent.position;
@@ -155,6 +161,7 @@ export class Succession {
       throw waits('the sidecar is starting');
     }
     if (replica.role === 'standby') await this.#requireFit();
+    if (replica.role === 'standby' && request.kind === 'check') await this.#letHeirGoFirst();
     if (request.kind !== 'begin') return true;
     if (replica.role === 'standby') return await this.#beginTenure(request.term);
     if (replica.role === 'heir') await replica.resume(must(this.head, () => 'No tenure'));
@@ -214,6 +221,15 @@ export class Succession {
       );
     if (!replica.isAgreed || incomplete.length > 0) throw waits('the file is being copied');
     if (this.#stopped.length > 0) throw waits(`${this.#stopped.join(', ')} cannot be replicated`);
+  }
+
+  /** After a restart of all nodes, the one that has written last may have unsent changes. */
+  async #letHeirGoFirst(): Promise<void> {
+    const { store, replica, options } = this.#replicator;
+    const { node } = this.head ?? FIRST_TENURE;
+    if (node === options.node || replica.file.clock.now() - this.#joinedAt >= HEIR_MS) return;
+    if ((await store.members()).some(({ id, version }) => id === node && version !== ''))
+      throw waits(`node ${node} has run the application last, and may continue`);
   }
 
   /** Receives all that the cluster has. With `takesPart`, that may end within a transaction. */

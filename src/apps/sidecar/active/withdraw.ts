@@ -17,7 +17,7 @@ import { Table } from '../rows/table.ts';
 import { hashOf } from '../rows/version.ts';
 import { stopWaiting, waitingCells } from '../rows/waiting.ts';
 import { needOf } from '../rows/writes.ts';
-import { followSchema } from '../schema/capture.ts';
+import { followSchema, logWidth } from '../schema/capture.ts';
 import { type Column, keyColumns } from '../schema/columns.ts';
 import { dropSql, hasData, type SchemaObject, type TablePatterns } from '../schema/objects.ts';
 import { latestOf, type Revision } from '../schema/revision.ts';
@@ -140,7 +140,7 @@ export class Withdrawal {
     const { position = 0, sentMs = 0 } = this.#known.sent ?? {};
     const sentId = position - file.get('position');
     const bySlot = new Map(all.map((one) => [one.slot, { ...one, codec: codecOf(one.columns) }]));
-    const width = Math.max(0, ...all.map(({ columns }) => loggedWidth(columns)));
+    const width = logWidth(file);
     const values = Array.from({ length: width }, (_, at) => `, ${cellColumn(`val_${at + 1}`)}`);
     const sql = `SELECT slot, type, id <= ? AND ${CREATED_AT} <= ? ${values.join('')} FROM ${LOG}`;
     for (const entry of file.prepare(sql).iterate(sentId, sentMs) as Iterable<never>) {
@@ -234,10 +234,6 @@ function hashOfRow({ codec }: Table, cells: readonly Cell[] | null): number | nu
 
 function codecOf(columns: Tracked['columns']): RowCodec {
   return new RowCodec(columns.map((column) => ({ ...column, absent: cellToHex(null) })));
-}
-
-function loggedWidth(columns: readonly Column[]): number {
-  return keyColumns(columns).length === 0 ? 0 : columns.length;
 }
 
 function namesOf(columns: readonly Column[]): string[] {

@@ -136,10 +136,14 @@ function capture(file: AppFile, one: Tracked, names: readonly string[]): void {
   if (refusal !== null) file.run(`DELETE FROM ${LOG} WHERE slot = ?`, slot);
 }
 
+/** Returns the number of values that an entry of the change log can have. */
+export function logWidth(file: AppFile): number {
+  return file.number(`SELECT count(*) FROM ${BUILT_IN}.pragma_table_info('${LOG}')
+    WHERE name GLOB 'val_*'`);
+}
+
 function widenLog(file: AppFile, width: number): void {
-  const count = `SELECT count(*) FROM ${BUILT_IN}.pragma_table_info('${LOG}')
-    WHERE name GLOB 'val_*'`;
-  for (let at = file.number(count) + 1; at <= width; at++)
+  for (let at = logWidth(file) + 1; at <= width; at++)
     file.exec(`ALTER TABLE ${LOG} ADD COLUMN val_${at}`);
 }
 
