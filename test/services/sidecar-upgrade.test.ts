@@ -8,7 +8,15 @@ import { MAIN } from '../cluster/program.ts';
 import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
 import { PREVIOUS } from '../releases/releases.ts';
 import { rowsOf } from '../sidecar/content.ts';
-import { fileOf, Machines, shows, statusWhen, TIMEOUT_MS } from '../sidecar/machines.ts';
+import {
+  activeOf,
+  fileOf,
+  IDLE_COMMAND,
+  Machines,
+  shows,
+  statusWhen,
+  TIMEOUT_MS,
+} from '../sidecar/machines.ts';
 
 /** Runs the Node program that the link in $0 points to, in place of the one in the arguments. */
 const THROUGH_LINK = ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"'];
@@ -77,4 +85,16 @@ test(`sidecars of ${PREVIOUS.version} are upgraded one at a time, while all writ
   apps[1].exec("UPDATE t SET b = 'b'");
   await cluster.restart(1);
   await everywhere('SELECT DISTINCT a, b FROM t', 'a,b');
+  // Each node in turn gets a command, and loses none of the writes from before.
+  for (const [at, app] of apps.entries()) {
+    const node = cluster.node(at);
+    await node.stop(TIMEOUT_MS);
+    app.exec(`INSERT INTO j VALUES (2, ${at})`);
+    (node.spec.args as string[]).splice(-2, 2, ...IDLE_COMMAND);
+    await cluster.restart(at);
+  }
+  apps[await activeOf(cluster)]?.exec("UPDATE t SET a = 'active'");
+  await everywhere('SELECT DISTINCT a, (SELECT count(*) FROM j) FROM t', 'active,6');
+  for (const url of cluster.urls)
+    assert.equal((await statusWhen(url, ({ state }) => state === 'replicating')).conflicts, 0);
 });
