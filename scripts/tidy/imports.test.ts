@@ -48,9 +48,9 @@ test('checkImports() refuses a file outside the areas', () => {
 });
 
 test('checkImports() keeps the order of the folders in an area, except in tests', () => {
-  const text = "import '../journal/a.ts';";
-  assert.match(findings('src/replication/raft/x.ts', text).join(), /raft may not import journal/);
-  assert.deepEqual(findings('src/replication/raft/x.test.ts', text), []);
+  const text = "import '../host/a.ts';";
+  assert.match(findings('src/replication/peer/x.ts', text).join(), /peer may not import host/);
+  assert.deepEqual(findings('src/replication/peer/x.test.ts', text), []);
   assert.deepEqual(findings('src/sqlite/execute/x.ts', "import '../load/a.ts';"), []);
   assert.match(findings('src/sqlite/other/x.ts', '').join(), /give the folder other its place/);
 });

@@ -74,7 +74,7 @@ test('a position is saved only if its sink and its database are still the same',
    */
   const save = async (): Promise<unknown> => {
     await (await databases.find('a')).caughtUp(20_000);
-    const known = t.mock.method(databases, 'known', () => [before]);
+    const known = t.mock.method(databases, 'knownForSinks', () => [before]);
     const end = new AbortController();
     const sinks = new Sinks({
       clock: SYSTEM_CLOCK,
