@@ -32,6 +32,7 @@ export async function withSource<T>(
   const [store, held] = [node.history, node.held.get(group)];
   const own = { store, group, pace: new Pace(parts.clock, parts.signal ?? null) };
   try {
+    await store.learn(group, own.pace);
     if (endedMs !== null) {
       await whenRemoved(parts, group);
       using saved = await openRetired(store, group);

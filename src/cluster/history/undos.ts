@@ -11,6 +11,7 @@ import { ABSORBED_MS } from '../../base/pure/readings.ts';
 import { withTimeout } from '../../base/system/waiting.ts';
 import type { Undo } from '../../database/history/budget.ts';
 import { timeText } from '../../database/history/moment.ts';
+import { Pace } from '../../database/history/pace.ts';
 import { checkpointOf } from '../../database/history/recorder.ts';
 import type { Standing } from '../../database/history/store.ts';
 import { moved } from '../../database/state/failure.ts';
@@ -123,6 +124,7 @@ export class Undos {
   async #reserveHere(group: GroupId, kind: Undo['kind']): Promise<Reservation> {
     const { history, held, machines } = this.#parts.node;
     if (history.options.bytesMax === 0) return { kind: 'off' };
+    await history.learn(group, new Pace(this.#parts.clock, null));
     const own = held.get(group);
     if (own === undefined) throw moved();
     return own.use(async (database) => {

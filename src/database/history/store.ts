@@ -24,6 +24,7 @@ import {
   type Undo,
 } from './budget.ts';
 import { checkpointsIn, HistoryFile, type StoredBlock } from './history-file.ts';
+import type { Pace } from './pace.ts';
 
 /** A file is closed at this size. Deleting a larger one would not free its space at once. */
 const FILE_BYTES = 4_194_304;
@@ -197,6 +198,15 @@ export class HistoryStore {
       if (unsynced.size > 0) disk.syncDirectory(path);
     } catch (error) {
       this.giveUp(group, error);
+    }
+  }
+
+  /** Reads the files that an earlier process has left, so that `blocks` can skip them at once. */
+  async learn(group: GroupId, pace: Pace): Promise<void> {
+    const files = this.#groups.get(group)?.files ?? [];
+    for (const file of files.filter(({ isKnown }) => !isKnown)) {
+      if (pace.isDue) await pace.pause();
+      if (files.includes(file)) void file.summary;
     }
   }
 
