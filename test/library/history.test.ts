@@ -230,7 +230,7 @@ test('an index that a recovery has lost stays refused when its content is replac
   assert.deepEqual(await values(db), [1, 2]);
 });
 
-test('a dropped database comes back after another one has used its name, and is erased', async () => {
+test('a dropped database comes back after another has used its name, and is erased', async () => {
   await using cluster = await LibraryCluster.start(1);
   const { databases } = cluster.node(0);
   const db = cluster.node(0).database('x');
