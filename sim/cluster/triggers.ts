@@ -36,7 +36,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: a recovered log reuses its indexes': hasRecovery,
   'eras: a lost position is accepted': hasRecovery,
   'eras: history never expires': ({ hasArchive }) => !hasArchive,
-  'space: an upload pushes history out': ({ tight }) => tight === 'disk',
+  'space: an upload pushes history out': ({ tight, roles }) =>
+    tight === 'disk' && roles.length === 1,
   'space: a restart forgets the undos': ({ faults, roles }) =>
     faults.some(
       ({ kind }) => kind === 'blackout' || (roles.length === 1 && /kill|power/.test(kind)),

@@ -89,15 +89,20 @@ async function loadOften(tenant: Tenant): Promise<void> {
     );
 }
 
-/** Sends scripts so slowly that the nodes look at their disks meanwhile. */
+/** Sends scripts until they are refused. Some first keep the disk nearly full for a while. */
 async function uploadEndlessly(tenant: Tenant): Promise<void> {
   const { world, draw } = tenant;
   const piece = Buffer.from('SELECT 1;'.padEnd(32_768));
   const script = async function* (running: Running): AsyncGenerator<Uint8Array> {
+    const { clock, disk, directory } = tenant.setting.states.partsOf(running).node.uploads;
+    const holdUntil = world.now + draw.pick([0, 12_000]);
+    const isNearlyFull = (): boolean =>
+      disk.freeBytes(directory) < FREE_BYTES.temporary + 3 * piece.length;
     for (let bytes = 0; bytes < 2 * ROOM_BYTES; bytes += piece.length) {
       if (!world.isWorking) throw new Error('the client has left');
       yield piece;
-      await sleep(tenant.setting.states.partsOf(running).clock, 200);
+      do await sleep(clock, 20);
+      while (world.isWorking && world.now < holdUntil && isNearlyFull());
     }
   };
   for (; world.isWorking; await world.sleep(draw.exponential(2000))) {
