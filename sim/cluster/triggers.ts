@@ -35,6 +35,11 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: an abandoned operation throws': hasRecovery,
   'eras: a recovered log reuses its indexes': hasRecovery,
   'eras: a lost position is accepted': hasRecovery,
+  'eras: a replaced group forgets its lost indexes': hasRecovery,
+  'eras: a short window needs no earlier checkpoint': ({ hasArchive }) => !hasArchive,
+  'eras: an erased database holds up the cluster': ({ hasArchive }) => hasArchive,
+  'eras: an upgrade dates all names from the takeover': ({ hasArchive }) => hasArchive,
+  'eras: an inherited database always has a copy': ({ hasArchive }) => hasArchive,
   'eras: history never expires': ({ hasArchive }) => !hasArchive,
   'space: an upload pushes history out': ({ tight, roles }) =>
     tight === 'disk' && roles.length === 1,

@@ -2,12 +2,15 @@
 
 import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { changeTo } from '../../../src/cluster/archive/catalog-changes.ts';
 import {
   type Choice,
   chooseAll,
   chooseByName,
   momentIn,
 } from '../../../src/cluster/archive/choose.ts';
+import { groupsIn } from '../../../src/cluster/archive/holders.ts';
+import { clusterOf } from '../../../src/cluster/archive/manifest.ts';
 import type { Reader } from '../../../src/cluster/archive/reader.ts';
 import { rebuildFrom } from '../../../src/cluster/archive/restore.ts';
 import { LATEST, type Moment, parseMoment } from '../../../src/database/history/moment.ts';
@@ -15,6 +18,7 @@ import { PageFile } from '../../../src/database/history/page-file.ts';
 import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
 import type { Answer } from '../cluster.ts';
+import type { Running } from '../machine.ts';
 import { idsOfFile } from '../rows.ts';
 import { judge } from './judge.ts';
 import { type Mark, type Promised, textOf } from './model.ts';
@@ -83,6 +87,54 @@ export async function checkArchivedMark(owner: Owner, mark: Mark): Promise<void>
   else if (found.value === textOf(mark.contents))
     world.count('archived cluster: right names and rows');
   else world.violate('moments', `${what} has ${found.value} instead of ${textOf(mark.contents)}`);
+}
+
+/** Had release 0.3 written the archive so far, the first turn of this one would move no name. */
+export async function checkUpgrade({ cluster, states }: Setting): Promise<void> {
+  const { world, bucket } = cluster;
+  const { manifest } = await bucket.read();
+  const databases = Object.fromEntries(
+    Object.entries(manifest.databases).map(([key, { namedMs: _at, order: _order, ...rest }]) => [
+      key,
+      rest,
+    ]),
+  );
+  const { catalog } = states.partsOf(cluster.members[0]?.running as Running).agent;
+  const old = { ...manifest, databases };
+  const change = changeTo(old, {
+    cluster: manifest.cluster ?? '',
+    catalog,
+    matched: null,
+    names: new Map(),
+    start: null,
+    timeMs: manifest.timeMs,
+    isOld: () => false,
+  });
+  const [before, after] = [databases, { ...databases, ...change.databases }].map((one) =>
+    JSON.stringify(groupsIn({ ...old, databases: one }).map(({ key, namedMs }) => [key, namedMs])),
+  );
+  world.count('upgrades of the archive judged');
+  if (before !== after) world.violate('moments', `an upgrade turns ${before} into ${after}`);
+}
+
+/** Had this cluster been lost before it uploaded a copy, the next one could still be restored. */
+export async function checkEarlyLoss({ cluster }: Setting): Promise<void> {
+  const { world, bucket } = cluster;
+  const { manifest } = await bucket.read();
+  if (manifest.takenMs === 0) return;
+  const own = clusterOf(manifest.cluster ?? '');
+  const databases = { ...manifest.databases };
+  for (const [key, one] of Object.entries(databases))
+    if (clusterOf(key) === own) databases[key] = { ...one, spans: [] };
+    // As after a restore to a time before its drop, an inherited database has no earlier copy.
+    else if (one.name === 'steady') Reflect.deleteProperty(databases, key);
+  const answer = await attempt(() =>
+    Promise.resolve(chooseAll({ manifest: { ...manifest, databases } }, LATEST)),
+  );
+  world.count(`cluster lost before its first copies: ${answer.kind}`);
+  // The earlier cluster may have expired by now.
+  if (answer.kind === 'refused' && !answer.message.includes('has no database'))
+    world.violate('restored', `without the first copies: ${answer.message}`);
 }
 
 function excuseFor(setting: Setting, mark: Mark): string | null {

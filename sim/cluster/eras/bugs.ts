@@ -92,6 +92,30 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'eras: a load forgets the replies': [
     ['cluster/catalog/loads.ts', 'node.machines.get(record.id)?.replies', 'undefined'],
   ],
+  'eras: a replaced group forgets its lost indexes': [
+    ['cluster/catalog/recovery.ts', 'SET jumps = d.jumps', "SET jumps = '[]'"],
+  ],
+  'eras: an erased group hides an earlier drop': [[TIMELINE, ' && holder.isReplaced !== true', '']],
+  'eras: a short window needs no earlier checkpoint': [
+    ['database/history/store.ts', 'windowMs + CHECKPOINT_MS', '2 * windowMs'],
+  ],
+  'eras: an erased database holds up the cluster': [
+    ['cluster/archive/choose.ts', "lineage.at(-1)?.ending === 'lost'", 'false'],
+  ],
+  'eras: an upgrade dates all names from the takeover': [
+    [
+      'cluster/archive/catalog-changes.ts',
+      'known.order === undefined ? null : start',
+      'false ? null : start',
+    ],
+  ],
+  'eras: an inherited database always has a copy': [
+    [
+      'cluster/archive/choose.ts',
+      'if (lastStored(timeline, holder)',
+      'if (!first.isInherited && lastStored(timeline, holder)',
+    ],
+  ],
   'eras: a base has no replies': [
     ['cluster/archive/objects.ts', 'base.hasReplies !== true', 'true'],
   ],

@@ -120,6 +120,21 @@ export class Steps {
     this.#judge({ kind: 'fork by index', what, invariant: 'past', beganMs }, state, answer);
   }
 
+  /** No state may be given for an index that a recovery has lost. */
+  async forkAtLostIndex(index: number): Promise<void> {
+    const { setting, model, names } = this.#owner;
+    const beganMs = setting.cluster.world.now;
+    const answer = await this.#look(names[0] as string, index);
+    const promised = { rows: null, excuse: null, mayBeEarlier: false };
+    const question = { kind: 'fork at a lost index', what: `a fork at the lost index ${index}` };
+    judge(
+      setting,
+      model,
+      { ...question, invariant: 'past', promised, mark: null, beganMs },
+      answer,
+    );
+  }
+
   /** Checks every undo that was promised for the databases that exist. */
   async checkUndos(): Promise<void> {
     for (const name of this.#owner.model.contents.keys())

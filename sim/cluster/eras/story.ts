@@ -6,10 +6,17 @@
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
 import { Faults } from '../faults.ts';
-import type { Machine } from '../machine.ts';
+import type { Machine, Running } from '../machine.ts';
 import type { Disaster } from '../plan.ts';
 import type { States } from '../states.ts';
-import { awaitArchive, checkArchivedMark, isExpired } from './archive.ts';
+import {
+  awaitArchive,
+  checkArchivedMark,
+  checkEarlyLoss,
+  checkUpgrade,
+  isExpired,
+} from './archive.ts';
+import { reuseAndErase, writeSteadily } from './bystanders.ts';
 import {
   awaitMembers,
   checkRecovered,
@@ -55,6 +62,8 @@ class Story {
   readonly #clients: readonly Client[];
   readonly #owners: readonly Owner[];
   readonly #draw: Draw;
+  /** Log indexes of `main` that only the nodes which a recovery has lost can have reached. */
+  #lostIndexes: number[] = [];
 
   constructor(setting: Setting) {
     this.#setting = setting;
@@ -91,6 +100,10 @@ class Story {
     main.model.contents = new Map([['main', main.newContent([])]]);
     await this.#calmDown();
     await this.#checkFollowers(1);
+    const [mark] = await Promise.all([reuseAndErase(main), writeSteadily(this.#setting)]);
+    if (!world.plan.hasArchive) return;
+    await awaitArchive(this.#setting, this.#owners);
+    await checkArchivedMark(main, mark);
   }
 
   async #workUnderFaults(forMs: number): Promise<void> {
@@ -151,8 +164,11 @@ class Story {
       for (const name of model.contents.keys()) await steps.forkAtIndex(name);
       await steps.checkUndos();
     });
+    for (const index of this.#lostIndexes) await this.#clients[0]?.steps.forkAtLostIndex(index);
     if (!setting.cluster.world.plan.hasArchive) return;
     await awaitArchive(setting, this.#owners);
+    await checkUpgrade(setting);
+    await checkEarlyLoss(setting);
     for (const owner of this.#owners)
       for (const mark of owner.draw.shuffle(owner.model.marks).slice(0, CHECKED.archive))
         await checkArchivedMark(owner, mark);
@@ -190,6 +206,9 @@ class Story {
     await recoverFrom(setting, survivor);
     await this.#each(({ owner }) => checkRecovered(owner, lags));
     await this.#calmDown();
+    const { named } = setting.states.partsOf(survivor.running as Running).agent;
+    const [end] = named.get('main')?.record.jumps.at(-1) ?? [];
+    if (end !== undefined) this.#lostIndexes.push(end + 1000);
     const gaps = this.#gaps;
     await this.#checkFollowers(30);
     if (!lags && this.#gaps > gaps)
@@ -214,6 +233,7 @@ class Story {
     const goesBack =
       disaster === 'restore-at' && isSure && !isExpired(setting, { atMs: first.atMs - 30_000 });
     this.#endEra(disaster, null);
+    this.#lostIndexes = [];
     // An upload of the lost cluster may still arrive.
     await world.sleep(4000);
     const names = this.#owners.flatMap((owner) => owner.names);
