@@ -199,6 +199,7 @@ export class Agent {
       incarnation === node.incarnation ? [] : readings,
     );
     followHistory(node, catalog);
+    node.history.sweepSoon(catalog.retired.changedSince(this.catalog.retired));
     const { databases, newestId } = catalog;
     const moving = movingIn(catalog);
     const ids = new Set([

@@ -118,3 +118,14 @@ test('HistoryStore keeps the whole window, and little more, also after a restart
   clock.advance(28 * MINUTE_MS);
   assert.deepEqual(disk.list('/data/history'), []);
 });
+
+test('HistoryStore sweeps many groups in turns, and an erased one first', () => {
+  const { clock, store, append } = setUp(2 ** 30);
+  for (let group = 1; group <= 600; group++) append(group, 1);
+  store.keepingOf = (lineage) => ({ windowMs: 0, endedMs: 0, isEnding: false, lineage });
+  store.sweepSoon([1]);
+  clock.advance(2000);
+  assert.deepEqual([store.standingOf(1), store.standingOf(2)], ['none', 'kept']);
+  clock.advance(2000);
+  assert.equal(store.standingOf(2), 'none');
+});

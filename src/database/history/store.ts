@@ -110,6 +110,7 @@ export class HistoryStore {
   readonly #groups = new Map<GroupId, Kept>();
   /** The groups that the present round of sweeps has yet to visit. */
   #unswept: GroupId[] = [];
+  readonly #urgent: GroupId[] = [];
   #serial = 0;
   #timer: Timer | null = null;
   #warnAt = 0;
@@ -287,6 +288,11 @@ export class HistoryStore {
     this.#clear(group);
   }
 
+  /** Makes the next sweep visit groups out of turn, such as those that were erased. */
+  sweepSoon(groups: readonly GroupId[]): void {
+    for (const group of groups) if (this.#groups.has(group)) this.#urgent.push(group);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -325,7 +331,7 @@ export class HistoryStore {
     const { clock } = this.options;
     const readUntil = clock.now() + READ_MS;
     if (this.#unswept.length === 0) this.#unswept = [...this.#groups.keys()];
-    for (const group of this.#unswept.splice(-SWEPT_MAX)) {
+    for (const group of [...this.#urgent.splice(0), ...this.#unswept.splice(-SWEPT_MAX)]) {
       const kept = this.#groups.get(group);
       if (kept === undefined) continue;
       const { windowMs, endedMs } = this.keepingOf(group) ?? { windowMs: Infinity, endedMs: null };
