@@ -99,6 +99,7 @@ export class Application {
         DROP TABLE ${table}; ALTER TABLE new RENAME TO ${table}`,
       `UPDATE ${table} SET v = v || id; CREATE UNIQUE INDEX ${name} ON ${table} (v)`,
       `ALTER TABLE ${table} ADD ${name}; UPDATE ${table} SET ${name} = ${token}`,
+      `CREATE TABLE x${name} (id PRIMARY KEY); INSERT INTO x${name} VALUES (${token})`,
       `INSERT INTO ${table} (id, v) SELECT max(id) + 1, min(v) FROM ${table}`,
       ...indexes.slice(0, 2).map((index) => `DROP INDEX ${String(index)}`),
     ]);

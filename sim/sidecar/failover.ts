@@ -237,6 +237,7 @@ export class Failover {
     this.#world.count('transactions');
     if (kind < 10 && this.#has.migrations) {
       this.#world.count('migrations');
+      this.#aimAt(site);
       return kind < 6 ? application.migration(site) : application.soleMigration(site);
     }
     if (kind < 25) return `${GENERATE} ${application.token()})`;
@@ -271,6 +272,18 @@ export class Failover {
     else if (kind < 44) copy.exit(1);
     else if (kind < (isCalm ? 60 : 48)) this.#supervising.get(copy.node)?.abort();
     else if (kind < 56) this.#fail(copy.host.machine);
+  }
+
+  /** Sometimes lets a machine fail while its sidecar sends a migration. */
+  #aimAt(site: Site): void {
+    const [world, draw] = [this.#world, this.#draw];
+    const copy = this.#running.find(({ host }) => host.site === site);
+    if (copy === undefined || world.plan.faults.length === 0 || !draw.percent(30)) return;
+    world.clock.after(draw.below(400), () => {
+      if (!world.isWorking) return;
+      world.count('failures after a migration');
+      this.#fail(copy.host.machine);
+    });
   }
 
   /** Kills the active machine's process, or cuts it off. */
