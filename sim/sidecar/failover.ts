@@ -132,7 +132,12 @@ export class Failover {
         : host.step(...STEPS));
       if (this.#isOver || node === undefined || node !== machine.running?.node) continue;
       if (!this.#supervising.has(node)) this.#supervise(host, node).catch(this.#failure.reject);
-      const { replica } = site.sidecar;
+      const { replica, succession } = site.sidecar;
+      const isWithin = succession.term !== null && succession.head?.isWhole === false;
+      if (isWithin && world.isWorking && world.plan.faults.length > 0 && draw.percent(20)) {
+        world.count('failures within a transaction');
+        this.#fail(machine);
+      }
       if (replica.checkSchema() && !replica.log.observe()) this.#strayed.delete(site);
       // The version changes with each commit of the sidecar.
       const version = String(site.rows('PRAGMA data_version'));
