@@ -52,6 +52,7 @@ export class Failover {
   /** The sites with a write that their sidecar has not yet withdrawn. */
   readonly #strayed = new Set<Site>();
   readonly #failure = Promise.withResolvers<never>();
+  #isMoving = false;
   #isOver = false;
 
   constructor(world: World, folder: string) {
@@ -94,13 +95,27 @@ export class Failover {
     await faults.repairAll();
     await this.#rest();
     for (const { late } of hosts) await Promise.allSettled(late.map((deliver) => deliver()));
-    this.#add(this.#cluster.add('replica')).site.skippedMs = hosts[0]?.site.skippedMs ?? 0;
-    await this.#rest();
+    await this.#moveToNewNode();
     const sites = this.hosts.map(({ site }) => site);
     if (this.#lines.checkEnd(sites) > 0) world.count('runs with saved transactions');
     if (world.plan.faults.length > 0) return;
     world.count('runs with handovers only');
     for (const { status, node } of sites) assert.equal(status.conflicts, 0, `${node} saves a row`);
+  }
+
+  /** A node that has only a copy of the rows must be able to continue, with new keys. */
+  async #moveToNewNode(): Promise<void> {
+    const { site, machine } = this.#add(this.#cluster.add('replica'));
+    site.skippedMs = this.hosts[0]?.site.skippedMs ?? 0;
+    await this.#rest();
+    this.#isMoving = true;
+    for (const [node, stopping] of this.#supervising)
+      if (node !== machine.running?.node) stopping.abort();
+    const look = (): string | null =>
+      this.#running.some(({ host }) => host.site === site) ? null : 'the new node runs no copy';
+    assert.equal(await this.#world.eventually(SOON_MS, look), null);
+    this.#lines.write(site, `${GENERATE} ${this.#application.token()})`);
+    await this.#rest();
   }
 
   #add(machine: Machine): Host {
@@ -190,7 +205,7 @@ export class Failover {
       return await application.supervise(supervision, stopping.signal);
     });
     if (outcome.kind === 'error') throw outcome.error;
-    if (!stopping.signal.aborted || machine.running?.node !== node) return;
+    if (!stopping.signal.aborted || this.#isMoving || machine.running?.node !== node) return;
     await machine.stop();
     machine.start();
   }
