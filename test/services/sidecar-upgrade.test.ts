@@ -85,7 +85,14 @@ test(`sidecars of ${PREVIOUS.version} are upgraded one at a time, while all writ
   apps[1].exec("UPDATE t SET b = 'b'");
   await cluster.restart(1);
   await everywhere('SELECT DISTINCT a, b FROM t', 'a,b');
-  // Each node in turn gets a command, and loses none of the writes from before.
+  await giveCommands(machines, everywhere);
+});
+
+/** Each node in turn gets a command, and loses none of the writes from before. */
+async function giveCommands(
+  { cluster, apps }: Machines,
+  everywhere: (sql: string, expected: string) => Promise<void>,
+): Promise<void> {
   for (const [at, app] of apps.entries()) {
     const node = cluster.node(at);
     await node.stop(TIMEOUT_MS);
@@ -97,4 +104,4 @@ test(`sidecars of ${PREVIOUS.version} are upgraded one at a time, while all writ
   await everywhere('SELECT DISTINCT a, (SELECT count(*) FROM j) FROM t', 'active,6');
   for (const url of cluster.urls)
     assert.equal((await statusWhen(url, ({ state }) => state === 'replicating')).conflicts, 0);
-});
+}
