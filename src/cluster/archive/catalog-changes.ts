@@ -4,12 +4,12 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { Start } from '../catalog/archive-notes.ts';
 import type { NameRow } from '../catalog/name-rows.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { namesIn } from '../history/holders.ts';
 import { settingsAnew } from '../history/publish.ts';
 import { type Archived, groupOf, keyOf, type Manifest, type Step } from './manifest.ts';
-import type { Start } from './owner.ts';
 import { copied } from './sources.ts';
 
 /** How many earlier names of a database are kept. */

@@ -10,11 +10,12 @@ import { assert } from '../../base/pure/assert.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import { below } from '../../base/pure/prng.ts';
+import { claimed, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import { idOf, type Keys, nextKeys, openKeys } from './keys.ts';
 import { LogWriter, Outdated } from './log-writer.ts';
 import type { Compress } from './objects.ts';
-import { checkOwner, claimed, type Notes, readNotes } from './owner.ts';
+import { checkOwner } from './owner.ts';
 import { Reader } from './reader.ts';
 import { type Access, numbered, NUMBER_MAX, numberOf, SealedStore } from './sealed-store.ts';
 

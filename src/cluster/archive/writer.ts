@@ -1,6 +1,7 @@
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import { timeAfter } from '../../base/pure/readings.ts';
+import { noted, readNotes, type Start } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
@@ -17,7 +18,6 @@ import type { IsOld } from './inventory.ts';
 import { type LogObject, type LogWriter, Outdated } from './log-writer.ts';
 import { type Archived, expired, groupOf, keyOf, type Step } from './manifest.ts';
 import type { Output } from './objects.ts';
-import { noted, readNotes, type Start } from './owner.ts';
 import type { Entries } from './sources.ts';
 import { damaged, type Findings, isOvertaken } from './upkeep.ts';
 

@@ -12,7 +12,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { notedStart } from '../archive/owner.ts';
+import { notedStart } from './archive-notes.ts';
 import type { Change } from './ask.ts';
 import { farAbove } from './log-indexes.ts';
 import { type Parts, STEP_MS } from './parts.ts';
