@@ -2,7 +2,8 @@ import type { ServerTlsSettings } from '../base/net/tls-settings.ts';
 import { isLoopback, isWildcard } from '../base/pure/address.ts';
 import { QuorliteError } from '../base/pure/errors.ts';
 import type { Address } from '../base/pure/ids.ts';
-import type { GrpcSettings, NodeSettings } from './node-settings.ts';
+import type { NodeSettings } from './node-settings.ts';
+import type { GrpcSettings } from './server-settings.ts';
 
 /**
  * The longest idle time that can be configured for a transaction. An open transaction needs its

@@ -1,12 +1,11 @@
-import type { PeerTlsSettings, ServerTlsSettings } from '../base/net/tls-settings.ts';
-import type { Address } from '../base/pure/ids.ts';
+import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
 import type { LocalFiles } from '../cluster/application/files.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
-import type { WriteQueueOptions } from '../sqlite/request/write-queue-options.ts';
+import type { GrpcSettings, HttpSettings } from './server-settings.ts';
 
 /** An application that runs inside a node, and adds to what the node shows. */
 export interface NodeExtension {
@@ -66,24 +65,3 @@ export interface NodeSettings
   /** An optional sidecar that replicates an application's SQLite file through this node. */
   readonly sidecar?: NodeExtension;
 }
-
-/** Settings of the HTTP server that clients connect to. */
-export interface HttpSettings {
-  readonly listen: Address;
-  /** The address advertised to clients and other nodes; null for the bound address. */
-  readonly advertise: Address | null;
-  /** Names to accept in the `Host` header, besides the hosts in `listen` and `advertise`. */
-  readonly allowHosts: readonly string[];
-  /** The allowed CORS origin; `*` allows all origins, null allows none. */
-  readonly allowOrigin: string | null;
-  /** Maximum size of a request body. */
-  readonly bodyBytesMax: number;
-  /** Allows listening on a non-loopback address without authentication. */
-  readonly allowAnonymous: boolean;
-  readonly writeQueue: WriteQueueOptions;
-  /** TLS settings; null for no encryption. */
-  readonly tls: ServerTlsSettings | null;
-}
-
-/** Settings of the gRPC server that clients connect to. */
-export type GrpcSettings = Omit<HttpSettings, 'allowOrigin' | 'writeQueue'>;

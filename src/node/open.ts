@@ -28,7 +28,8 @@ import { type AssembledNode, assembleNode } from './assemble.ts';
 import { checkSettings, type OptionNames } from './check.ts';
 import { NODE_DEFAULTS } from './defaults.ts';
 import { portOf } from './node-port.ts';
-import type { GrpcSettings, HttpSettings, NodeSettings } from './node-settings.ts';
+import type { NodeSettings } from './node-settings.ts';
+import type { GrpcSettings, HttpSettings } from './server-settings.ts';
 import { assembleTemporary, isTemporary } from './temporary.ts';
 
 /** Options of `open`. Addresses are `host:port`; times are in milliseconds. */

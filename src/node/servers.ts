@@ -19,7 +19,8 @@ import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
-import type { GrpcSettings, NodeSettings } from './node-settings.ts';
+import type { NodeSettings } from './node-settings.ts';
+import type { GrpcSettings } from './server-settings.ts';
 
 /** The running servers that a node's clients connect to. HTTP and gRPC are both optional. */
 export interface Servers {

@@ -7,7 +7,7 @@ import type { Database } from '../../database/requests/database.ts';
 import type { TransactionLimits } from '../../database/requests/open-transactions.ts';
 import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
 import type { Participation } from '../../replication/host/membership/participation.ts';
-import type { SystemPorts } from '../../replication/host/node-ports.ts';
+import type { SystemPorts } from '../../replication/host/system-ports.ts';
 import type { OpenNodeOptions } from '../../replication/host/open-node.ts';
 import type { TransportFactory, TransportName } from '../../replication/peer/transports.ts';
 import type { PersistOptions } from '../../replication/replica/compaction.ts';

@@ -1,4 +1,3 @@
-import type { Disk } from '../../base/disk/disk.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -6,7 +5,6 @@ import type { Random } from '../../base/pure/prng.ts';
 import type { SnapshotStore } from '../journal/snapshots.ts';
 import type { Calls } from '../peer/calls.ts';
 import type { Transport } from '../peer/transport.ts';
-import type { TransportFactory } from '../peer/transports.ts';
 import type { Member } from '../raft/config.ts';
 import type { SnapshotMark, Write } from '../raft/effects.ts';
 import type { Entry, HardState, Index } from '../raft/entry.ts';
@@ -104,16 +102,4 @@ export interface NodeHostOptions extends Participation {
  */
 export function isWitness({ role }: Pick<Member, 'role'>, group: GroupId): boolean {
   return role === 'witness' && group !== CLUSTER_GROUP;
-}
-
-/** Replacements for the system's clock, random numbers, file system and network. */
-export interface SystemPorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  /**
-   * A custom file system. The data directory is not locked when this is set, so the caller must
-   * ensure that only one node uses it.
-   */
-  readonly disk: Disk;
-  readonly transport: TransportFactory;
 }

@@ -27,14 +27,10 @@ import { leaveCluster } from './membership/leaving.ts';
 import type { Participation } from './membership/participation.ts';
 import type { NodeHostEvents } from './node-events.ts';
 import { NodeHost } from './node-host.ts';
-import {
-  CLUSTER_GROUP,
-  type NodeHostOptions,
-  type NodePorts,
-  type SystemPorts,
-} from './node-ports.ts';
+import { CLUSTER_GROUP, type NodeHostOptions, type NodePorts } from './node-ports.ts';
 import { type NodeStorage, openStorage, type StorageOptions } from './open-storage.ts';
 import { SpaceWatch } from './space-watch.ts';
+import type { SystemPorts } from './system-ports.ts';
 
 /** How long a leader that is shutting down waits for another node to take over. */
 const HAND_OVER_MS = 2000;

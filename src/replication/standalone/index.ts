@@ -27,4 +27,4 @@ export type { Effects, SnapshotMark, Write } from '../raft/effects.ts';
 export type { Entry, HardState, Index, Term } from '../raft/entry.ts';
 export type { Message } from '../raft/message.ts';
 export { Raft, type RaftOptions, type RaftStatus, type Restored } from '../raft/raft.ts';
-export type { SystemPorts } from '../host/node-ports.ts';
+export type { SystemPorts } from '../host/system-ports.ts';

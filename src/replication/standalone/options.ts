@@ -3,7 +3,7 @@ import type { Address, NodeId } from '../../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../base/pure/logger.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { PLAIN_PARTICIPATION } from '../host/membership/participation.ts';
-import type { SystemPorts } from '../host/node-ports.ts';
+import type { SystemPorts } from '../host/system-ports.ts';
 import type { OpenNodeOptions } from '../host/open-node.ts';
 import type { StateMachine } from './state-machine.ts';
 
