@@ -329,7 +329,8 @@ inBrowser('databases have pages, and one beyond the first page can be used', asy
   await user.page.getByLabel('Filter').fill('a15');
   await user.sees('10 databases');
   await user.go('data/a100');
-  await user.page.getByLabel('Database').fill('shop');
+  // The list becomes a text field when the console next polls the node.
+  await user.page.locator('input[name=db]').fill('shop');
   await user.page.keyboard.press('Enter');
   await user.sees('Bergen');
   await user.go('replication');
