@@ -32,6 +32,8 @@ const LONG_FILES: ReadonlySet<string> = new Set([
   'test/cluster/catch-up.test.ts',
   'test/cluster/dev.test.ts',
   'test/cluster/resqlite.test.ts',
+  'test/cluster/run/failover.test.ts',
+  'test/cluster/run/same-as-sqlite.test.ts',
   'test/cluster/shell.test.ts',
   'test/cluster/terminal.test.ts',
   'test/cluster/tls.test.ts',
@@ -46,6 +48,7 @@ const CI = '--ci';
 
 /** CI leaves these to `LONG`. The simulators inject the same kinds of faults. */
 const BEYOND_CI: ReadonlySet<string> = new Set([
+  'test/fault/archive.test.ts',
   'test/fault/full-disk.test.ts',
   'test/fault/leave.test.ts',
   'test/fault/load.test.ts',

@@ -8,8 +8,8 @@ export interface Job {
   readonly jobsMax: number;
 }
 
-/** Tests that wait most of the time: for elections, syncs and timeouts. */
-const WAITING = /^test\/(cluster|library)\//;
+/** Tests that wait much of the time: for elections, syncs and timeouts. */
+const WAITING = /^test\/(cluster|compat|craq|discovery|library|releases|sidecar)\//;
 
 /**
  * The slowest CPU-bound files, longest first. They start early so that none runs alone at the end.
@@ -17,6 +17,7 @@ const WAITING = /^test\/(cluster|library)\//;
 const LONGEST: readonly string[] = [
   'test/docs/blocks.test.ts',
   'test/fault/full-disk.test.ts',
+  'test/package/package.test.ts',
   'test/fault/partition.test.ts',
   'test/fault/kill.test.ts',
   'test/releases/upgrade.long.test.ts',
