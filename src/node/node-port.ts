@@ -1,6 +1,5 @@
 import type { Caller } from '../base/pure/caller.ts';
 import type { Clock } from '../base/pure/clock.ts';
-import type { Random } from '../base/pure/prng.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
 import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
@@ -11,7 +10,7 @@ import { NO_BOUNDS, type ReadRequest, type Reply } from '../database/requests/re
 import type { BackupAnswer, BackupQuestion } from '../sdk/api/backup.ts';
 import type { Cluster } from '../sdk/api/cluster.ts';
 import type { NodeOperations } from '../sdk/api/databases.ts';
-import { IdempotencyKeys } from '../sdk/api/idempotency-keys.ts';
+import { type IdempotencyKeys, KeysByDatabase } from '../sdk/api/idempotency-keys.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../sdk/api/port.ts';
 import type { Users } from '../sdk/api/users.ts';
 import type { Work } from '../sqlite/request/command.ts';
@@ -30,7 +29,7 @@ export interface NodePortOptions {
   /** The cluster's users. */
   readonly users: UserDirectory;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly keys: KeysByDatabase;
   /** Stops the node. */
   readonly stop: () => Promise<void>;
 }
@@ -50,7 +49,7 @@ export class NodePort implements Port {
     this.#databases = databases;
     this.#options = options;
     this.clock = options.clock;
-    this.#names = new IdempotencyKeys(options.random, () => this.#newestIndex());
+    this.#names = options.keys.of(options.name, () => this.#newestIndex());
     this.databases = databasesOf(databases);
     this.users = usersOf(options.users);
     this.cluster = clusterOf(() => this.#find());
@@ -239,5 +238,6 @@ function whenAborted(signal: AbortSignal): (left: () => void) => void {
 export function portOf(node: AssembledNode, forward: boolean): NodePort {
   const { databases, users, clock, random } = node;
   const stop = (): Promise<void> => node.stop();
-  return new NodePort(databases, { name: MAIN, forward, users, clock, random, stop });
+  const keys = new KeysByDatabase(random);
+  return new NodePort(databases, { name: MAIN, forward, users, clock, keys, stop });
 }

@@ -2,6 +2,9 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 
+/** For this many databases, a new handle continues the keys of an earlier one. */
+const DATABASES_MAX = 10_000;
+
 /** A client session: its random id, and its requests that may still be retried. */
 interface Session {
   readonly client: string;
@@ -53,6 +56,29 @@ export class IdempotencyKeys {
         open.delete(number);
       }
     }
+  }
+}
+
+/**
+ * The keys of a client's databases. Applications make a handle for each request, and with keys of
+ * its own, each would leave a reply on the nodes.
+ */
+export class KeysByDatabase {
+  readonly #random: Random;
+  readonly #keys = new Map<string | null, IdempotencyKeys>();
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  /** `name` is null for the default database. */
+  of(name: string | null, newestIndex: () => Promise<number>): IdempotencyKeys {
+    const known = this.#keys.get(name);
+    if (known !== undefined) return known;
+    if (this.#keys.size === DATABASES_MAX) this.#keys.clear();
+    const keys = new IdempotencyKeys(this.#random, newestIndex);
+    this.#keys.set(name, keys);
+    return keys;
   }
 }
 

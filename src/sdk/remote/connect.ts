@@ -1,4 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { SystemRandom } from '../../base/system/system.ts';
+import { KeysByDatabase } from '../api/idempotency-keys.ts';
 import { type NamesOf, warnOfUnknown } from '../api/known-options.ts';
 import { DEFAULTS, type Defaults, type QueryOptions, readLevelOf } from '../api/options.ts';
 import { Quorlite } from '../api/quorlite.ts';
@@ -75,5 +77,6 @@ export function portTo(options: ConnectOptions): HttpPort {
   const close = (): void => {
     sender.close();
   };
-  return new HttpPort(sender, { name: options.database ?? null, close });
+  const keys = new KeysByDatabase(new SystemRandom());
+  return new HttpPort(sender, { name: options.database ?? null, close }, keys);
 }

@@ -4,14 +4,14 @@ import { ByteReader } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { parsePosition, positionId } from '../../base/pure/stream-position.ts';
-import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { ChangesPart } from '../../database/changes/cursor.ts';
 import { readRecords } from '../../database/changes/record.ts';
 import type { ScriptFailure } from '../../sqlite/request/script-part.ts';
 import type { BackupAnswer, BackupQuestion } from '../api/backup.ts';
 import { type Cluster, type ClusterMember, memberOf } from '../api/cluster.ts';
 import type { NodeOperations } from '../api/databases.ts';
-import { IdempotencyKeys } from '../api/idempotency-keys.ts';
+import type { IdempotencyKeys, KeysByDatabase } from '../api/idempotency-keys.ts';
 import { DEFAULTS, sqlRequestOf } from '../api/options.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
@@ -61,9 +61,12 @@ export class HttpPort implements Port, AsyncDisposable {
   readonly #close: () => void;
   /** Sends a request to the database. */
   readonly #send: Send;
-  readonly #names = new IdempotencyKeys(new SystemRandom(), () => this.#newestIndex());
+  readonly #keys: KeysByDatabase;
+  readonly #names: IdempotencyKeys;
 
-  constructor(sender: Sender, { name, close }: HttpPortOptions) {
+  constructor(sender: Sender, { name, close }: HttpPortOptions, keys: KeysByDatabase) {
+    this.#keys = keys;
+    this.#names = keys.of(name, () => this.#newestIndex());
     this.#sender = sender;
     this.#close = close;
     this.#send = name === null ? (task) => sender.send(task) : sendTo(name, sender);
@@ -74,7 +77,7 @@ export class HttpPort implements Port, AsyncDisposable {
   }
 
   database(name: string): HttpPort {
-    return new HttpPort(this.#sender, { name, close: () => {} });
+    return new HttpPort(this.#sender, { name, close: () => {} }, this.#keys);
   }
 
   /** Base URLs of the known nodes. */

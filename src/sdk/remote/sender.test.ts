@@ -41,6 +41,15 @@ test('after a lost response, a write is retried on another node with the same ke
   assert.deepEqual(keys, ['0:0:0', '0:0:0', '1:1:0']);
 });
 
+test('the handles of one database continue its keys, so nodes can forget replies', async () => {
+  await using server = await FakeServer.start(() => DONE);
+  await using db = clientOf([server]);
+  for (const name of ['ann', 'bob', 'ann']) await db.database(name).execute(WRITE);
+  await db.database('bob').database('ann').execute(WRITE);
+  const keys = server.seen.map(({ key }) => key);
+  assert.deepEqual(keys, ['0:0:0', '0:0:0', '1:1:0', '2:2:0']);
+});
+
 test('a write is retried on another node after a proxy error', async () => {
   await using proxy = await FakeServer.start(() => refusal(502, 'bad gateway'));
   await using other = await FakeServer.start(() => DONE);
