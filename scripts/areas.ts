@@ -1,4 +1,4 @@
-// The import rules of src/. docs/ARCHITECTURE.md says what each area is for.
+// The import rules of src/. docs/internals/ARCHITECTURE.md says what each area is for.
 
 /**
  * The areas of src/, and the folders of each. Code may import only its own folder, and the folders

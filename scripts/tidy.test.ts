@@ -9,7 +9,7 @@ const findings = (files: Record<string, string>): string[] =>
 
 /** For each check, the files of a repository that violates that check exactly once. */
 const FAULTS: Readonly<Record<string, Record<string, string>>> = {
-  bugs: { 'docs/regressions.md': '| X1 | a bug that no test names |' },
+  bugs: { 'docs/internals/regressions.md': '| X1 | a bug that no test names |' },
   changelog: { 'CHANGELOG.md': '# Changes' },
   comments: { 'src/apps/cli/main.ts': 'export const a = 1;' },
   dead: { 'src/base/pure/a.ts': '' },

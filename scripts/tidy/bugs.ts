@@ -1,13 +1,13 @@
 import { type Finding, type Repository, fileAt, isTest, lineAt } from './repository.ts';
 
-const FILE = 'docs/regressions.md';
+const FILE = 'docs/internals/regressions.md';
 
 /** Matches the bug numbers at the start of a test title: `E8: ` or `L13, R10: `. */
 const CITED = /['"`]((?:[A-Z]\d+, )*[A-Z]\d+): /g;
 
 const ROW = /^\| ([A-Z]\d+) \|/;
 
-/** Checks that docs/regressions.md lists exactly the bugs that test titles cite. */
+/** Checks that docs/internals/regressions.md lists exactly the bugs that test titles cite. */
 export function checkBugs(repository: Repository): Finding[] {
   const rows = (fileAt(repository, FILE)?.lines ?? []).flatMap((text, i) => {
     const bug = ROW.exec(text)?.[1];

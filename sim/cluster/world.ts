@@ -12,7 +12,7 @@ import { type Draw, fold, hashText, Randomness, STREAM } from '../common/random.
 import { Clocks } from './clocks.ts';
 import type { Plan } from './plan.ts';
 
-/** The promises that a run checks. docs/TESTING.md describes them. */
+/** The promises that a run checks. docs/internals/TESTING.md describes them. */
 export type Invariant =
   | 'answers'
   | 'application'

@@ -1,4 +1,7 @@
-/** Simulation scenarios for known bugs in snapshots and log compaction (docs/regressions.md). */
+/**
+ * Simulation scenarios for known bugs in snapshots and log compaction
+ * (docs/internals/regressions.md).
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

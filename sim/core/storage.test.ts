@@ -1,4 +1,6 @@
-/** Simulator scenarios that check for the storage bugs described in docs/regressions.md. */
+/**
+ * Simulator scenarios that check for the storage bugs described in docs/internals/regressions.md.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

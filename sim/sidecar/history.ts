@@ -43,7 +43,9 @@ export function hasCommand(seed: number): boolean {
   return seed % 2 === 0;
 }
 
-/** Runs the simulation for a seed. Throws if an invariant of docs/TESTING.md is broken. */
+/**
+ * Runs the simulation for a seed. Throws if an invariant of docs/internals/TESTING.md is broken.
+ */
 export async function runHistory(
   seed: number,
   print: ((line: string) => void) | null = null,

@@ -1,5 +1,6 @@
 // Checks that the sidecar does not have the twelve defects found in Marmot 0.3, another SQLite
-// replicator. Each test title starts with the defect's id in docs/regressions.md (K1 to K12).
+// replicator. Each test title starts with the defect's id in docs/internals/regressions.md (K1 to
+// K12).
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -22,8 +22,8 @@ export interface Leadership {
 
 /**
  * Checks that the group has recovered after all faults have ended (invariant I12 in
- * docs/TESTING.md). It must have a leader and no pending requests. All members must have applied
- * the whole log and have the same content. Returns null on success.
+ * docs/internals/TESTING.md). It must have a leader and no pending requests. All members must have
+ * applied the whole log and have the same content. Returns null on success.
  *
  * If the group has not recovered:
  * - If `isFinal` is false, returns a description of the unmet condition.
@@ -52,8 +52,8 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 
 /**
  * Checks that the leader has not changed since `before` was recorded (invariant I12 in
- * docs/TESTING.md). The check is skipped if the Raft membership has changed since then, because a
- * membership change may demote the leader.
+ * docs/internals/TESTING.md). The check is skipped if the Raft membership has changed since then,
+ * because a membership change may demote the leader.
  */
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);
@@ -68,7 +68,7 @@ export function requireStability(group: SimulatedGroup, before: Leadership | nul
 
 /**
  * Checks that at least one write succeeded among those sent to the group's members since the time
- * `since` (invariant I12 in docs/TESTING.md).
+ * `since` (invariant I12 in docs/internals/TESTING.md).
  */
 export function requireProgress({ group, history }: Workload, since: number): void {
   const members = new Set(leadershipOf(group)?.config.members.map(({ id }) => id));

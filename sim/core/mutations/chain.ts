@@ -262,7 +262,7 @@ const BUGS: readonly Omit<Mutation, 'seeds'>[] = [
 
 /**
  * Bugs that are injected into chain replication to check that the simulator detects them. Most have
- * occurred in other implementations (docs/regressions.md).
+ * occurred in other implementations (docs/internals/regressions.md).
  */
 export const chainMutations: readonly Mutation[] = BUGS.map((bug) => ({ ...bug, seeds: 60 }));
 

@@ -8,5 +8,8 @@
  */
 export type ReadLevel = 'none' | 'weak' | 'linearizable' | 'strong';
 
-/** All read levels. A level is sent between nodes as its index in this list (docs/wire.md). */
+/**
+ * All read levels. A level is sent between nodes as its index in this list
+ * (docs/internals/wire.md).
+ */
 export const READ_LEVELS: readonly ReadLevel[] = ['none', 'weak', 'linearizable', 'strong'];

@@ -1,7 +1,8 @@
 /**
  * Moves an application's SQLite files into the cluster. A file is loaded once, when the application
  * first opens its path on any node. An empty database is made only if no node has the file. Later,
- * a node may have only the very file that was loaded, or none. docs/formats.md has the tables.
+ * a node may have only the very file that was loaded, or none. docs/internals/formats.md has the
+ * tables.
  */
 
 import { dirname } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * What an archive holds. Each log object describes one change of the manifest, and a summary has
- * the whole manifest as of one log object. docs/formats.md describes the objects.
+ * the whole manifest as of one log object. docs/internals/formats.md describes the objects.
  */
 
 import { must } from '../../base/pure/assert.ts';

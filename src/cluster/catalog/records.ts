@@ -1,4 +1,4 @@
-/** The content of the catalog. docs/formats.md describes its tables. */
+/** The content of the catalog. docs/internals/formats.md describes its tables. */
 
 import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Readings } from '../../base/pure/readings.ts';

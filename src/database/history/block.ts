@@ -1,7 +1,7 @@
 /**
- * History consists of blocks, on a node's disk and in an archive. docs/formats.md has their layout.
- * A block of *entries* leads from one state to a later one. *Undo* blocks lead from a checkpoint
- * back to the previous one, so history needs no second copy of the database.
+ * History consists of blocks, on a node's disk and in an archive. docs/internals/formats.md has
+ * their layout. A block of *entries* leads from one state to a later one. *Undo* blocks lead from a
+ * checkpoint back to the previous one, so history needs no second copy of the database.
  */
 
 // Not imported by name, so that an older Node gets as far as `checkNodeVersion`.

@@ -36,7 +36,7 @@ export function isDeposed(writer: number | undefined, header: Header | null): bo
   return writer !== undefined && writer !== header?.writer;
 }
 
-/** Encodes a header. docs/formats.md has the layout. */
+/** Encodes a header. docs/internals/formats.md has the layout. */
 export function encodeHeader({ revision, epoch, isSealed, limits, writer }: Header): Uint8Array {
   const bytes = new ByteWriter(48)
     .varint(revision)

@@ -10,7 +10,7 @@ export type ChainNode = Pick<Member, 'id' | 'incarnation'>;
 
 /**
  * Describes which nodes form a replication chain. Layouts are stored in the catalog, the internal
- * database that lists all databases (docs/formats.md).
+ * database that lists all databases (docs/internals/formats.md).
  */
 export interface Layout {
   /**

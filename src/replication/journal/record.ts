@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes the payloads of journal records. A record is also called a frame
- * (docs/formats.md). A decoder throws if a payload is malformed. The checksum has already been
- * verified at that point, so the cause is a version mismatch or a bug.
+ * (docs/internals/formats.md). A decoder throws if a payload is malformed. The checksum has already
+ * been verified at that point, so the cause is a version mismatch or a bug.
  */
 import { assert } from '../../base/pure/assert.ts';
 import { ByteReader, type ByteWriter } from '../../base/pure/bytes.ts';

@@ -1,4 +1,7 @@
-/** The classification of a damaged region of the journal (see the table in docs/formats.md). */
+/**
+ * The classification of a damaged region of the journal (see the table in
+ * docs/internals/formats.md).
+ */
 export type Verdict =
   /** A crash lost data that was not synced, and therefore not acknowledged. */
   | 'torn'

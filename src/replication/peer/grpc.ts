@@ -28,7 +28,7 @@ import {
   type TunnelStream,
 } from './tunnel.ts';
 
-/** Carries each peer connection in a bidirectional gRPC stream. See docs/wire.md. */
+/** Carries each peer connection in a bidirectional gRPC stream. See docs/internals/wire.md. */
 export const GRPC_TUNNEL: Tunnel = { protocols: ['h2'], dial, accept };
 
 const SERVICE = loadService({ file: 'quorlite/v1/peer.proto', name: 'quorlite.v1.Peer' });

@@ -51,7 +51,7 @@ type DeferredEvent = (events: TransportEvents) => void;
  * The TCP transport between nodes. Each node opens two sockets to every other node: one for control
  * messages and one for bulk data. A node sends packets only on the sockets that it opened, so the
  * two directions cannot block each other. When this node accepts a connection from an unknown node,
- * such as one that wants to join, it connects back in order to reply. See docs/wire.md.
+ * such as one that wants to join, it connects back in order to reply. See docs/internals/wire.md.
  */
 export class TcpTransport implements Transport {
   readonly #options: TcpOptions;

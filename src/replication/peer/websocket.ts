@@ -13,7 +13,7 @@ import {
   type TunnelStream,
 } from './tunnel.ts';
 
-/** Carries each peer connection in a WebSocket. See docs/wire.md. */
+/** Carries each peer connection in a WebSocket. See docs/internals/wire.md. */
 export const WEBSOCKET_TUNNEL: Tunnel = { protocols: [], dial, accept };
 
 const PATH = '/quorlite/peer/v1';

@@ -25,7 +25,10 @@ export const EMPTY_CONFIG: Config = {
   members: [],
 };
 
-/** Encodes a configuration for storage in the log, the journal or a snapshot (docs/formats.md). */
+/**
+ * Encodes a configuration for storage in the log, the journal or a snapshot
+ * (docs/internals/formats.md).
+ */
 export function encodeConfig(config: Config): Uint8Array {
   const writer = new ByteWriter().u8(CONFIG_FORMAT);
   writeNames(writer, config.voters);

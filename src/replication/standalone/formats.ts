@@ -1,5 +1,6 @@
 /**
- * The binary formats of the log entries and state files of `quorlite/raft`. See docs/formats.md.
+ * The binary formats of the log entries and state files of `quorlite/raft`. See
+ * docs/internals/formats.md.
  */
 
 import { checksum } from '../../base/disk/crc.ts';

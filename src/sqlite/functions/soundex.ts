@@ -10,7 +10,7 @@ import type { Value } from '../../base/pure/value.ts';
 import { schemaNeeds } from '../text/needs.ts';
 import type { OwnFunction } from '../wasm/own-functions.ts';
 
-/** The mark is a suggested cache size of -499 pages; see docs/formats.md. */
+/** The mark is a suggested cache size of -499 pages; see docs/internals/formats.md. */
 export const MARK = { at: 48, hex: 'FFFFFE0D' } as const;
 
 /**

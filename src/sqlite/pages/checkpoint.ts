@@ -4,8 +4,8 @@ import { pause, synced, type Task } from '../../base/disk/task.ts';
 /**
  * The steps of a checkpoint, which saves changed database pages to disk. The changes are first
  * written and synced without overwriting any old data. A single file rename then commits them. The
- * steps after the rename are safe to repeat after a crash. docs/state.md lists the steps and the
- * effect of a crash at each.
+ * steps after the rename are safe to repeat after a crash. docs/internals/state.md lists the steps
+ * and the effect of a crash at each.
  */
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';

@@ -36,7 +36,7 @@ interface Unfinished extends StoredState {
 /**
  * Manages a database's files, `main.db` and `main.state`. `commit` writes a checkpoint to new files
  * and commits it with one rename. `finish` then moves the data into place and cleans up.
- * docs/state.md lists the steps and the effect of a crash at each.
+ * docs/internals/state.md lists the steps and the effect of a crash at each.
  */
 export class LiveState implements BaseFile {
   readonly sums: PageSums = new PageSums();

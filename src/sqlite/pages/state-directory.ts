@@ -2,7 +2,7 @@ import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import type { Wait } from '../../base/disk/task.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 
-/** The files in a database's directory. docs/state.md describes each one. */
+/** The files in a database's directory. docs/internals/state.md describes each one. */
 export type StateFileName =
   | 'main.db'
   | 'main.db.tmp'

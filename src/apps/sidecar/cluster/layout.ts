@@ -1,4 +1,5 @@
-// The tables of a shard: see docs/formats.md. They do not depend on the application's schema.
+// The tables of a shard: see docs/internals/formats.md. They do not depend on the application's
+// schema.
 
 import type { Value } from '../../../base/pure/value.ts';
 import { malformedRow, type Row } from '../rows/row.ts';

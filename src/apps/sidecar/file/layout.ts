@@ -1,4 +1,5 @@
-// Defines the tables that the sidecar adds to the application's SQLite file. See docs/formats.md.
+// Defines the tables that the sidecar adds to the application's SQLite file. See
+// docs/internals/formats.md.
 
 /** The name prefix of the sidecar's tables, views and triggers. Marmot uses the same prefix. */
 export const PREFIX = '__marmot__';

@@ -135,7 +135,7 @@ export class Survey {
   }
 }
 
-/** Encodes the answer to `TOPIC.logEnds`. docs/wire.md has the format. */
+/** Encodes the answer to `TOPIC.logEnds`. docs/internals/wire.md has the format. */
 export function encodeEnds({ led, ends, mark }: Ends): Uint8Array {
   const writer = new ByteWriter(8 + 8 * ends.length).varint(led).varint(ends.length);
   for (const [group, { index, term }] of ends) writer.varint(group).varint(index).varint(term);
