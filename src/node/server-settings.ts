@@ -6,6 +6,7 @@ import type { WriteQueueOptions } from '../sqlite/request/write-queue-options.ts
 
 /** Settings of the HTTP server that clients connect to. */
 export interface HttpSettings {
+  /** The address to listen on for clients. */
   readonly listen: Address;
   /** The address advertised to clients and other nodes; null for the bound address. */
   readonly advertise: Address | null;
@@ -17,6 +18,7 @@ export interface HttpSettings {
   readonly bodyBytesMax: number;
   /** Allows listening on a non-loopback address without authentication. */
   readonly allowAnonymous: boolean;
+  /** How queued writes are batched: `{ capacity, batchSize, timeoutMs, transaction }`. */
   readonly writeQueue: WriteQueueOptions;
   /** TLS settings; null for no encryption. */
   readonly tls: ServerTlsSettings | null;

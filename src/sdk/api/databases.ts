@@ -9,7 +9,7 @@ import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts
 /** A database of the cluster. */
 export interface DatabaseInfo {
   readonly name: string;
-  /** The id changes when the database is renamed or its content is replaced. */
+  /** The id changes when the content of the database is replaced. */
   readonly id: number;
   readonly settings: DatabaseSettings;
   /** The nodes of the chain, if the database uses chain replication. */
@@ -75,7 +75,7 @@ export interface Databases {
   /**
    * Changes settings of a database on every node, effective from the next request. A node that
    * does not respond within 5 s gets them later. Changing `protocol` copies the database, as
-   * `rename` does.
+   * `fork` does.
    *
    * @throws {QuorliteError} `unknown-database`, or `invalid-request` if a setting is invalid
    *
@@ -86,8 +86,7 @@ export interface Databases {
   configure(name: string, change: Partial<DatabaseSettings>): Promise<void>;
 
   /**
-   * Renames a database. Later requests that use the old name are rejected. Renaming copies all
-   * data, so it can take a long time for a large database.
+   * Renames a database. Later requests that use the old name are rejected. No data is copied.
    *
    * @throws {QuorliteError} `unknown-database`, `name-taken`, and others
    *

@@ -48,8 +48,11 @@ export interface QueryOptions extends Omit<ReadOptions, 'level'> {
 
 /** Default options for calls that do not override them. */
 export interface Defaults {
+  /** Time limit for a call. Default 30,000. */
   readonly timeoutMs: number;
+  /** With `number`, the default, only integers from 2^53 on are returned as bigints. */
   readonly integers: Integers;
+  /** The read consistency level. Default `weak`. See docs/consistency.md. */
   readonly level: ReadLevel;
 }
 

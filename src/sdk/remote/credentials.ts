@@ -5,7 +5,9 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 
 /** A client's credentials. They can also be given in a URL: `https://name:password@host:port`. */
 export interface Credentials {
+  /** The user to log in as. */
   readonly user?: string | undefined;
+  /** The password of `user`. */
   readonly password?: string | undefined;
   /** An alternative to user and password, sent as `Authorization: Bearer`. */
   readonly token?: string | undefined;
@@ -15,7 +17,9 @@ export interface Credentials {
 export interface TlsOptions {
   /** The CA that signed the nodes' certificates. Default: the CAs that Node.js trusts. */
   readonly ca?: string | undefined;
+  /** The client's certificate. */
   readonly cert?: string | undefined;
+  /** The certificate's private key. */
   readonly key?: string | undefined;
   /** Skips verification of the server's certificate. Default false. */
   readonly insecure?: boolean | undefined;
