@@ -1,0 +1,130 @@
+# A tag builds and checks a release. To publish it, run this workflow by hand on the tag.
+name: Release
+
+on:
+  push:
+    tags: ['v*']
+  workflow_dispatch:
+    inputs:
+      publish:
+        description: Publish the package, the executables and the image
+        type: boolean
+        default: false
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  package:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The tests build earlier releases from their commits.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: The tag is the version, and the changelog has its date
+        if: github.ref_type == 'tag' || inputs.publish
+        run: |
+          version=$(node -p 'require("./package.json").version')
+          test "$GITHUB_REF" = "refs/tags/v$version"
+          grep -E "^## $version \([0-9-]{10}\)$" CHANGELOG.md
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 iptables libfaketime etcd-server nats-server tmux sqlite3
+      - run: .ci/run
+      - run: npm pack
+      - run: npx --yes publint@0.3.25 run --strict quorlite-*.tgz
+      # The package has only ES modules, which `require` also loads in every supported Node.
+      - run: npx --yes @arethetypeswrong/cli@0.18.5 --profile esm-only quorlite-*.tgz
+      - uses: actions/upload-artifact@v4
+        with:
+          name: package
+          path: quorlite-*.tgz
+
+  machine:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    strategy:
+      matrix:
+        include:
+          - { os: ubuntu-24.04, arch: x64 }
+          - { os: ubuntu-24.04-arm, arch: arm64 }
+    env:
+      ARCH: ${{ matrix.arch }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci --no-audit --no-fund && npm run build:binary
+      - run: docker build -f deploy/docker/Dockerfile -t "quorlite:$ARCH" .
+      - name: The executable and the image each serve a write
+        run: |
+          timeout 120 build/quorlite serve --data "$RUNNER_TEMP/data" &
+          docker run --detach --network host "quorlite:$ARCH" serve --http 127.0.0.1:4003 --peer 127.0.0.1:4004
+          for port in 4001 4003; do
+            curl -fsS --retry 30 --retry-delay 1 --retry-all-errors "127.0.0.1:$port/readyz"
+            curl -fsS "127.0.0.1:$port/db/execute" --json '["CREATE TABLE t (a)", "INSERT INTO t VALUES (1)"]' | grep '"rows_affected":1'
+          done
+      - run: |
+          tar -czf "quorlite-linux-$ARCH.tar.gz" LICENSE -C build quorlite
+          docker save --output "image-$ARCH.tar" "quorlite:$ARCH"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: linux-${{ matrix.arch }}
+          path: |
+            quorlite-linux-*.tar.gz
+            image-*.tar
+
+  # This job publishes the files that were checked, and runs no code of the repository.
+  publish:
+    if: inputs.publish
+    needs: [package, machine]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    environment: release
+    permissions:
+      contents: write
+      packages: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          merge-multiple: true
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: Publish the image
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          for arch in x64 arm64; do
+            docker load --input "image-$arch.tar"
+            docker tag "quorlite:$arch" "$image-$arch"
+            docker push "$image-$arch"
+          done
+          docker buildx imagetools create --tag "$image" "$image-x64" "$image-arm64"
+      - name: Publish the executables
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sha256sum quorlite-* > SHA256SUMS
+          notes="See [the changelog]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
+          gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes "$notes"
+          gh release upload "$GITHUB_REF_NAME" --clobber quorlite-* SHA256SUMS
+      # This comes last, because npm accepts each version only once.
+      - name: Publish the package
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: |
+          url=$(npm config get registry)
+          npm config set "${url#https:}:_authToken" "$NPM_TOKEN"
+          npm publish ./quorlite-*.tgz
