@@ -24,6 +24,14 @@ What changed for people who run it.
 ### Internals
 
 - Removed a layer.
+
+## 0.0.1 (2026-11-01)
+
+### Lost or wrong data
+
+#### Backups
+
+- A dump has all rows.
 `;
 
 const findings = (text: string): string[] =>

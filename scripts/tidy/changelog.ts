@@ -6,9 +6,15 @@ const FILE = 'CHANGELOG.md';
 const RELEASE = /^## \d+\.\d+\.\d+(?: \((?:\d{4}-\d{2}-\d{2}|unreleased)\))?$/;
 
 /** The sections allowed in a release, in their required order. */
-const SECTIONS: readonly string[] = ['Upgrade', 'Safety and performance', 'Features', 'Internals'];
+const SECTIONS: readonly string[] = [
+  'Upgrade',
+  'Lost or wrong data',
+  'Safety and performance',
+  'Features',
+  'Internals',
+];
 
-/** Checks the structure of CHANGELOG.md: releases, their sections, and list items. */
+/** Checks the structure of CHANGELOG.md: releases, their sections, subjects and list items. */
 export function checkChangelog(repository: Repository): Finding[] {
   const findings: Finding[] = [];
   let released = false;
@@ -31,7 +37,7 @@ export function checkChangelog(repository: Repository): Finding[] {
         report(`keep each section once and in this order: ${SECTIONS.join(', ')}`);
       }
       section = name;
-    } else if (released && !/^(?:- .*|  .*|)$/.test(text)) {
+    } else if (released && !/^(?:- .*|  .*|#### .*|)$/.test(text)) {
       report('write one item per change, beginning with "- "');
     } else if (released && section === undefined && text !== '') {
       report('move this item under a section heading');
