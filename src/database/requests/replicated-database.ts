@@ -74,7 +74,7 @@ export interface PeerView {
   readonly version: string;
 }
 
-/** The components of a `ReplicatedDatabase`, assembled in `open.ts`. */
+/** The components of a `ReplicatedDatabase`, assembled in `assemble-database.ts`. */
 export interface DatabaseParts {
   readonly self: () => Member;
   readonly version: string;
