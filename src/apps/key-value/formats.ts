@@ -1,4 +1,4 @@
-/** Encodes messages and stored objects, in format version 1. See docs/key-value.md. */
+/** Encodes messages and stored objects, in format version 1. See docs/internals/formats.md. */
 
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
 import type { Item } from './operations.ts';

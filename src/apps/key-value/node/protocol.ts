@@ -1,4 +1,4 @@
-/** The client protocol, which is JSON over HTTP/2. See docs/key-value.md. */
+/** The client protocol, which is JSON over HTTP/2. See docs/internals/formats.md. */
 
 import { type ErrorCode, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Consistency } from '../key-value.ts';

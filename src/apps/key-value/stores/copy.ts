@@ -1,6 +1,6 @@
 /**
  * Dumps a store to a file and reads it back. All kinds of stores use the same file format; see
- * docs/key-value.md.
+ * docs/internals/formats.md.
  */
 
 import { checksum } from '../../../base/disk/crc.ts';
