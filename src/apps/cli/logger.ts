@@ -1,3 +1,4 @@
+import { isatty } from 'node:tty';
 import { styleText } from 'node:util';
 
 import pino from 'pino';
@@ -22,8 +23,8 @@ export interface LoggerSettings {
 export function createLogger(settings: LoggerSettings): Logger {
   const { level } = settings;
   if (level === 'off') return makeLogger(() => undefined, {});
-  const pretty =
-    settings.format === 'pretty' || (settings.format === 'auto' && process.stderr.isTTY);
+  // In a worker thread, `process.stderr` is never a terminal, and writes through the main thread.
+  const pretty = settings.format === 'pretty' || (settings.format === 'auto' && isatty(2));
   const lowest = LEVELS.indexOf(level);
   const enabled = (candidate: LineLevel): boolean => LEVELS.indexOf(candidate) >= lowest;
   const writer = pretty ? prettyWriter() : jsonWriter(level);
@@ -57,8 +58,9 @@ function makeLogger(writer: (level: LineLevel) => Write | undefined, base: LogFi
 }
 
 function prettyWriter(): (level: LineLevel) => Write {
+  const output = pino.destination({ fd: 2, sync: true });
   return (level) => (message, fields) => {
-    process.stderr.write(prettyLine(level, message, fields));
+    output.write(prettyLine(level, message, fields));
   };
 }
 
