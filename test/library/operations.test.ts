@@ -94,7 +94,8 @@ test('doctor exits with 1 after a warning only with --strict', (t) => {
 
 test('doctor cluster reports a missing chain member until that node restarts', async () => {
   const healthy = async (): Promise<true | null> =>
-    problemsOf(await checkCluster(resolveOptions(accessOptions, NO_SOURCES), url)) === '' || null;
+    problemsOf(await checkCluster({ ...resolveOptions(accessOptions, NO_SOURCES), url })) === '' ||
+    null;
   await cluster.node(0).databases.create('prices', { protocol: 'chain' });
   await cluster.node(0).database('prices').execute('CREATE TABLE t (a)');
   await until('a healthy cluster', healthy);

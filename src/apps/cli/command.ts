@@ -5,6 +5,7 @@ import {
   kebabCase,
   optionEntries,
   resolveOptions,
+  SHARED_PREFIX,
   variableName,
   type OptionSpec,
   type OptionTable,
@@ -15,6 +16,9 @@ export interface Argument {
   readonly name: string;
   readonly about: string;
 }
+
+/** As the first argument of a client command, this is another way to write `--url`. */
+export const URL_ARGUMENT: Argument = { name: '[url]', about: 'the same as --url' };
 
 /** The declaration of a command: its help texts, its options and the function that runs it. */
 export interface CommandSpec<V> {
@@ -72,6 +76,10 @@ export function addCommand<V>(
     const [argument, second] = expected.map((_, at) =>
       typeof all[at] === 'string' ? all[at] : null,
     );
+    if (spec.argument === URL_ARGUMENT && typeof argument === 'string') {
+      if ('url' in command.opts()) command.error('give the URL either as an argument or as --url');
+      command.setOptionValue('url', argument);
+    }
     const options = optionsOf(spec, command.opts());
     onExit(await spec.run(options, argument ?? null, second ?? null, command.args));
   });
@@ -155,8 +163,13 @@ function sourcesNote<V>(spec: CommandSpec<V>): string {
   const file =
     'config' in spec.options ? `\nor in the --config file (${kebabCase(name)} = "…")` : '';
   const variable = variableName(spec.envPrefix, name);
-  return (
-    `\nOptions can be set in the environment (e.g. ${variable})${file}.\n` +
-    'Flags override environment variables, which override the configuration file.\n'
-  );
+  const common = optionEntries(spec.options)
+    .filter(([, { shared }]) => shared !== undefined)
+    .map(([option]) => variableName(SHARED_PREFIX, option));
+  const order =
+    common.length === 0
+      ? 'Flags override environment variables, which override the configuration file.'
+      : 'Flags override these variables, which override those of all client commands:\n' +
+        common.join(' ');
+  return `\nOptions can be set in the environment (e.g. ${variable})${file}.\n${order}\n`;
 }

@@ -6,7 +6,8 @@ import { addRqliteCommand } from '../compat/rqlite/command.ts';
 import { addRqlitedCommand } from '../compat/rqlited/command.ts';
 import { addArchiveCommands } from './archive/commands.ts';
 import { addBenchCommand } from './bench/command.ts';
-import { addCommand } from './command.ts';
+import { addClusterCommands } from './cluster/commands.ts';
+import { addCommand, URL_ARGUMENT } from './command.ts';
 import { addDatabaseCommands } from './database/commands.ts';
 import { addDoctorCommands } from './doctor/commands.ts';
 import { addImportCommand } from './import/command.ts';
@@ -22,29 +23,23 @@ import {
 } from './options.ts';
 import { runOptions } from './run-command/options.ts';
 import { serveOptions } from './serve/options.ts';
-import { addSidecarCommands } from './sidecar/commands.ts';
+import { addMarmotCommand, addSidecarCommands } from './sidecar/commands.ts';
 import { addUserCommands } from './user/commands.ts';
 
-const URL_ARGUMENT = {
-  name: '[url]',
-  about: 'comma-separated node URLs (default: http://127.0.0.1:4001)',
-} as const;
-
-/** Adds all commands. Each implementation is imported only when it runs, to keep startup fast. */
+/**
+ * Adds all commands, in the order of `--help`. Each implementation is imported only when it runs,
+ * to keep startup fast.
+ */
 export function addCommands(program: Command, onExit: (code: number) => void): void {
-  addRun(program, onExit);
-  addServers(program, onExit);
-  addSidecarCommands(program, onExit);
-  addClients(program, onExit);
-  addObservers(program, onExit);
-  addBenchCommand(program, URL_ARGUMENT, onExit);
-  addDoctorCommands(program, URL_ARGUMENT, onExit);
-  addDatabaseCommands(program, onExit);
-  addArchiveCommands(program, onExit);
-  addUserCommands(program, onExit);
+  addNodes(program.commandsGroup('Run a node:'), onExit);
+  addTrials(program.commandsGroup('Try it on this machine:'), onExit);
+  addData(program.commandsGroup('Work with data:'), onExit);
+  addOperations(program.commandsGroup('Operate a cluster:'), onExit);
+  addBackups(program.commandsGroup('Back up and restore:'), onExit);
+  addOtherProducts(program.commandsGroup('Command lines of other products:'), onExit);
 }
 
-function addRun(program: Command, onExit: (code: number) => void): void {
+function addNodes(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
     {
@@ -64,9 +59,6 @@ function addRun(program: Command, onExit: (code: number) => void): void {
     },
     onExit,
   );
-}
-
-function addServers(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
     {
@@ -83,9 +75,10 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     },
     onExit,
   );
-  addRqlitedCommand(program, onExit);
-  addResqliteCommand(program, onExit);
-  addCraqCommands(program, onExit);
+  addSidecarCommands(program, onExit);
+}
+
+function addTrials(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
     {
@@ -115,26 +108,9 @@ function addServers(program: Command, onExit: (code: number) => void): void {
     },
     onExit,
   );
-  addCommand(
-    program,
-    {
-      name: 'recover',
-      summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
-      notes:
-        'Stop all surviving nodes and run this command on each. The command shows the last Raft\n' +
-        'log entry of each database, and changes nothing until you confirm. Confirm only on the\n' +
-        'node with the newest entries. Then empty the data directories of the other nodes, and\n' +
-        'have those nodes join the recovered node.\n',
-      argument: null,
-      options: recoverOptions,
-      envPrefix: 'QUORLITE_RECOVER_',
-      run: async (options) => (await import('./recover/recover.ts')).recover(options),
-    },
-    onExit,
-  );
 }
 
-function addClients(program: Command, onExit: (code: number) => void): void {
+function addData(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
     {
@@ -146,11 +122,53 @@ function addClients(program: Command, onExit: (code: number) => void): void {
       argument: URL_ARGUMENT,
       options: shellOptions,
       envPrefix: 'QUORLITE_SHELL_',
-      run: async (options, url) => (await import('../shell/shell.ts')).shell(options, url),
+      run: async (options) => (await import('../shell/shell.ts')).shell(options),
     },
     onExit,
   );
-  addRqliteCommand(program, onExit);
+  addDatabaseCommands(program, onExit);
+  addImportCommand(program, onExit);
+  addCommand(
+    program,
+    {
+      name: 'tail',
+      summary: 'Print row changes as they are committed.',
+      notes:
+        'Prints one line of JSON per transaction. Enable change capture first:\n' +
+        'quorlite database set NAME --changes on\n',
+      argument: URL_ARGUMENT,
+      options: tailOptions,
+      envPrefix: 'QUORLITE_TAIL_',
+      run: async (options) => (await import('./tail/tail.ts')).tail(options),
+    },
+    onExit,
+  );
+}
+
+function addOperations(program: Command, onExit: (code: number) => void): void {
+  addClusterCommands(program, onExit);
+  addUserCommands(program, onExit);
+  addDoctorCommands(program, onExit);
+  addCommand(
+    program,
+    {
+      name: 'verify',
+      summary: 'Check that all nodes have the same data at the same log index.',
+      notes:
+        'Compares hashes of the changes that each node has applied, which is fast.\n' +
+        'With --full, each node also reads and hashes its whole database.\n' +
+        'Exits with status 1 if a node has different data or does not answer.\n',
+      argument: URL_ARGUMENT,
+      options: verifyOptions,
+      envPrefix: 'QUORLITE_VERIFY_',
+      run: async (options) => (await import('./verify/verify.ts')).verify(options),
+    },
+    onExit,
+  );
+  addBenchCommand(program, onExit);
+}
+
+function addBackups(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
     {
@@ -188,39 +206,30 @@ function addClients(program: Command, onExit: (code: number) => void): void {
     },
     onExit,
   );
-  addImportCommand(program, onExit);
+  addArchiveCommands(program, onExit);
+  addCommand(
+    program,
+    {
+      name: 'recover',
+      summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
+      notes:
+        'Stop all surviving nodes and run this command on each. The command shows the last Raft\n' +
+        'log entry of each database, and changes nothing until you confirm. Confirm only on the\n' +
+        'node with the newest entries. Then empty the data directories of the other nodes, and\n' +
+        'have those nodes join the recovered node.\n',
+      argument: null,
+      options: recoverOptions,
+      envPrefix: 'QUORLITE_RECOVER_',
+      run: async (options) => (await import('./recover/recover.ts')).recover(options),
+    },
+    onExit,
+  );
 }
 
-function addObservers(program: Command, onExit: (code: number) => void): void {
-  addCommand(
-    program,
-    {
-      name: 'tail',
-      summary: 'Print row changes as they are committed.',
-      notes:
-        'Prints one line of JSON per transaction. Enable change capture first:\n' +
-        'quorlite database set NAME --changes on\n',
-      argument: URL_ARGUMENT,
-      options: tailOptions,
-      envPrefix: 'QUORLITE_TAIL_',
-      run: async (options, url) => (await import('./tail/tail.ts')).tail(options, url),
-    },
-    onExit,
-  );
-  addCommand(
-    program,
-    {
-      name: 'verify',
-      summary: 'Check that all nodes have the same data at the same log index.',
-      notes:
-        'Compares hashes of the changes that each node has applied, which is fast.\n' +
-        'With --full, each node also reads and hashes its whole database.\n' +
-        'Exits with status 1 if a node has different data or does not answer.\n',
-      argument: URL_ARGUMENT,
-      options: verifyOptions,
-      envPrefix: 'QUORLITE_VERIFY_',
-      run: async (options, url) => (await import('./verify/verify.ts')).verify(options, url),
-    },
-    onExit,
-  );
+function addOtherProducts(program: Command, onExit: (code: number) => void): void {
+  addRqlitedCommand(program, onExit);
+  addRqliteCommand(program, onExit);
+  addMarmotCommand(program, onExit);
+  addResqliteCommand(program, onExit);
+  addCraqCommands(program, onExit);
 }

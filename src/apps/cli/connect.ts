@@ -14,8 +14,6 @@ const REACH_MS = 2000;
 
 /** The nodes to connect to, and the credentials to use. */
 export interface Destination extends AccessOptions {
-  /** Comma-separated node URLs; null means `DEFAULT_ADDRESS`. */
-  readonly url: string | null;
   /** Whether to discover the other nodes of the cluster. Default true. */
   readonly discover?: boolean;
 }
@@ -29,15 +27,7 @@ export interface Destination extends AccessOptions {
  * @throws {QuorliteError} `address` if no node is reachable; `configuration` for an unreadable file
  */
 export async function connectTo(destination: Destination, database = 'main'): Promise<HttpPort> {
-  const { url, token, user, discover = true } = destination;
-  const nodes = (url ?? DEFAULT_ADDRESS)
-    .split(',')
-    .map((node) => node.trim())
-    .filter((node) => node !== '');
-  const tls = tlsOf(destination);
-  const password = user === null ? undefined : (user.password ?? (await askPassword(user.user)));
-  const credentials = { token: token ?? undefined, user: user?.user, password };
-  const port = portTo({ nodes, database, discover, ...credentials, tls });
+  const port = portFor(await withPassword(destination), database);
   try {
     await Promise.any(port.nodes.map((node) => reach(port, node)));
     return port;
@@ -47,6 +37,44 @@ export async function connectTo(destination: Destination, database = 'main'): Pr
     await port.close();
     throw new QuorliteError('address', `Cannot connect to ${named}: ${reasons[0]}`, { cause });
   }
+}
+
+/** Prompts for the password if it is missing. Further connections then need no prompt. */
+export async function withPassword<D extends Destination>(destination: D): Promise<D> {
+  const { user } = destination;
+  if (user === null || user.password !== null) return destination;
+  return { ...destination, user: { ...user, password: await askPassword(user.user) } };
+}
+
+/** Like `connectTo`, but it sends nothing and does not prompt. */
+export function portFor(destination: Destination, database = 'main'): HttpPort {
+  const { token, user, discover = true } = destination;
+  const password = user?.password ?? undefined;
+  const credentials = { token: token ?? undefined, user: user?.user, password };
+  const tls = tlsOf(destination);
+  return portTo({ nodes: urlsOf(destination), database, discover, ...credentials, tls });
+}
+
+/** Returns the addresses as the user wrote them. They may contain a login. */
+export function urlsOf({ url }: Destination): readonly string[] {
+  return (url ?? DEFAULT_ADDRESS)
+    .split(',')
+    .map((node) => node.trim())
+    .filter((node) => node !== '');
+}
+
+/**
+ * Returns the destination of the one member that advertises `url`. A login in a given address of
+ * the same scheme also applies to it.
+ */
+export function memberAt(destination: Destination, url: string): Destination {
+  const usual = tlsOf(destination) === undefined ? 'http://' : 'https://';
+  for (const given of urlsOf(destination)) {
+    const [, scheme = usual, login] = /^(\w+:\/\/)?(.*@)/s.exec(given) ?? [];
+    if (login !== undefined && url.startsWith(scheme))
+      return { ...destination, url: scheme + login + url.slice(scheme.length), discover: false };
+  }
+  return { ...destination, url, discover: false };
 }
 
 /** Returns the TLS settings, or undefined if no TLS option was given. */

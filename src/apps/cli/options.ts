@@ -4,7 +4,7 @@ import { READ_LEVELS, type ReadLevel } from '../../base/pure/read-level.ts';
 import { BACKUP_FORMATS, type BackupFormat } from '../../sdk/api/backup.ts';
 import { type ProtocolOptions, protocolOptions } from './database/protocol-options.ts';
 import { accessOptions, type AccessOptions } from './options/access.ts';
-import { option, optional, type OptionTable } from './options/table.ts';
+import { option, optional, type OptionSpec, type OptionTable } from './options/table.ts';
 import { count, duration, filePath, flag, oneOf, size, text, textList } from './options/value.ts';
 
 /** Maximum number of initial nodes. More voters would only slow the cluster down. */
@@ -74,7 +74,6 @@ export interface VerifyOptions extends AccessOptions {
 
 /** Options of `quorlite backup`. */
 export interface BackupOptions extends AccessOptions {
-  readonly url: string | null;
   readonly db: string;
   readonly format: BackupFormat;
   readonly vacuum: boolean;
@@ -91,19 +90,13 @@ export interface TailOptions extends AccessOptions {
 
 /** Options of `quorlite load`. */
 export interface LoadOptions extends AccessOptions {
-  readonly url: string | null;
   readonly db: string;
   readonly create: boolean;
   readonly convertFts: boolean;
 }
 
-/** Options of `quorlite database`. */
-export interface ClusterOptions extends AccessOptions {
-  readonly url: string | null;
-}
-
 /** Options of `quorlite database set`. Null leaves a setting unchanged. */
-export interface SetOptions extends ClusterOptions, ProtocolOptions {
+export interface SetOptions extends AccessOptions, ProtocolOptions {
   readonly maxSize: number | null;
   readonly statementTimeout: number | null;
   readonly optimize: number | null;
@@ -116,7 +109,8 @@ export interface SetOptions extends ClusterOptions, ProtocolOptions {
 }
 
 /** Options of `quorlite database list`. */
-export interface ListOptions extends ClusterOptions {
+export interface ListOptions extends AccessOptions {
+  readonly json: boolean;
   readonly dropped: boolean;
   readonly match: string | null;
   readonly after: string | null;
@@ -124,7 +118,7 @@ export interface ListOptions extends ClusterOptions {
 }
 
 /** Options of `quorlite database drop`. */
-export interface DropOptions extends ClusterOptions {
+export interface DropOptions extends AccessOptions {
   readonly yes: boolean;
   readonly force: boolean;
 }
@@ -163,9 +157,12 @@ export const devOptions: OptionTable<DevOptions> = {
   logLevel: option(oneOf(LOG_LEVELS), { about: 'log level of the nodes', default: 'warn' }),
 };
 
-const url = optional(text('url'), {
-  about: 'comma-separated node URLs (default: http://127.0.0.1:4001)',
+/** The option `--json` of a command that prints a list. */
+export const jsonOption: OptionSpec<boolean> = option(flag(), {
+  about: 'print JSON',
+  default: 'false',
 });
+
 const db = option(text('name'), { about: 'database name', default: 'main' });
 
 /** Option definitions for `shell`. */
@@ -205,7 +202,6 @@ export const verifyOptions: OptionTable<VerifyOptions> = {
 
 /** Option definitions for `backup`. */
 export const backupOptions: OptionTable<BackupOptions> = {
-  url,
   db,
   format: option(oneOf(BACKUP_FORMATS), {
     about: 'binary: SQLite file in WAL mode; delete: SQLite file in DELETE mode; sql: SQL dump',
@@ -222,15 +218,11 @@ export const backupOptions: OptionTable<BackupOptions> = {
 
 /** Option definitions for `load`. */
 export const loadOptions: OptionTable<LoadOptions> = {
-  url,
   db,
   create: option(flag(), { about: 'create the database if it does not exist', default: 'false' }),
   convertFts: option(flag(), { about: 'turn FTS3 and FTS4 tables into FTS5', default: 'false' }),
   ...accessOptions,
 };
-
-/** Option definitions for commands that only need the cluster's URL and credentials. */
-export const clusterOptions: OptionTable<ClusterOptions> = { url, ...accessOptions };
 
 /** Option definitions for `tail`. */
 export const tailOptions: OptionTable<TailOptions> = {
@@ -244,7 +236,6 @@ export const tailOptions: OptionTable<TailOptions> = {
 
 /** Option definitions for `database set`. */
 export const setOptions: OptionTable<SetOptions> = {
-  url,
   maxSize: optional(size({ min: '0', max: '64TiB' }), {
     about: 'maximum database size; 0 means 64GiB',
   }),
@@ -278,7 +269,6 @@ export const setOptions: OptionTable<SetOptions> = {
 
 /** Option definitions for `database drop`. */
 export const dropOptions: OptionTable<DropOptions> = {
-  url,
   force: option(flag(), { about: 'drop it even if its nodes are lost', default: 'false' }),
   yes: option(flag(), { about: 'do not ask for confirmation', default: 'false' }),
   ...accessOptions,

@@ -17,9 +17,9 @@ import { Session } from './session.ts';
 import { TypedLines } from './typed-lines.ts';
 
 /** `quorlite shell`: resolves with the exit code. */
-export async function shell(options: ShellOptions, url: string | null): Promise<number> {
+export async function shell(options: ShellOptions): Promise<number> {
   const { db, command, file, level, mode, formulas, timeout: timeoutMs } = options;
-  await using client = new Client(await connectTo({ ...options, url }, db), db);
+  await using client = new Client(await connectTo(options, db), db);
   const isTyped = command === null && file === null && process.stdin.isTTY;
   const session = new Session({
     connection: client,

@@ -94,7 +94,9 @@ async function commandsOf(project: Project, words: readonly string[]): Promise<S
     facts.push(...all(/[a-z][a-z-]+/g, actions).map(([action]) => `action ${action}`));
   }
   const surface: Surface = { [['command', ...words].join(' ')]: [...new Set(facts)] };
-  const [, commands = ''] = /^Usage: .*\[command\]$[^]*?^Commands:\n([^]*)/m.exec(help) ?? [];
+  // The commands follow the options, under one heading or under several.
+  const [, commands = ''] =
+    /^Usage: .*\[command\]$[^]*?^Options:\n[^]*?\n\n([^]*)/m.exec(help) ?? [];
   for (const [, name = ''] of all(/^ {2}(\w[\w-]*)/gm, commands))
     Object.assign(surface, await commandsOf(project, [...words, name]));
   return surface;

@@ -17,12 +17,19 @@ import type { Reader } from '../../../cluster/archive/reader.ts';
 import { explained, openArchive, rebuildFrom } from '../../../cluster/archive/restore.ts';
 import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
 import type { Point } from '../../../database/history/block.ts';
-import { LATEST, momentText, parseMoment, timeText } from '../../../database/history/moment.ts';
+import {
+  LATEST,
+  type Moment,
+  momentText,
+  parseMoment,
+  timeText,
+} from '../../../database/history/moment.ts';
 import { PageFile } from '../../../database/history/page-file.ts';
 import { firstDamage } from '../../../sqlite/load/findings.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
 import { toPlain } from '../../../sqlite/pages/first-page.ts';
 import { interruptible } from '../interruptible.ts';
+import type { Format } from '../output.ts';
 import type { ArchiveOptions, RestoreOptions } from './commands.ts';
 
 /** `quorlite restore` */
@@ -51,19 +58,29 @@ export function restore(
 }
 
 /** `quorlite archive list` */
-export function list(options: ArchiveOptions, url: string): Promise<number> {
+export function list(options: ArchiveOptions & Format, url: string): Promise<number> {
   return withReader(options, url, async (reader) => {
     const inventory = await Inventory.take(reader.store);
+    const databases: object[] = [];
     let failures = 0;
     for (const lineage of lineagesIn(reader)) {
       const problems = new Set<string>();
       const left: Keyed[] = [];
       for (const group of lineage) left.push(await whatIsLeft(reader, inventory, group, problems));
       failures += problems.size;
+      if (options.json) {
+        databases.push({ ...documentOf(left), problems: [...problems] });
+        continue;
+      }
       print(titleOf(lineage), ...periodLines(left));
       print(...[...problems].map((problem) => `  FAILED: ${problem}`));
     }
-    return summarize(reader, failures);
+    if (!options.json) return summarize(reader, failures);
+    const { users, timeMs, cluster } = reader.manifest;
+    const writtenAt = cluster === null ? null : timeText(timeMs);
+    const problems = problemsOfWhole(reader);
+    print(JSON.stringify({ cluster, writtenAt, users: users.length, databases, problems }));
+    return failures + problems.length > 0 ? 1 : 0;
   });
 }
 
@@ -197,13 +214,33 @@ function periodLines(lineage: readonly Keyed[]): string[] {
   return periodsOf(lineage).map(({ from, to }) => `  ${momentText(from)} to ${momentText(to)}`);
 }
 
-function summarize({ manifest, damage, warnings }: Reader, failures: number): number {
-  const { users, timeMs, cluster } = manifest;
+/** Describes a database for `--json`. */
+function documentOf(lineage: readonly Keyed[]): object {
+  const { name, endedMs } = lineage.at(-1) as Keyed;
+  const pointOf = ({ index, clockMs }: Moment): object => ({
+    index,
+    time: clockMs > 0 ? timeText(clockMs) : null,
+  });
+  return {
+    name,
+    until: endedMs === null ? null : timeText(endedMs),
+    periods: periodsOf(lineage).map(({ from, to }) => ({ from: pointOf(from), to: pointOf(to) })),
+  };
+}
+
+function summarize(reader: Reader, failures: number): number {
+  const { users, timeMs, cluster } = reader.manifest;
   if (cluster !== null)
     print(`${users.length} users. Cluster ${cluster} last wrote at ${timeText(timeMs)}.`);
-  const problems = new Set([...warnings, damage ?? (cluster === null ? 'it is empty' : [])].flat());
-  print(...[...problems].map((problem) => `FAILED: ${problem}`));
-  return failures + problems.size > 0 ? 1 : 0;
+  const problems = problemsOfWhole(reader);
+  print(...problems.map((problem) => `FAILED: ${problem}`));
+  return failures + problems.length > 0 ? 1 : 0;
+}
+
+/** Returns the problems that concern no single database. */
+function problemsOfWhole({ manifest, damage, warnings }: Reader): string[] {
+  const worst = damage ?? (manifest.cluster === null ? 'it is empty' : []);
+  return [...new Set([...warnings, worst].flat())];
 }
 
 function print(...lines: readonly string[]): void {

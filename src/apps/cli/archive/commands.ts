@@ -2,8 +2,10 @@ import type { Command } from 'commander';
 
 import { addCommand, addGroup } from '../command.ts';
 import { atOption, MOMENT_NOTES } from '../database/history-commands.ts';
+import { jsonOption } from '../options.ts';
 import { option, optional } from '../options/table.ts';
 import { secret, text } from '../options/value.ts';
+import type { Format } from '../output.ts';
 
 /** Options of the commands that read an archive. */
 export interface ArchiveOptions {
@@ -47,11 +49,12 @@ export function addArchiveCommands(program: Command, onExit: (code: number) => v
     options: { archiveKey },
     envPrefix: 'QUORLITE_',
   };
-  addCommand<ArchiveOptions>(
+  addCommand<ArchiveOptions & Format>(
     archive,
     {
       ...common,
       name: 'list',
+      options: { json: jsonOption, archiveKey },
       summary: 'Print the databases of an archive, and the periods that it has of each.',
       notes: URL_NOTES,
       run: async (options, url) => (await import('./archive.ts')).list(options, url ?? ''),

@@ -17,8 +17,8 @@ const REFUSALS: ReadonlySet<string> = new Set(['unauthorized', 'forbidden', 'nam
  * Runs `quorlite bench` in a temporary database. Resolves with exit code 0 if every request
  * succeeded and the temporary database was dropped afterwards.
  */
-export async function bench(options: BenchOptions, url: string | null): Promise<number> {
-  await using port = await connectTo({ ...options, url });
+export async function bench(options: BenchOptions): Promise<number> {
+  await using port = await connectTo(options);
   const { databases } = port;
   const { protocol, json } = options;
   const name = `bench-${randomBytes(6).toString('hex')}`;

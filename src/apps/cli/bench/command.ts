@@ -1,14 +1,10 @@
 import type { Command } from 'commander';
 
-import { addCommand, type Argument } from '../command.ts';
+import { addCommand, URL_ARGUMENT } from '../command.ts';
 import { benchOptions } from './options.ts';
 
-/** Adds `quorlite bench`. `argument` holds the help text for the command's URL argument. */
-export function addBenchCommand(
-  program: Command,
-  argument: Argument,
-  onExit: (code: number) => void,
-): void {
+/** Adds `quorlite bench`. */
+export function addBenchCommand(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
     {
@@ -17,10 +13,10 @@ export function addBenchCommand(
       notes:
         'Creates a temporary database and drops it at the end, even after Ctrl-C. The load\n' +
         'slows other clients down. Needs the permissions "databases", "execute" and "query".\n',
-      argument,
+      argument: URL_ARGUMENT,
       options: benchOptions,
       envPrefix: 'QUORLITE_BENCH_',
-      run: async (options, url) => (await import('./bench.ts')).bench(options, url),
+      run: async (options) => (await import('./bench.ts')).bench(options),
     },
     onExit,
   );

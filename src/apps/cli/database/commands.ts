@@ -3,13 +3,8 @@ import type { Command } from 'commander';
 import { PAGE_MAX } from '../../../base/pure/name-page.ts';
 import type { NodeOperations } from '../../../sdk/api/databases.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
-import {
-  type ClusterOptions,
-  clusterOptions,
-  dropOptions,
-  type ListOptions,
-  setOptions,
-} from '../options.ts';
+import { dropOptions, jsonOption, type ListOptions, setOptions } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional } from '../options/table.ts';
 import { count, flag, text } from '../options/value.ts';
 import { addHistoryCommands } from './history-commands.ts';
@@ -19,7 +14,7 @@ import { addTenantCommands } from './tenant-commands.ts';
 const COMMON = {
   notes: 'Every cluster has a database named "main", which cannot be renamed or dropped.\n',
   argument: { name: '<name>', about: 'the database' },
-  options: clusterOptions,
+  options: accessOptions,
   envPrefix: 'QUORLITE_DATABASE_',
 } as const;
 
@@ -36,12 +31,13 @@ const LIST: CommandSpec<ListOptions> = {
     match: optional(text('pattern'), { about: "only names that match, such as 'tenant-*'" }),
     after: optional(text('name'), { about: 'only names after this one, the last of a page' }),
     limit: optional(count({ min: 1, max: PAGE_MAX }), { about: 'at most this many names' }),
-    ...clusterOptions,
+    json: jsonOption,
+    ...accessOptions,
   },
   run: async (options) => (await import('./databases.ts')).list(options),
 };
 
-const RENAME: CommandSpec<ClusterOptions> = {
+const RENAME: CommandSpec<AccessOptions> = {
   ...COMMON,
   name: 'rename',
   summary: 'Rename a database.',
@@ -53,13 +49,13 @@ const RENAME: CommandSpec<ClusterOptions> = {
 export function addDatabaseCommands(program: Command, onExit: (code: number) => void): void {
   const summary = 'List, create, change, restore and drop the databases of a cluster.';
   const database = addGroup(program, 'database', summary);
-  addCommand<ClusterOptions & ProtocolOptions>(
+  addCommand<AccessOptions & ProtocolOptions>(
     database,
     {
       ...COMMON,
       name: 'create',
       summary: 'Create an empty database.',
-      options: { ...clusterOptions, ...protocolOptions },
+      options: { ...accessOptions, ...protocolOptions },
       run: (options, ...names) =>
         change((databases, name) => databases.create(name, protocolSettings(options)))(
           options,
@@ -100,7 +96,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
       ...COMMON,
       name: 'erase',
       summary: 'Delete the history of a dropped database from all nodes, for good.',
-      options: { yes: dropOptions.yes, ...clusterOptions },
+      options: { yes: dropOptions.yes, ...accessOptions },
       run: async (options, name) => (await import('./databases.ts')).erase(options, name ?? ''),
     },
     onExit,
@@ -110,7 +106,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
 /** Builds the `run` function of a command. Commander has already checked required arguments. */
 function change(
   use: (databases: NodeOperations, name: string, to: string) => Promise<void>,
-): CommandSpec<ClusterOptions>['run'] {
+): CommandSpec<AccessOptions>['run'] {
   return async (options, name, to) => {
     const { withDatabases } = await import('./databases.ts');
     return withDatabases(options, (databases) => use(databases, name ?? '', to ?? ''));

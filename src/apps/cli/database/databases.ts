@@ -2,16 +2,18 @@ import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { DroppedDatabase } from '../../../base/pure/history.ts';
 import { pageOf, type PageOptions } from '../../../base/pure/name-page.ts';
 import type { NodeOperations } from '../../../sdk/api/databases.ts';
-import { confirm } from '../confirm.ts';
+import { confirm, unconfirmed } from '../confirm.ts';
 import { connectTo } from '../connect.ts';
 import { WARNS } from '../load/file.ts';
-import type { ClusterOptions, DropOptions, ListOptions, SetOptions } from '../options.ts';
+import type { DropOptions, ListOptions, SetOptions } from '../options.ts';
+import type { AccessOptions } from '../options/access.ts';
 import { durationText, sizeText } from '../options/value.ts';
+import { print } from '../output.ts';
 import { protocolSettings } from './protocol-options.ts';
 
 /** Connects to the cluster, calls `use` with its databases API, and resolves with exit code 0. */
 export async function withDatabases(
-  destination: ClusterOptions,
+  destination: AccessOptions,
   use: (databases: NodeOperations) => Promise<void>,
 ): Promise<number> {
   await using port = await connectTo(destination);
@@ -24,23 +26,29 @@ export function list(options: ListOptions): Promise<number> {
   const { match, after, limit } = options;
   const page = { match: match ?? undefined, after: after ?? undefined, limit: limit ?? undefined };
   return withDatabases(options, async (databases) => {
-    const lines = options.dropped
-      ? droppedLines(await databases.dropped(), page)
-      : (await databases.list(page)).map(({ name }) => name);
-    for (const line of lines) process.stdout.write(`${line}\n`);
+    if (options.dropped) {
+      const dropped = droppedOn(page, await databases.dropped());
+      print(options, { dropped }, dropped.map(droppedLine));
+      return;
+    }
+    const listed = await databases.list(page);
+    const names = listed.map(({ name }) => name);
+    print(options, { databases: listed }, names);
   });
 }
 
-function droppedLines(all: readonly DroppedDatabase[], page: PageOptions): string[] {
+function droppedOn(page: PageOptions, all: readonly DroppedDatabase[]): DroppedDatabase[] {
   const { covers } = pageOf(new Set(all.map(({ name }) => name)), page);
   const wanted = all.filter(({ name }) => covers(name));
   // Pages follow each other by name, and not by time.
   if ((page.limit ?? page.after) !== undefined)
     wanted.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
-  return wanted.map(({ name, droppedAt, keptUntil, mayEndEarly = false }) => {
-    const kept = mayEndEarly ? 'kept while there is room, at most' : 'kept';
-    return `${name}  dropped ${droppedAt}, ${kept} until ${keptUntil}`;
-  });
+  return wanted;
+}
+
+function droppedLine({ name, droppedAt, keptUntil, mayEndEarly }: DroppedDatabase): string {
+  const kept = mayEndEarly === true ? 'kept while there is room, at most' : 'kept';
+  return `${name}  dropped ${droppedAt}, ${kept} until ${keptUntil}`;
 }
 
 /** `quorlite database set`: changes the given settings, then prints all settings. */
@@ -94,9 +102,4 @@ export async function erase(options: Omit<DropOptions, 'force'>, name: string): 
   if (!options.yes && !(await confirm(`Erase ${name}, so that it cannot be brought back?`)))
     throw unconfirmed(`erase ${name}`);
   return withDatabases(options, (databases) => databases.erase(name));
-}
-
-function unconfirmed(what: string): QuorliteError {
-  const text = `Cannot ${what}: not confirmed; use --yes to skip the confirmation`;
-  return new QuorliteError('invalid-request', text);
 }

@@ -2,12 +2,13 @@ import type { Command } from 'commander';
 
 import { parseDuration } from '../../../base/pure/duration.ts';
 import { addCommand } from '../command.ts';
-import { type ClusterOptions, clusterOptions } from '../options.ts';
+import { jsonOption } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional, type OptionSpec } from '../options/table.ts';
 import { count, flag, ValueError } from '../options/value.ts';
 
 /** Options of the commands that take a moment. */
-export interface PastOptions extends ClusterOptions {
+export interface PastOptions extends AccessOptions {
   /** A time in RFC 3339, or a log index. */
   readonly at: string | null;
 }
@@ -56,7 +57,7 @@ export function addHistoryCommands(database: Command, onExit: (code: number) => 
       summary: 'Create a new database as a copy of an existing one.',
       notes: MOMENT_NOTES,
       second: { name: '<to>', about: 'the name of the copy' },
-      options: { at: atOption('copy the database as it was at this moment'), ...clusterOptions },
+      options: { at: atOption('copy the database as it was at this moment'), ...accessOptions },
       run: async (options, name, to) =>
         (await import('./history.ts')).fork(options, name ?? '', to ?? ''),
     },
@@ -73,8 +74,8 @@ export function addHistoryCommands(database: Command, onExit: (code: number) => 
         at: atOption('leave out the commits after this moment'),
         limit: option(count({ min: 1, max: 10_000 }), { about: 'commits to list', default: '20' }),
         schema: option(flag(), { about: 'list only changes of the schema', default: 'false' }),
-        json: option(flag(), { about: 'print JSON', default: 'false' }),
-        ...clusterOptions,
+        json: jsonOption,
+        ...accessOptions,
       },
       run: async (options, name) => (await import('./history.ts')).history(options, name ?? ''),
     },
@@ -90,7 +91,7 @@ export function addHistoryCommands(database: Command, onExit: (code: number) => 
       options: {
         at: atOption('the moment; without it, a dropped database gets its last state'),
         force: option(flag(), { about: 'even if no node has room for the undo', default: 'false' }),
-        ...clusterOptions,
+        ...accessOptions,
       },
       run: async (options, name) => (await import('./history.ts')).restore(options, name ?? ''),
     },

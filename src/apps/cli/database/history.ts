@@ -3,6 +3,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { Commit } from '../../../base/pure/history.ts';
 import { reportWarnings } from '../../../sdk/api/databases.ts';
 import { WARNS } from '../load/file.ts';
+import { bytesText } from '../output.ts';
 import { withDatabases } from './databases.ts';
 import type { HistoryOptions, PastOptions, RestoreOptions } from './history-commands.ts';
 
@@ -54,12 +55,6 @@ export function history(given: HistoryOptions, name: string): Promise<number> {
       process.stdout.write(`${cells.join('  ').trimEnd()}\n`);
     }
   });
-}
-
-function bytesText(bytes: number): string {
-  const unit = Math.min(3, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  const number = unit === 0 ? String(bytes) : (bytes / 1024 ** unit).toFixed(1);
-  return `${number} ${['B', 'KiB', 'MiB', 'GiB'][unit]}`;
 }
 
 function rowOf({ index, time, bytes, usedBytes, schema, isReplacement }: Commit): string[] {

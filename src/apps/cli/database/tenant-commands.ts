@@ -2,19 +2,19 @@ import type { Command } from 'commander';
 
 import { CONCURRENCY, CONCURRENCY_MAX } from '../../../sdk/api/databases.ts';
 import { addCommand } from '../command.ts';
-import { type ClusterOptions, clusterOptions } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional } from '../options/table.ts';
 import { count, duration, flag, text } from '../options/value.ts';
 
 /** Options of `quorlite database migrate`. */
-export interface MigrateOptions extends ClusterOptions {
+export interface MigrateOptions extends AccessOptions {
   readonly first: string | null;
   readonly concurrency: number;
   readonly timeout: number;
 }
 
 /** Options of `quorlite database token`. */
-interface TokenOptions extends ClusterOptions {
+interface TokenOptions extends AccessOptions {
   readonly readOnly: boolean;
   readonly expires: number;
 }
@@ -34,7 +34,7 @@ export function addTenantCommands(database: Command, onExit: (code: number) => v
           about: 'how long the token is valid',
           default: '24h',
         }),
-        ...clusterOptions,
+        ...accessOptions,
       },
       envPrefix: 'QUORLITE_DATABASE_',
       run: async ({ readOnly, expires: expiresInMs, ...destination }, name) =>
@@ -66,7 +66,7 @@ export function addTenantCommands(database: Command, onExit: (code: number) => v
           about: 'time limit for one file in one database',
           default: '30s',
         }),
-        ...clusterOptions,
+        ...accessOptions,
       },
       envPrefix: 'QUORLITE_DATABASE_',
       run: async (options, folder, match) =>

@@ -1,21 +1,15 @@
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
-import { connectTo, type Destination } from '../connect.ts';
+import { connectTo, type Destination, memberAt, withPassword } from '../connect.ts';
 import type { AccessOptions } from '../options/access.ts';
-import { askPassword } from '../password.ts';
 import { judgeArchive } from './archive.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 import { type Observation, observe } from './observe.ts';
 import { judgeMembers, judgeNode, judgeSettings, judgeSidecar } from './rules.ts';
 
 /** `quorlite doctor cluster`: gets the member list from one node, then checks each member. */
-export async function checkCluster(
-  options: AccessOptions,
-  url: string | null,
-): Promise<readonly Finding[]> {
+export async function checkCluster(options: AccessOptions): Promise<readonly Finding[]> {
   // Asks for the password once, not for each node.
-  const given = options.user;
-  const user = given && { ...given, password: given.password ?? (await askPassword(given.user)) };
-  const destination = { ...options, user, url, discover: false };
+  const destination = await withPassword({ ...options, discover: false });
   const advice =
     'Use the URL of a running node, and a --user or --token with the "status" permission.';
   return attempt({ level: 'error', check: 'address', advice }, async () => {
@@ -51,7 +45,7 @@ function checkMember(
           'Enable HTTP so that this node can be checked.',
         ]),
       ];
-    await using port = await connectTo({ ...destination, url });
+    await using port = await connectTo(memberAt(destination, url));
     const observation = await observe(port);
     const answering = observation.status.store.node_id;
     if (answering !== id)

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { addCommand, addGroup, type Argument } from '../command.ts';
+import { addCommand, addGroup, URL_ARGUMENT } from '../command.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, type OptionTable } from '../options/table.ts';
 import { flag } from '../options/value.ts';
@@ -14,12 +14,8 @@ const reportOptions: OptionTable<ReportOptions> = {
   strict: option(flag(), { about: 'also exit with 1 on warnings', default: 'false' }),
 };
 
-/** Adds `quorlite doctor`. `argument` holds the help text for the cluster URL argument. */
-export function addDoctorCommands(
-  program: Command,
-  argument: Argument,
-  onExit: (code: number) => void,
-): void {
+/** Adds `quorlite doctor`. */
+export function addDoctorCommands(program: Command, onExit: (code: number) => void): void {
   const doctor = addGroup(program, 'doctor', 'Check a node or a cluster, and say what to fix.');
   addCommand<ReportOptions & ServeOptions>(
     doctor,
@@ -40,11 +36,11 @@ export function addDoctorCommands(
       name: 'cluster',
       summary: 'Check every node of a running cluster.',
       notes: `Changes nothing. Needs the "status" permission.\n${EXIT}`,
-      argument,
+      argument: URL_ARGUMENT,
       options: { ...reportOptions, ...accessOptions },
       envPrefix: 'QUORLITE_DOCTOR_',
-      run: async (options, url) =>
-        report(await (await import('./cluster.ts')).checkCluster(options, url), options),
+      run: async (options) =>
+        report(await (await import('./cluster.ts')).checkCluster(options), options),
     },
     onExit,
   );

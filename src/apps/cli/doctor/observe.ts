@@ -25,32 +25,35 @@ export interface Observation {
 }
 
 /** Fetches one node's status and metrics, without retries. @throws {Error} on failure */
-export async function observe(port: HttpPort): Promise<Observation> {
-  const metrics = await get(port, '/metrics');
+export async function observe(port: HttpPort, timeoutMs: number = ANSWER_MS): Promise<Observation> {
+  const metrics = await get(port, '/metrics', timeoutMs);
   const sentMs = Date.now();
-  const status = JSON.parse(await get(port, '/status')) as Status;
+  const status = JSON.parse(await get(port, '/status', timeoutMs)) as Status;
   const roundTripMs = Date.now() - sentMs;
   const offsetMs = Date.parse(status.node.current_time) - sentMs - roundTripMs / 2;
   return { status, metrics, offsetMs, roundTripMs };
 }
 
-/**
- * Extracts the samples of the metric `quorlite_<name>` from Prometheus text. `database` is the
- * value of a sample's database label, or an empty string if it has none.
- */
-export function samplesOf(
-  metrics: string,
-  name: string,
-): readonly { readonly database: string; readonly value: number }[] {
-  const pattern = new RegExp(`^quorlite_${name}(?:\\{database="(.*)"\\})? (\\S+)$`, 'gm');
-  return [...metrics.matchAll(pattern)].map(([, database = '', value]) => ({
-    database,
-    value: Number(value),
-  }));
+/** One value of a metric. `database` is the label of that name, or empty if there is none. */
+export interface Sample {
+  readonly database: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
 }
 
-async function get(port: HttpPort, target: string): Promise<string> {
-  const outcome = await port.ask(null, target, ANSWER_MS);
+/** Extracts the samples of the metric `quorlite_<name>` from Prometheus text. */
+export function samplesOf(metrics: string, name: string): readonly Sample[] {
+  const pattern = new RegExp(`^quorlite_${name}(?:\\{(.*)\\})? (\\S+)$`, 'gm');
+  return [...metrics.matchAll(pattern)].map(([, pairs = '', value]) => {
+    const labels: Record<string, string> = {};
+    for (const [, label = '', text = ''] of pairs.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g))
+      labels[label] = text.replaceAll(/\\(["\\])/g, '$1');
+    return { database: labels['database'] ?? '', labels, value: Number(value) };
+  });
+}
+
+async function get(port: HttpPort, target: string, timeoutMs: number): Promise<string> {
+  const outcome = await port.ask(null, target, timeoutMs);
   if (outcome.kind !== 'answered') throw outcome.reason;
   if (outcome.status === 200) return outcome.text;
   throw new Error(`Cannot read ${target}: ${outcome.status} ${outcome.text.trim()}`);

@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
 
 import { addCommand } from '../command.ts';
-import { type ClusterOptions, clusterOptions, shellOptions } from '../options.ts';
+import { shellOptions } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, type OptionTable } from '../options/table.ts';
 import { flag } from '../options/value.ts';
 import { type FileFlags, fileFlags, importOptionsOf } from './options.ts';
 
-interface Flags extends ClusterOptions, FileFlags {
+interface Flags extends AccessOptions, FileFlags {
   readonly db: string;
   readonly dryRun: boolean;
 }
@@ -15,7 +16,7 @@ const options: OptionTable<Flags> = {
   db: shellOptions.db,
   dryRun: option(flag(), { about: 'only check the file, and show its columns', default: 'false' }),
   ...fileFlags,
-  ...clusterOptions,
+  ...accessOptions,
 };
 
 /** Adds `quorlite import`. */

@@ -1,11 +1,14 @@
 /**
  * Each command declares its options in one table. Flags, `QUORLITE_*` variables, TOML keys,
  * `--help` and the value types are derived from it. The order of precedence is flag, environment
- * variable, configuration file, default.
+ * variable, shared variable, configuration file, default.
  */
 import { QuorliteError, messageOf } from '../../../base/pure/errors.ts';
 import type { ConfigFile } from './file.ts';
 import { ValueError, type ValueType } from './value.ts';
+
+/** Prefix of the variables that all client commands read, such as `QUORLITE_URL`. */
+export const SHARED_PREFIX = 'QUORLITE_';
 
 /** The definition of one option. An `OptionTable` stores it under the option's camel-case name. */
 export interface OptionSpec<V> {
@@ -22,6 +25,8 @@ export interface OptionSpec<V> {
   readonly parse: (text: string) => V;
   /** Returns the value to use when the option is not given. */
   readonly missing: () => V;
+  /** Present if the option also has a shared variable. See `shared`. */
+  readonly shared?: { readonly unless: readonly string[] };
 }
 
 /** The option definitions of one command. `V` is the type of the parsed options. */
@@ -67,6 +72,14 @@ export function option<V>(
 /** Returns a copy of `spec` with a different default. */
 export function withDefault<V>(spec: OptionSpec<V>, defaultText: string): OptionSpec<V> {
   return { ...spec, defaultText, missing: () => spec.parse(defaultText) };
+}
+
+/**
+ * Returns a copy of `spec` that falls back to its shared variable. That variable is ignored if the
+ * command has its own value for one of the options in `unless`, with which it would conflict.
+ */
+export function shared<V>(spec: OptionSpec<V>, unless: readonly string[] = []): OptionSpec<V> {
+  return { ...spec, shared: { unless } };
 }
 
 /** Defines an option without a default. Its value is null if the user does not set it. */
@@ -119,15 +132,24 @@ function resolve(name: string, spec: OptionSpec<unknown>, sources: OptionSources
   const shown = (text: string): string => (spec.isSecret ? '…' : text);
   const { flagName = (given: string) => `--${kebabCase(given)}` } = sources;
   if (flag !== undefined) return parse(spec, flag, `${flagName(name)} ${shown(flag)}`);
-  const variable = variableName(sources.envPrefix, name);
-  const fromEnv = sources.env[variable];
-  // Treat an empty variable as unset, as is usual in Compose files and systemd units.
-  if (fromEnv !== undefined && fromEnv !== '') {
-    return parse(spec, fromEnv, `${variable}=${shown(fromEnv)}`);
+  for (const variable of variablesOf(name, spec, sources)) {
+    const fromEnv = sources.env[variable] ?? '';
+    // Treat an empty variable as unset, as is usual in Compose files and systemd units.
+    if (fromEnv !== '') return parse(spec, fromEnv, `${variable}=${shown(fromEnv)}`);
   }
   const entry = sources.file?.get(kebabCase(name)) ?? null;
   if (entry !== null) return parse(spec, entry.text, `${entry.key} in ${entry.place}`);
   return spec.missing();
+}
+
+/** Returns the variables that may set an option, in order of precedence. */
+function variablesOf(name: string, spec: OptionSpec<unknown>, sources: OptionSources): string[] {
+  const { flags, env, envPrefix } = sources;
+  const own = variableName(envPrefix, name);
+  const isGiven = (other: string): boolean =>
+    (flags[other] ?? env[variableName(envPrefix, other)] ?? '') !== '';
+  if (spec.shared === undefined || spec.shared.unless.some(isGiven)) return [own];
+  return [own, variableName(SHARED_PREFIX, name)];
 }
 
 function parse(spec: OptionSpec<unknown>, text: string, source: string): unknown {

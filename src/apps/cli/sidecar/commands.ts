@@ -10,7 +10,7 @@ const SIDECAR_NOTES =
   'Without a command, every machine may write, and concurrent writes are merged.\n' +
   'This command also accepts all options of `quorlite serve`. See docs/sidecar.md.\n';
 
-/** Adds `sidecar`, `sidecar-resume`, `sidecar-conflicts` and `marmot`. */
+/** Adds `sidecar`, `sidecar-resume` and `sidecar-conflicts`. */
 export function addSidecarCommands(program: Command, onExit: (code: number) => void): void {
   addCommand(
     program,
@@ -59,6 +59,10 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     },
     onExit,
   );
+}
+
+/** Adds `marmot`. */
+export function addMarmotCommand(program: Command, onExit: (code: number) => void): void {
   addGoCommand(
     program,
     {

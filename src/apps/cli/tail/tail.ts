@@ -5,11 +5,8 @@ import { interruptible } from '../interruptible.ts';
 import type { TailOptions } from '../options.ts';
 
 /** `quorlite tail`: prints a line of JSON for each transaction, until Ctrl-C. */
-export async function tail(
-  { db, since, tables, ...options }: TailOptions,
-  url: string | null,
-): Promise<number> {
-  await using port = await connectTo({ ...options, url }, db);
+export async function tail({ db, since, tables, ...options }: TailOptions): Promise<number> {
+  await using port = await connectTo(options, db);
   await interruptible(async (signal) => {
     const given = { tables, signal, ...(since === null ? {} : { since }) };
     for await (const transaction of follow(port, given)) {

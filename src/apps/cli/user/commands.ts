@@ -2,7 +2,9 @@ import type { Command } from 'commander';
 
 import type { Users } from '../../../sdk/api/users.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
-import { type ClusterOptions, clusterOptions } from '../options.ts';
+import { jsonOption } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
+import type { Format } from '../output.ts';
 import { type UserOptions, userOptions } from './options.ts';
 
 const USER = {
@@ -21,20 +23,20 @@ const RIGHTS_NOTES =
   'scopes are unchanged. The exception is --allow none: on a database it also clears the\n' +
   'permissions on its tables, and on the cluster it clears all permissions of the user.\n';
 
-const LIST: CommandSpec<ClusterOptions> = {
+const LIST: CommandSpec<AccessOptions & Format> = {
   ...COMMON,
   name: 'list',
   summary: 'Print all users and their permissions.',
   argument: null,
-  options: clusterOptions,
+  options: { json: jsonOption, ...accessOptions },
   run: async (options) => (await import('./users.ts')).list(options),
 };
 
-const REMOVE: CommandSpec<ClusterOptions> = {
+const REMOVE: CommandSpec<AccessOptions> = {
   ...COMMON,
   name: 'remove',
   summary: 'Remove a user and revoke their tokens.',
-  options: clusterOptions,
+  options: accessOptions,
   run: change((users, name) => users.remove(name)),
 };
 
@@ -58,14 +60,14 @@ const RIGHTS_COMMANDS: readonly CommandSpec<UserOptions>[] = [
   },
 ];
 
-const TOKEN_COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
+const TOKEN_COMMANDS: readonly CommandSpec<AccessOptions>[] = [
   {
     ...COMMON,
     name: 'add',
     summary: 'Create and print a token. It cannot be shown again.',
     notes: 'Applications send "Authorization: Bearer TOKEN" instead of a name and password.\n',
     second: TOKEN,
-    options: clusterOptions,
+    options: accessOptions,
     run: async (options, name, token) =>
       (await import('./users.ts')).addToken(options, name ?? '', token ?? ''),
   },
@@ -74,7 +76,7 @@ const TOKEN_COMMANDS: readonly CommandSpec<ClusterOptions>[] = [
     name: 'remove',
     summary: 'Revoke a token.',
     second: TOKEN,
-    options: clusterOptions,
+    options: accessOptions,
     run: change((users, name, token) => users.removeToken(name, token)),
   },
 ];
@@ -95,7 +97,7 @@ export function addUserCommands(program: Command, onExit: (code: number) => void
  */
 function change(
   use: (users: Users, name: string, token: string) => Promise<void>,
-): CommandSpec<ClusterOptions>['run'] {
+): CommandSpec<AccessOptions>['run'] {
   return async (options, name, token) => {
     const { withUsers } = await import('./users.ts');
     return withUsers(options, (users) => use(users, name ?? '', token ?? ''));

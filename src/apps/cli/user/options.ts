@@ -1,10 +1,10 @@
 import { type Permission, PERMISSIONS } from '../../../cluster/users/permission.ts';
-import { type ClusterOptions, clusterOptions } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { optional, type OptionTable } from '../options/table.ts';
 import { oneOf, text, textList, type ValueType } from '../options/value.ts';
 
 /** Options of `quorlite user add` and `set`. Null leaves a field unchanged. */
-export interface UserOptions extends ClusterOptions {
+export interface UserOptions extends AccessOptions {
   /** The permissions to set. An empty list revokes all permissions. */
   readonly allow: readonly Permission[] | null;
   /** The database that `allow` applies to; null means all databases. */
@@ -41,5 +41,5 @@ export const userOptions: OptionTable<UserOptions> = {
     { ...oneOf(['ask', 'none']), isSecret: true },
     { about: '"ask" reads a password from a prompt or stdin; "none" allows login by token only' },
   ),
-  ...clusterOptions,
+  ...accessOptions,
 };

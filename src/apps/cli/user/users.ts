@@ -4,13 +4,14 @@ import { EVERYBODY } from '../../../cluster/users/user.ts';
 import type { UserFields, UserInfo, Users } from '../../../sdk/api/users.ts';
 import { connectTo } from '../connect.ts';
 import { withRemedy } from '../failure.ts';
-import type { ClusterOptions } from '../options.ts';
+import type { AccessOptions } from '../options/access.ts';
+import { type Format, print } from '../output.ts';
 import { readNewPassword } from '../password.ts';
 import type { UserOptions } from './options.ts';
 
 /** Connects to the cluster, calls `use` with its users API, and resolves with exit code 0. */
 export async function withUsers(
-  destination: ClusterOptions,
+  destination: AccessOptions,
   use: (users: Users) => Promise<void>,
 ): Promise<number> {
   await using port = await connectTo(destination);
@@ -19,9 +20,11 @@ export async function withUsers(
 }
 
 /** `quorlite user list` */
-export function list(options: ClusterOptions): Promise<number> {
+export function list(options: AccessOptions & Format): Promise<number> {
   return withUsers(options, async (users) => {
-    for (const user of await users.list()) process.stdout.write(describeUser(user));
+    const all = await users.list();
+    const lines = all.map((user) => describeUser(user).trimEnd());
+    print(options, { users: all }, lines);
   });
 }
 
@@ -56,7 +59,7 @@ export function set(options: UserOptions, name: string): Promise<number> {
 }
 
 /** `quorlite user token add`: prints only the token to standard output, for use in scripts. */
-export function addToken(options: ClusterOptions, name: string, token: string): Promise<number> {
+export function addToken(options: AccessOptions, name: string, token: string): Promise<number> {
   return withUsers(options, async (users) => {
     process.stdout.write(`${await users.addToken(name, token)}\n`);
     process.stderr.write('Save this token: it cannot be shown again.\n');

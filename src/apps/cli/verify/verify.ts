@@ -3,8 +3,8 @@ import { connectTo } from '../connect.ts';
 import type { VerifyOptions } from '../options.ts';
 
 /** `quorlite verify`: resolves with 0 if all nodes report the same hash, otherwise with 1. */
-export async function verify(options: VerifyOptions, url: string | null): Promise<number> {
-  await using port = await connectTo({ ...options, url }, options.db);
+export async function verify(options: VerifyOptions): Promise<number> {
+  await using port = await connectTo(options, options.db);
   const { timeout: timeoutMs, full } = options;
   const verdict = judge(await port.administration.verify({ timeoutMs, full }));
   process.stdout.write(verdict.text);

@@ -1,0 +1,98 @@
+import type { Command } from 'commander';
+
+import { addCommand, addGroup, type CommandSpec, URL_ARGUMENT } from '../command.ts';
+import { dropOptions, jsonOption, shellOptions } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { option, type OptionTable } from '../options/table.ts';
+import { duration } from '../options/value.ts';
+import type { Format } from '../output.ts';
+
+/** Options of `quorlite status` and `quorlite cluster list`. The timeout is in milliseconds. */
+export interface ViewOptions extends AccessOptions, Format {
+  readonly timeout: number;
+}
+
+/** Options of `quorlite cluster remove`. `wait` is in milliseconds. */
+export interface RemoveOptions extends AccessOptions {
+  readonly yes: boolean;
+  readonly wait: number;
+}
+
+/** Options of `quorlite cluster transfer`. */
+export interface TransferOptions extends AccessOptions {
+  readonly db: string;
+}
+
+const envPrefix = 'QUORLITE_CLUSTER_';
+
+const viewOptions: OptionTable<ViewOptions> = {
+  json: jsonOption,
+  timeout: option(duration({ min: '100ms', max: '10m' }), {
+    about: 'how long to wait for a node',
+    default: '3s',
+  }),
+  ...accessOptions,
+};
+
+const STATUS: CommandSpec<ViewOptions> = {
+  name: 'status',
+  summary: 'Show the members, leaders, lag, disks and archive.',
+  notes:
+    'LEADS counts the databases in use that a node leads, and LAG the log entries it lacks.\n' +
+    'Exits with status 1 if no node answers, or if there is no majority or no leader of "main".\n' +
+    'Needs the permission "status".\n',
+  argument: URL_ARGUMENT,
+  options: viewOptions,
+  envPrefix: 'QUORLITE_STATUS_',
+  run: async (options) => (await import('./status.ts')).status(options),
+};
+
+const LIST: CommandSpec<ViewOptions> = {
+  name: 'list',
+  summary: 'Print the members, as one node sees them.',
+  notes: 'The leader is that of the database "main". Needs the permission "status".\n',
+  argument: null,
+  options: viewOptions,
+  envPrefix,
+  run: async (options) => (await import('./members.ts')).list(options),
+};
+
+const REMOVE: CommandSpec<RemoveOptions> = {
+  name: 'remove',
+  summary: 'Remove a node from the cluster for good.',
+  notes:
+    'The node may be running or down. The command returns when no database needs the node any\n' +
+    'more, and can be repeated. Needs the permission "remove".\n',
+  argument: { name: '<id>', about: 'the node' },
+  options: {
+    yes: dropOptions.yes,
+    wait: option(duration({ min: '0', max: '24h' }), {
+      about: 'how long to keep waiting for a removal that is not finished',
+      default: '30m',
+    }),
+    ...accessOptions,
+  },
+  envPrefix,
+  run: async (options, id) => (await import('./members.ts')).remove(options, id ?? ''),
+};
+
+const TRANSFER: CommandSpec<TransferOptions> = {
+  name: 'transfer',
+  summary: 'Make another node the leader of a database.',
+  notes:
+    'Each database has its own leader. To stop a node, no transfer is needed: on SIGTERM, it\n' +
+    'hands over all that it leads. Needs the permission "leader-ops".\n',
+  argument: { name: '[id]', about: 'the new leader (default: the leader chooses)' },
+  options: { db: shellOptions.db, ...accessOptions },
+  envPrefix,
+  run: async (options, id) => (await import('./transfer.ts')).transfer(options, id),
+};
+
+/** Adds `status`, and `cluster` with its subcommands. */
+export function addClusterCommands(program: Command, onExit: (code: number) => void): void {
+  addCommand(program, STATUS, onExit);
+  const cluster = addGroup(program, 'cluster', 'List and remove nodes, and transfer leadership.');
+  addCommand(cluster, LIST, onExit);
+  addCommand(cluster, REMOVE, onExit);
+  addCommand(cluster, TRANSFER, onExit);
+}

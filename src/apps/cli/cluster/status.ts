@@ -1,0 +1,81 @@
+import { REPORTED_MAX } from '../../../database/requests/report.ts';
+import { withPassword } from '../connect.ts';
+import type { Finding } from '../doctor/finding.ts';
+import { bytesText, columnLines, print } from '../output.ts';
+import type { ViewOptions } from './commands.ts';
+import { roleOf } from './members.ts';
+import { type ArchiveSummary, type Summary, summaryOf } from './summary.ts';
+import { survey } from './survey.ts';
+
+const HEAD = ['NODE', 'STATE', 'ROLE', 'LEADS', 'LAG', 'DISK FREE', 'VERSION', 'URL'];
+
+/** `quorlite status`: resolves with exit code 1 if the cluster is unavailable. */
+export async function status(options: ViewOptions): Promise<number> {
+  const summary = summaryOf(await survey(await withPassword(options), options.timeout));
+  print(options, summary, statusLines(summary));
+  return summary.available ? 0 : 1;
+}
+
+/** Formats a summary. The number of lines follows the nodes, and not the databases. */
+export function statusLines(summary: Summary): readonly string[] {
+  const { leader, databases, partial, nodes, archive, problems } = summary;
+  const rows = nodes.map(({ id, url, version, voter, up, leads, lagEntries, diskFreeBytes }) => [
+    id,
+    up ? 'up' : 'DOWN',
+    roleOf({ voter, leader: id === leader }),
+    countText(leads),
+    countText(lagEntries),
+    diskFreeBytes === null ? '-' : bytesText(diskFreeBytes),
+    version || '-',
+    url || '-',
+  ]);
+  const covered = partial ? ` (LEADS and LAG cover only ${REPORTED_MAX} of those in use)` : '';
+  return [
+    headlineOf(summary),
+    '',
+    ...columnLines([HEAD, ...rows]),
+    '',
+    `Databases: ${countText(databases)}${covered}`,
+    `Archive:   ${archiveText(archive)}`,
+    ...problemLines(problems),
+  ];
+}
+
+function headlineOf({ available, leader, nodes }: Summary): string {
+  const voters = nodes.filter(({ voter }) => voter);
+  const up = voters.filter((voter) => voter.up).length;
+  const state = available ? 'available' : 'UNAVAILABLE';
+  const led = leader === null ? 'main has no leader' : `${leader} leads main`;
+  return `The cluster is ${state}: ${up} of ${voters.length} voters are up, and ${led}.`;
+}
+
+function archiveText(archive: ArchiveSummary | null): string {
+  if (archive === null) return 'none';
+  const { url, writer, healthy, lagMs } = archive;
+  if (lagMs === null) return `${url}, no writer found`;
+  const state = healthy === true ? 'healthy, ' : '';
+  return `${url}, ${state}${Math.round(lagMs / 1000)} s behind, written by ${writer}`;
+}
+
+/** A problem may concern many databases and many nodes. It still gets one line. */
+function problemLines(problems: readonly Finding[]): string[] {
+  if (problems.length === 0) return [];
+  const kinds = Map.groupBy(problems, ({ node, check }) => `${check} ${node}`);
+  const firsts = [...kinds.values()].map(([first, ...more]) => {
+    const { level, node, message } = first as Finding;
+    return {
+      level,
+      node,
+      text: more.length === 0 ? message : `${message} (and ${more.length} more)`,
+    };
+  });
+  const lines = [...Map.groupBy(firsts, ({ text }) => text)].map(([text, same]) => {
+    const nodes = same.flatMap(({ node }) => node ?? []).join(', ');
+    return `${same[0]?.level.padEnd(9)}${nodes === '' ? '' : `${nodes}: `}${text}`;
+  });
+  return ['', ...lines, '', '`quorlite doctor cluster` says what to do.'];
+}
+
+function countText(count: number | null): string {
+  return count === null ? '-' : count.toLocaleString('en-US');
+}

@@ -1,0 +1,159 @@
+/** Condenses the answers of the nodes to the document that `quorlite status --json` prints. */
+
+import { REPORTED_MAX } from '../../../database/requests/report.ts';
+import { judgeArchive } from '../doctor/archive.ts';
+import type { Finding } from '../doctor/finding.ts';
+import { type Observation, samplesOf } from '../doctor/observe.ts';
+import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
+import type { Survey, Surveyed } from './survey.ts';
+
+/** One member. A number is null if the node that knows it could not be asked. */
+export interface NodeSummary {
+  readonly id: string;
+  readonly url: string;
+  readonly version: string;
+  readonly voter: boolean;
+  /** Whether it answers this command or another node. */
+  readonly up: boolean;
+  /** How many of the databases in use it leads. */
+  readonly leads: number | null;
+  /** How many log entries of those databases it lacks. */
+  readonly lagEntries: number | null;
+  readonly diskFreeBytes: number | null;
+}
+
+/** The archive. Only its writer knows its state. */
+export interface ArchiveSummary {
+  readonly url: string;
+  readonly writer: string | null;
+  readonly healthy: boolean | null;
+  readonly lagMs: number | null;
+}
+
+/** The state of a cluster. */
+export interface Summary {
+  /** Whether a majority of the voters is up, and `main` has a leader. */
+  readonly available: boolean;
+  /** The leader of `main`. */
+  readonly leader: string | null;
+  readonly databases: number;
+  /** Whether more databases may be in use than `leads` and `lagEntries` cover. */
+  readonly partial: boolean;
+  readonly nodes: readonly NodeSummary[];
+  readonly archive: ArchiveSummary | null;
+  readonly problems: readonly Finding[];
+}
+
+/** Summarizes a survey. */
+export function summaryOf({ nodes: surveyed, databases }: Survey): Summary {
+  const seen = surveyed.flatMap((one) => observationOf(one) ?? []);
+  const nodes = surveyed.map((one) => nodeOf(one, seen));
+  const voters = nodes.filter(({ voter }) => voter);
+  const hasMajority = 2 * voters.filter(({ up }) => up).length > voters.length;
+  const leader = leaderOf(surveyed);
+  return {
+    available: hasMajority && leader !== null,
+    leader,
+    databases,
+    partial: seen.some(({ metrics }) => samplesOf(metrics, 'raft_term').length >= REPORTED_MAX),
+    nodes,
+    archive: archiveOf(seen),
+    problems: problemsOf(surveyed, seen),
+  };
+}
+
+function observationOf({ sighting }: Surveyed): Observation | null {
+  return sighting.kind === 'seen' ? sighting.observation : null;
+}
+
+function isUp({ member, sighting }: Surveyed): boolean {
+  return member.reachable || sighting.kind === 'seen';
+}
+
+function nodeOf(surveyed: Surveyed, seen: readonly Observation[]): NodeSummary {
+  const { id, url, version, voter } = surveyed.member;
+  const own = observationOf(surveyed);
+  const up = isUp(surveyed);
+  // Only leaders report lag. They do not know how much a node has that is down.
+  const lags = seen
+    .flatMap(({ metrics }) => samplesOf(metrics, 'replication_lag_entries'))
+    .filter(({ labels }) => labels['member'] === id);
+  const leads = own === null ? null : ledBy(own).length;
+  const isLagKnown = up && (lags.length > 0 || (leads ?? 0) > 0);
+  return {
+    id,
+    url,
+    version,
+    voter,
+    up,
+    leads,
+    lagEntries: isLagKnown ? lags.reduce((sum, { value }) => sum + value, 0) : null,
+    diskFreeBytes: own === null ? null : numberOf(own, 'disk_free_bytes'),
+  };
+}
+
+function ledBy({ metrics }: Observation): readonly string[] {
+  return samplesOf(metrics, 'raft_role')
+    .filter(({ labels }) => labels['role'] === 'leader')
+    .map(({ database }) => database);
+}
+
+/** Returns a metric of the node, or of its database `main`, which comes first. */
+function numberOf({ metrics }: Observation, name: string): number | null {
+  return samplesOf(metrics, name)[0]?.value ?? null;
+}
+
+/** A node's own word counts more than that of another. Of two leaders, one has an outdated term. */
+function leaderOf(surveyed: readonly Surveyed[]): string | null {
+  const claims = surveyed.flatMap((one) => {
+    const { id, leader, reachable } = one.member;
+    const own = observationOf(one);
+    if (own === null) return leader && reachable ? [{ id, term: 0 }] : [];
+    return ledBy(own).includes('main') ? [{ id, term: numberOf(own, 'raft_term') ?? 0 }] : [];
+  });
+  return claims.sort((a, b) => b.term - a.term)[0]?.id ?? null;
+}
+
+function archiveOf(seen: readonly Observation[]): ArchiveSummary | null {
+  const all = seen.flatMap(({ status: { archive, store } }) =>
+    archive === undefined ? [] : [{ ...archive, id: store.node_id }],
+  );
+  const writer = all.find(({ isWriter }) => isWriter);
+  if (writer !== undefined) {
+    const { url, id, isHealthy = null, lagMs } = writer;
+    return { url, writer: id, healthy: isHealthy, lagMs };
+  }
+  const [other] = all;
+  return other === undefined ? null : { url: other.url, writer: null, healthy: null, lagMs: null };
+}
+
+/** Returns those findings of `quorlite doctor` that concern the present state, errors first. */
+function problemsOf(surveyed: readonly Surveyed[], seen: readonly Observation[]): Finding[] {
+  const members = surveyed.map((one) => ({ ...one.member, reachable: isUp(one) }));
+  const running = surveyed.filter(isUp);
+  // The writer may be a node that could not be asked.
+  const knowsWriter = seen.length === running.length || archiveOf(seen)?.writer !== null;
+  const all = [
+    ...judgeMembers(members).filter(({ check }) => check !== 'quorum'),
+    ...(knowsWriter ? judgeArchive(seen) : []),
+    ...running.flatMap((one) => problemsOfNode(one, running.length - 1)),
+  ];
+  return (['error', 'warning'] as const).flatMap((wanted) =>
+    all.filter(({ level }) => level === wanted),
+  );
+}
+
+function problemsOfNode({ member, sighting }: Surveyed, othersUp: number): Finding[] {
+  const { id: node, url } = member;
+  if (sighting.kind === 'unseen') {
+    const message = `This command cannot ask ${url || 'the node'}: ${sighting.reason}`;
+    const advice = 'Add an address of the node that works from here to --url.';
+    return [{ level: 'warning', check: 'address', node, message, advice }];
+  }
+  const { observation } = sighting;
+  // A node that is down is one problem, and not also one of each node that misses it.
+  const isConnected = (numberOf(observation, 'members_connected') ?? 0) >= othersUp;
+  return [...judgeNode(observation), ...judgeSidecar(observation.status.sidecar)]
+    .filter(({ check }) => check !== 'disk' && !(check === 'address' && isConnected))
+    .map((finding) => ({ ...finding, node }));
+}

@@ -1,0 +1,28 @@
+const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
+
+/** The option that chooses between lines for people and JSON. */
+export interface Format {
+  readonly json: boolean;
+}
+
+/** Prints `document` as one line of JSON, or else `lines`. */
+export function print({ json }: Format, document: object, lines: readonly string[]): void {
+  for (const line of json ? [JSON.stringify(document)] : lines) process.stdout.write(`${line}\n`);
+}
+
+/** Returns a line for each row, with the cells aligned on the left. The first row is the head. */
+export function columnLines(rows: readonly (readonly string[])[]): string[] {
+  const [head = []] = rows;
+  const widths = head.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
+  return rows.map((row) => {
+    const cells = row.map((cell, at) => cell.padEnd(widths[at] ?? 0));
+    return cells.join('  ').trimEnd();
+  });
+}
+
+/** Formats a size for people, such as `1.5 GiB`. */
+export function bytesText(bytes: number): string {
+  const unit = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const number = unit === 0 ? String(bytes) : (bytes / 1024 ** unit).toFixed(1);
+  return `${number} ${BYTE_UNITS[unit]}`;
+}
