@@ -91,7 +91,6 @@ jobs:
     environment: release
     permissions:
       contents: write
-      packages: write
     steps:
       - uses: actions/download-artifact@v5
         with:
@@ -101,10 +100,13 @@ jobs:
           node-version: 24
       - name: Publish the image
         env:
-          GH_TOKEN: ${{ github.token }}
+          # The image's full name, with its registry and without a tag.
+          IMAGE: ${{ vars.IMAGE }}
+          IMAGE_USER: ${{ vars.IMAGE_USER }}
+          IMAGE_TOKEN: ${{ secrets.IMAGE_TOKEN }}
         run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          image="$IMAGE:${GITHUB_REF_NAME#v}"
+          docker login "${IMAGE%%/*}" --username "$IMAGE_USER" --password-stdin <<< "$IMAGE_TOKEN"
           for arch in x64 arm64; do
             docker load --input "image-$arch.tar"
             docker tag "quorlite:$arch" "$image-$arch"
