@@ -1,5 +1,5 @@
-// npm run bench -- craq: repeats the experiments of the CRAQ paper. See docs/BENCHMARKS.md for
-// the method.
+// npm run bench -- craq: repeats the experiments of the CRAQ paper. For the method, see
+// docs/internals/chain-evaluation.md.
 
 import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ import { latency, writes } from './writes.ts';
 
 const PARTS: Readonly<Record<string, Part>> = { reads, mix, uncapped, writes, latency };
 const NAMES = [...Object.keys(PARTS), 'recovery'];
-const DOCS = path.join(import.meta.dirname, '../../docs');
+const DOCS = path.join(import.meta.dirname, '../../docs/internals');
 const CAP = 200;
 /**
  * The lowest allowed `--cap` (each node's rate limit), in messages per second. A rate-limited node
@@ -35,7 +35,7 @@ export const CRAQ_HELP: string = `npm run bench -- craq [options]
   --parts LIST  the parts to run, from ${NAMES.join(', ')} (default: all)
   --cap N       rate limit of each node, in messages per second (default: ${CAP});
                 below ${REAL_TIME_CAP}, the nodes' timers are slowed in proportion
-  --write       replace the tables and plots of the selected parts in docs/BENCHMARKS.md
+  --write       replace the selected parts in docs/internals/chain-evaluation.md
 `;
 
 /** The parsed command line, with defaults filled in. */
@@ -99,7 +99,7 @@ export async function runCraq(options: CraqOptions, signal: AbortSignal): Promis
 }
 
 function publish(name: string, { text, plot }: Section): void {
-  const file = path.join(DOCS, 'BENCHMARKS.md');
+  const file = path.join(DOCS, 'chain-evaluation.md');
   const page = readFileSync(file, 'utf8');
   const place = new RegExp(`(?<=<!-- ${name} -->\n).*?(?=<!-- end -->)`, 's');
   if (!place.test(page))
