@@ -64,7 +64,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ],
   ],
   'eras: a stamp tells which cluster made a name': [
-    ['cluster/archive/catalog-changes.ts', 'row.id <= start.lastRow', 'true'],
+    ['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?'],
   ],
   'eras: clients may use a cluster before its plan': [
     ['node/assemble.ts', 'archive?.mayRestore ?', 'false ?'],

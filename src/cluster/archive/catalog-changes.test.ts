@@ -44,3 +44,27 @@ test('changeTo() keeps the past of names in an archive that release 0.3 has take
     assert.equal(archived.name, 'old');
   }
 });
+
+test('changeTo() starts an inherited name at the takeover, whatever its stamps say', () => {
+  const earlier = { ...emptyManifest(), cluster: 'e'.repeat(32) };
+  for (const [createdMs, renamedMs] of [
+    [9e9, 3000],
+    [1000, 9e9],
+  ] as const) {
+    const rows = [
+      { id: 1, holder: 2, name: 'old', since: createdMs, until: renamedMs },
+      { id: 2, holder: 2, name: 'prod', since: renamedMs, until: null },
+    ];
+    const { databases } = changeTo(earlier, {
+      cluster: CLUSTER,
+      catalog: catalogOf({ databases: [{ id: 2, name: 'prod' }], operations: [] }),
+      matched: null,
+      names: new Map([[2, rows]]),
+      start: { sinceMs: 5000, lastRow: 2 },
+      timeMs: 6000,
+      isOld: () => false,
+    });
+    const { namedMs, renames } = databases[keyOf(CLUSTER, 2)] ?? {};
+    assert.deepEqual({ namedMs, renames }, { namedMs: 5000, renames: [] });
+  }
+});

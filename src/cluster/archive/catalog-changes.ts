@@ -155,24 +155,20 @@ function namesOf(
   );
   const isFirst = known.order === undefined;
   // A recovered cluster has the rows of the earlier one, whose names the archive has already.
-  const sinceMs = (row: NameRow | undefined): number | null =>
-    start !== null && isInherited(row, start) ? start.sinceMs : null;
-  const isOwn = ({ untilMs }: { untilMs: number }, at: number): boolean =>
-    !isFirst || untilMs > (sinceMs(rows[at + 1]) ?? -Infinity);
+  const isOwn = (_: unknown, at: number): boolean => !isFirst || !isInherited(rows[at + 1], start);
   const renames = [...known.renames, ...added.renames.filter(isOwn)];
-  const times =
-    isFirst && known.renames.length === 0
-      ? [added.namedMs ?? [], sinceMs(rows[0]) ?? []].flat()
-      : [];
-  const namedMs = known.namedMs ?? (times.length === 0 ? undefined : Math.max(...times));
+  const firstMs = start !== null && isInherited(rows[0], start) ? start.sinceMs : added.namedMs;
+  const namedMs = known.namedMs ?? (isFirst && known.renames.length === 0 ? firstMs : null);
   return {
     renames: renames.slice(-RENAMES_MAX),
-    ...(namedMs === undefined ? {} : { namedMs }),
+    ...(namedMs === null ? {} : { namedMs }),
     order: Math.max(added.order, known.order ?? 0),
   };
 }
 
-/** Whether a row may be from before the cluster's start. A clock that was behind cannot tell. */
+/** Whether a row is from before the cluster's start. Stamps decide only if nothing else can. */
 function isInherited(row: NameRow | undefined, start: Start | null): boolean {
-  return start !== null && (row === undefined || row.since === null || row.id <= start.lastRow);
+  if (start === null) return false;
+  if (row === undefined || row.since === null) return true;
+  return start.lastRow === Infinity ? row.since <= start.sinceMs : row.id <= start.lastRow;
 }
