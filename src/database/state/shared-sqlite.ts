@@ -1,3 +1,4 @@
+import { assert } from '../../base/pure/assert.ts';
 import { decodeText } from '../../base/pure/bytes.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import { OverBudget } from '../../sqlite/execute/watch.ts';
@@ -113,13 +114,15 @@ export class SharedSqlite {
   }
 
   #open(owner: ConnectionOwner, openFile: OpenFile, options: OpenOptions): Connection {
-    this.#used(owner);
     const [oldest] = this.#owners;
-    if (this.#owners.size > CONNECTIONS_MAX) oldest?.close();
+    if (this.#owners.size >= CONNECTIONS_MAX) oldest?.close();
+    assert(this.#owners.size < CONNECTIONS_MAX, () => 'The oldest connection has stayed open');
     const name = `database-${this.#names++}`;
     this.#files.set(name, openFile);
     try {
-      return this.#sqlite.open(name, options);
+      const connection = this.#sqlite.open(name, options);
+      this.#used(owner);
+      return connection;
     } finally {
       this.#files.delete(name);
     }
