@@ -19,10 +19,8 @@ export class HeldDatabase {
   isRemoved = false;
   readonly #outside: () => DatabaseStatus;
   #sleeper: Sleeper | null = null;
-  #refusal = new QuorliteError(
-    'not-ready',
-    'store not ready: this node is not part of a cluster yet',
-  );
+  /** Why the database has left. Null if it has not arrived yet. */
+  #refusal: QuorliteError | null = null;
   /** Resolves when the database has been loaded into memory. Null if no request is waiting. */
   #waking: PromiseWithResolvers<ReplicatedDatabase> | null = null;
   #onEnter: () => void = () => {};
@@ -92,7 +90,8 @@ export class HeldDatabase {
   /** Runs a request, after loading the database if it sleeps. */
   use<T>(run: (database: ReplicatedDatabase) => Promise<T>): Promise<T> {
     if (this.#sleeper !== null) return this.#useSleeper(this.#sleeper, run);
-    return this.inside === null ? Promise.reject(this.#refusal) : run(this.inside);
+    if (this.inside !== null) return run(this.inside);
+    return Promise.reject(this.#refusal ?? notReady());
   }
 
   async #useSleeper<T>(
@@ -113,4 +112,8 @@ export class HeldDatabase {
     wake();
     return promise;
   }
+}
+
+function notReady(): QuorliteError {
+  return new QuorliteError('not-ready', 'store not ready: this node is not part of a cluster yet');
 }
