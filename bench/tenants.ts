@@ -12,6 +12,8 @@ const SAMPLES = 60;
 const WRITERS = 200;
 const LOAD_MS = 10_000;
 const IDLE_MS = 30_000;
+/** V8 returns unused memory to the system only after a quiet time. */
+const SETTLE_MS = 110_000;
 const TABLE = 'CREATE TABLE note (id INTEGER PRIMARY KEY, body TEXT)';
 const INSERT = "INSERT INTO note (body) VALUES ('a value of ordinary length')";
 const ENDLESS = 'WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n';
@@ -75,26 +77,19 @@ interface Cost {
 }
 
 async function idle(): Promise<void> {
-  const report = async (when: string): Promise<void> => {
-    await cluster.asleep();
-    await delay(IDLE_MS);
-    const before = cluster.nodes.map((at) => cluster.cpuMs([at]));
-    await delay(IDLE_MS);
-    const shares = before.map((ms, at) =>
-      ((100 * (cluster.cpuMs([at]) - ms)) / IDLE_MS).toFixed(1),
-    );
-    console.log(
-      `idle ${when}: ${shares.join(', ')} % of a core; ${cluster.memory().join(', ')} MiB`,
-    );
-  };
-  await report('after that');
   await cluster.kill(2);
   const ms = await timeOf(async () => {
     await cluster.restart(2);
     await cluster.client(2).database(nameOf(0)).query('SELECT * FROM note');
   });
-  console.log(`a killed node serves ${(ms / 1000).toFixed(1)} s after its start`);
-  await report('after a restart of the third');
+  console.log(`the third node, killed, serves ${(ms / 1000).toFixed(1)} s after its start`);
+  await cluster.asleep();
+  await delay(SETTLE_MS);
+  const before = cluster.nodes.map((at) => cluster.cpuMs([at]));
+  await delay(IDLE_MS);
+  const shares = before.map((used, at) => (100 * (cluster.cpuMs([at]) - used)) / IDLE_MS);
+  const cores = shares.map((share) => share.toFixed(1)).join(', ');
+  console.log(`idle: ${cores} % of a core; ${cluster.memory().join(', ')} MiB`);
 }
 
 async function outage(): Promise<void> {
@@ -150,13 +145,17 @@ async function fairness(): Promise<void> {
   };
   const alone = await p99();
   const noisy = db.database(nameOf(2));
-  const noise = rateOf(4, LOAD_MS, (at) =>
-    at === 0 ? noisy.execute(LARGE) : noisy.query(ENDLESS, [], { timeoutMs: 3000 }).catch(() => {}),
-  );
-  const beside = await p99();
-  await noise;
-  const times = `${(beside / alone).toFixed(2)} times the ${alone.toFixed(1)} ms without it`;
-  console.log(`p99 beside a tenant that overloads its database: ${beside.toFixed(1)} ms, ${times}`);
+  const endless = (): Promise<unknown> =>
+    noisy.query(ENDLESS, [], { timeoutMs: 3000 }).catch(() => {});
+  const noises = {
+    'endless queries': endless,
+    'those and large writes': (at: number) => (at === 0 ? noisy.execute(LARGE) : endless()),
+  };
+  for (const [name, step] of Object.entries(noises)) {
+    const [beside] = await Promise.all([p99(), rateOf(4, LOAD_MS, step)]);
+    const times = `${(beside / alone).toFixed(2)} times the ${alone.toFixed(1)} ms without it`;
+    console.log(`p99 beside a tenant with ${name}: ${beside.toFixed(1)} ms, ${times}`);
+  }
 }
 
 async function migrate(): Promise<void> {
