@@ -3,6 +3,9 @@ import { fileURLToPath } from 'node:url';
 
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
 
+/** The seeds that are known to pass without a bug, each with its simulator. */
+const healthySeeds = new Set<string>();
+
 /** Runs a simulator in a process of its own, with a bug if one is named. Returns its output. */
 export function simulate(args: readonly string[], bug = '', main: string = MAIN): Promise<string> {
   const edited = bug === '' ? [] : [`--import=${import.meta.resolve('./with-bug.ts')}`];
@@ -36,7 +39,9 @@ export async function findBug(
   );
   const [line, seed = ''] = /^seed (\d+), .*$/m.exec(output) ?? [];
   if (line === undefined) return null;
+  if (healthySeeds.has(`${main} ${seed}`)) return line;
   const healthy = await simulate(['--from', seed, '--seeds', '1'], '', main);
   if (/^seed \d+, /m.test(healthy)) throw new Error(`It fails without "${bug}" too: ${healthy}`);
+  healthySeeds.add(`${main} ${seed}`);
   return line;
 }
