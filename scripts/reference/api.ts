@@ -19,7 +19,7 @@ type Types = Readonly<Record<string, readonly string[]>>;
 
 const OPTIONS: Readonly<Record<string, Types>> = {
   'Options of `open()`': { 'node/open': ['OpenOptions'] },
-  'Fields of `http` and `grpc`': { 'node/node-settings': ['HttpSettings'] },
+  'Fields of `http` and `grpc`': { 'node/server-settings': ['HttpSettings'] },
   'Fields of `tls` in `open()`, with paths of PEM files': {
     'base/net/tls-credentials': ['CertificateFiles'],
     'base/net/tls-settings': ['ServerTlsSettings', 'PeerTlsSettings'],

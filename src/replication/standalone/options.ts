@@ -3,8 +3,8 @@ import type { Address, NodeId } from '../../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../base/pure/logger.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { PLAIN_PARTICIPATION } from '../host/membership/participation.ts';
-import type { SystemPorts } from '../host/system-ports.ts';
 import type { OpenNodeOptions } from '../host/open-node.ts';
+import type { SystemPorts } from '../host/system-ports.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** The options of `RaftNode.open`. */
