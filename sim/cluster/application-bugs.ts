@@ -37,4 +37,7 @@ export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'application: starts empty while a node is away': [
     ['cluster/application/files.ts', 'if (mayLack || ', 'if (true || '],
   ],
+  'application: a replica asks for the leadership': [
+    [TERM, '!node.host.config.voters.includes(node.id)', 'false'],
+  ],
 };

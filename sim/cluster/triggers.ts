@@ -79,6 +79,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'replica: takes the marks of another checkpoint': (plan) =>
     !movesReplicas(plan) && plan.sleepAfterMs === 2000 && crashesAfterSleep(plan),
   'replica: trusts restored positions': replacesPositions,
+  'application: a replica asks for the leadership': ({ roles }) => roles.includes('replica'),
   'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
 };
 

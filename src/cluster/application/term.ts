@@ -51,6 +51,8 @@ export class Term {
   /** Makes this node the leader of the copy's databases that are in memory. */
   lead(): void {
     const { agent, node } = this.#parts;
+    // Only a voter can lead, and each attempt would keep a database from sleeping.
+    if (!node.host.config.voters.includes(node.id)) return;
     for (const [id, held] of node.awake) {
       const record = agent.catalog.fenced.get(id);
       if (record === undefined) continue;
