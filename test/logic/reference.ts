@@ -127,7 +127,9 @@ export class Reference implements Disposable {
       }
       // A statement that cannot be prepared reports that error instead.
       const explained = text.startsWith('EXPLAIN') ? text : `EXPLAIN ${text}`;
-      const answer = text.startsWith('PRAGMA') ? null : run(connection, split(explained)[0] ?? '');
+      const first = split(explained)[0] ?? '';
+      // A PRAGMA takes its value when it is prepared.
+      const answer = /^EXPLAIN PRAGMA \w+ =/.test(first) ? null : run(connection, first);
       return isError(answer) ? answer : ABORTED;
     }
     const wasOpen = connection.isTransaction;
