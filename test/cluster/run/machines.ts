@@ -17,7 +17,7 @@ Object.defineProperty(scope, 'db', { get: () => (scope.state.db ??= new Database
 const server = require('node:http').createServer(async (request, response) => {
   const { code, argument } = JSON.parse(await require('node:stream/consumers').text(request));
   try {
-    const value = await eval(code)(scope, argument);
+    const value = await eval("(" + code + ")")(scope, argument);
     response.end(JSON.stringify({ value }));
   } catch ({ message, code }) {
     response.end(JSON.stringify({ error: { message, code } }));
