@@ -42,7 +42,8 @@ Object.defineProperty(globalThis, ORIGINALS, {
     Object.assign(process, { [Symbol.for('quorlite.allowsAddon')]: true });
     wantsOriginal = true;
     try {
-      return require(specifier);
+      // By its name, `require` would remember the driver that it has given to this folder.
+      return require(require.resolve(specifier));
     } finally {
       wantsOriginal = false;
     }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -31,6 +31,16 @@ test('signals reach the command, and none of its processes outlives the node', a
   await program.prints(/hung up/);
   program.signal('SIGKILL');
   await until('the child to end', () => !isAlive(Number(child)) || null);
+});
+
+test('an excluded file gets the better-sqlite3 that the application has installed', async () => {
+  await using machines = await Machines.make(1);
+  const original = `${machines.root}/node_modules/better-sqlite3`;
+  mkdirSync(original, { recursive: true });
+  writeFileSync(`${original}/index.js`, 'module.exports = class { isOriginal = true }');
+  machines.start(0, ['--exclude', 'local.db']);
+  await machines.active();
+  assert.equal(await machines.call(0, ({ Database }) => new Database('local.db').isOriginal), true);
 });
 
 test('child processes, worker threads and both imports use the same database', async () => {
