@@ -14,6 +14,7 @@ import type {
   WriteRequest,
 } from '../database/requests/request.ts';
 import { backupOf } from '../sdk/api/backup.ts';
+import { KeysByDatabase } from '../sdk/api/idempotency-keys.ts';
 import { DEFAULTS } from '../sdk/api/options.ts';
 import { Quorlite } from '../sdk/api/quorlite.ts';
 import { createRowsWriter } from '../sqlite/result/create-writer.ts';
@@ -70,7 +71,7 @@ function open(): { readonly db: Quorlite; readonly port: NodePort; readonly aske
     name: 'main',
     forward: true,
     clock: SYSTEM_CLOCK,
-    random: new SystemRandom(),
+    keys: new KeysByDatabase(new SystemRandom()),
     users: {} as unknown as UserDirectory,
     stop: () => Promise.resolve(),
   });
