@@ -57,8 +57,10 @@ const run = async (job: Job): Promise<void> => {
   counts = addCounts(counts, outcome.counts);
   ok &&= outcome.ok;
 };
-const simulated: Job = { kind: 'simulated', files: plan.simulated, jobsMax: Infinity };
-await Promise.all([runJobs(jobsOf(plan), run), plan.simulated.length > 0 ? run(simulated) : null]);
+const simulated = plan.simulated
+  .filter((files) => files.length > 0)
+  .map((files) => run({ kind: 'simulated', files, jobsMax: Infinity }));
+await Promise.all([runJobs(jobsOf(plan), run), ...simulated]);
 if (counts.tests === 0) {
   console.error('✖ No test ran. Name a folder or a file with *.test.ts in it.');
   ok = false;

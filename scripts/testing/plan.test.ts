@@ -21,7 +21,7 @@ const list = (path: string): string[] =>
 
 test('planTests() separates units from integration tests', () => {
   assert.deepEqual(planTests([], list), {
-    simulated: ['sim/disk.test.ts'],
+    simulated: [['sim/disk.test.ts'], []],
     units: [['src/raft/raft.test.ts'], ['scripts/tidy.test.ts']],
     integration: ['test/cluster/kill.test.ts'],
     flags: [],
@@ -31,7 +31,7 @@ test('planTests() separates units from integration tests', () => {
 test('planTests() keeps to the paths it is given and passes flags on', () => {
   const plan = planTests(['./src/raft/', '--test-only', 'src', 'nowhere'], list);
   assert.deepEqual(plan, {
-    simulated: [],
+    simulated: [[], []],
     units: [['src/raft/raft.test.ts'], []],
     integration: [],
     flags: ['--test-only'],
@@ -40,7 +40,7 @@ test('planTests() keeps to the paths it is given and passes flags on', () => {
 
 test('planTests() with --long selects the integration tests that npm test leaves out', () => {
   assert.deepEqual(planTests(['--long'], list), {
-    simulated: [],
+    simulated: [[], []],
     units: [[], []],
     integration: ['test/fault/power.test.ts', 'test/releases/upgrade.long.test.ts'],
     flags: [],

@@ -1,7 +1,7 @@
 /** What one call of `npm test` runs. */
 export interface Plan {
   /** Tests that use only simulated time. They run at low priority, beside all other tests. */
-  readonly simulated: readonly string[];
+  readonly simulated: readonly (readonly string[])[];
   /** The unit test files. Each inner list runs in one process. */
   readonly units: readonly (readonly string[])[];
   /** Files that each get a process of their own: everything under `test/`. */
@@ -30,14 +30,18 @@ const LONG_FILE = '.long.test.ts';
 const LONG_FILES: ReadonlySet<string> = new Set([
   'test/cluster/backup.test.ts',
   'test/cluster/catch-up.test.ts',
+  'test/cluster/chain.test.ts',
   'test/cluster/dev.test.ts',
+  'test/cluster/membership.test.ts',
   'test/cluster/resqlite.test.ts',
+  'test/cluster/run/command.test.ts',
   'test/cluster/run/failover.test.ts',
   'test/cluster/run/same-as-sqlite.test.ts',
   'test/cluster/shell.test.ts',
   'test/cluster/terminal.test.ts',
   'test/cluster/tls.test.ts',
   'test/cluster/transports.test.ts',
+  'test/library/archive.test.ts',
   'test/library/counters.test.ts',
   'test/library/examples.test.ts',
   'test/releases/0.1/crash.test.ts',
@@ -91,13 +95,18 @@ export function planTests(
     .filter((file) => file.endsWith('.test.ts') && (hasServices || !file.startsWith(SERVICES)));
   const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
   return {
-    simulated: tests.filter((file) => SIMULATED.test(file)),
-    units: Array.from({ length: PROCESSES }, (_, process) =>
-      units.filter((_, at) => at % PROCESSES === process),
-    ),
+    simulated: dealOut(tests.filter((file) => SIMULATED.test(file))),
+    units: dealOut(units),
     integration: tests.filter((file) => file.startsWith('test/')),
     flags,
   };
+}
+
+/** Returns one list of files for each process. */
+function dealOut(files: readonly string[]): string[][] {
+  return Array.from({ length: PROCESSES }, (_, process) =>
+    files.filter((_, at) => at % PROCESSES === process),
+  );
 }
 
 function tidyPath(path: string): string {

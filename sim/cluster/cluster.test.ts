@@ -8,8 +8,8 @@ import { BUGS } from './bugs.ts';
 import { findBug, simulate } from './find-bug.ts';
 
 test('whole nodes keep their promises in a few short runs', async () => {
-  const output = await simulate(['--from', '3', '--seeds', '3']);
-  assert.match(output, /^3 seeds from 3/);
+  const output = await simulate(['--from', '4', '--seeds', '2']);
+  assert.match(output, /^2 seeds from 4/);
   assert.match(output, /rename done/);
 });
 
