@@ -21,7 +21,7 @@ defaults:
 jobs:
   package:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
@@ -38,6 +38,7 @@ jobs:
           grep -E "^## $version \([0-9-]{10}\)$" CHANGELOG.md
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 iptables libfaketime etcd-server nats-server tmux sqlite3
       - run: .ci/run
+      - run: npm run test:long
       - run: npm pack
       - run: npx --yes publint@0.3.25 run --strict quorlite-*.tgz
       # The package has only ES modules, which `require` also loads in every supported Node.

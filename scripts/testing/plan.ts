@@ -50,16 +50,32 @@ const LONG_FILES: ReadonlySet<string> = new Set([
 /** This flag selects all tests for which CI has the time. */
 const CI = '--ci';
 
-/** CI leaves these to `LONG`. The simulators inject the same kinds of faults. */
+/** CI leaves these to `LONG`, so that it ends within 25 minutes on a slow machine. */
 const BEYOND_CI: ReadonlySet<string> = new Set([
+  'test/cluster/cost.long.test.ts',
+  'test/cluster/resqlite.test.ts',
+  'test/cluster/run/same-as-sqlite.test.ts',
+  'test/cluster/shell.test.ts',
+  'test/compat/backups.test.ts',
+  'test/compat/orms.test.ts',
+  'test/compat/pushes.test.ts',
+  'test/craq/stores.test.ts',
   'test/fault/archive.test.ts',
   'test/fault/full-disk.test.ts',
   'test/fault/leave.test.ts',
   'test/fault/load.test.ts',
   'test/fault/many-databases.test.ts',
   'test/fault/memory.test.ts',
+  'test/fault/partition.test.ts',
   'test/fault/pause.test.ts',
+  'test/fault/recover.test.ts',
+  'test/fault/restore.test.ts',
+  'test/fault/sinks.test.ts',
   'test/fault/sleep.test.ts',
+  'test/library/examples.test.ts',
+  'test/releases/0.1/crash.test.ts',
+  'test/releases/0.2/data.long.test.ts',
+  'test/releases/0.3/archive.long.test.ts',
   'test/sidecar/kill.test.ts',
 ]);
 
