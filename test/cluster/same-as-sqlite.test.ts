@@ -260,7 +260,7 @@ class Comparison {
     this.results += expected.filter((answer) => answer !== UNSPECIFIED).length - errors;
   }
 
-  /** Makes a node the leader. A leader that was just elected may refuse the first attempt. */
+  /** Makes a node the leader. Another node may win an election in between. */
   async #lead(node: number): Promise<void> {
     await until(`node ${node} to lead`, async () => {
       if (node === (await this.#cluster.leader())) return true;

@@ -14,6 +14,7 @@ import { helloOf } from '../peer/transport.suite.ts';
 import type { Member } from '../raft/config.ts';
 import { CountingMachine } from '../replica/machine.suite.ts';
 import type { Replica } from '../replica/replica.ts';
+import type { Group } from './groups/group.ts';
 import type { Usage } from './groups/usage.ts';
 import { EMPTY_JOIN_PLAN, planJoin } from './membership/founding.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
@@ -130,8 +131,12 @@ export class TestNode {
   readonly transport: MemoryTransport;
   readonly host: NodeHost;
   readonly replicas: Map<GroupId, Replica> = new Map();
+  /** The groups, other than the cluster's, that have been awake. */
+  readonly groups: Map<GroupId, Group> = new Map();
   readonly stopped: Error[] = [];
   readonly machines: Map<GroupId, CountingMachine> = new Map();
+  /** Whether `stop` was called. */
+  isStopped = false;
   readonly #clock: ManualClock;
 
   constructor(
@@ -215,7 +220,10 @@ export class TestNode {
       },
       {
         onEntered: ({ replica }) => this.replicas.set(CLUSTER_GROUP, replica),
-        onAwake: ({ id: group, replica }) => this.replicas.set(group, replica),
+        onAwake: (group) => {
+          this.groups.set(group.id, group);
+          this.replicas.set(group.id, group.replica);
+        },
         onAsleep: (group) => this.replicas.delete(group),
         onStopped: (error) => this.stopped.push(error),
       },
@@ -252,6 +260,7 @@ export class TestNode {
   }
 
   stop(): void {
+    this.isStopped = true;
     this.host.close();
     void this.transport.close();
     this.storage.journal.close();

@@ -237,7 +237,7 @@ export class NodeHost implements TransportEvents {
   /** Takes this node out of replication chains, tries to transfer leadership, then calls `done`. */
   handOver(timeoutMs: number, done: () => void): void {
     const replicas = [...this.#awake.values()].map(({ replica }) => replica);
-    this.chains.leave(() => handOver(replicas, { clock: this.#ports.clock, timeoutMs }, done));
+    this.chains.leave(() => handOver(replicas, { ...this.#ports, timeoutMs }, done));
   }
 
   /** Stops all groups and timers. The caller must close the transport and the journal. */

@@ -35,7 +35,8 @@ export interface Cluster {
   remove(id: string): Promise<void>;
   /**
    * Transfers leadership to the node whose id is `to`, and waits until the transfer is complete. If
-   * `to` is omitted, the current leader chooses its successor.
+   * `to` is omitted, the current leader chooses its successor. Does nothing if `to` leads already.
+   * Waits up to five seconds for an election, another transfer, or a voter that is starting.
    *
    * @example
    * await db.cluster.transferLeadership();

@@ -102,7 +102,7 @@ export class Group {
     ports.calls.handle(group, TOPIC.ping, (_from, _body, answer) => {
       answer(null, encodePong(replica.applied));
     });
-    this.transfers = new Transfers({ replica, calls: ports.calls, clock });
+    this.transfers = new Transfers({ ...ports, replica });
     const { core } = replica;
     if (core.protocol === 'raft' && core.config.voters.length === 1) core.campaignSoon();
     host.add(replica);
