@@ -83,13 +83,14 @@ export function hastenFailover(state: State): void {
 }
 
 /**
- * Shortens the long election timeout of an "unfit" node, one whose database is damaged or missing.
- * Called when the node refuses to vote for a candidate whose log is older than its own. The unfit
- * node may then be the only one that can win. A short delay remains, so that a healthy node with an
- * equally recent log can start an election first.
+ * Shortens the election timeout of a node that knows no leader, or is "unfit" (its database is
+ * damaged or missing). Called when the node refuses to vote for a candidate whose log is older than
+ * its own. This node may then be the only one that can win. A short delay remains, so that a
+ * healthy node with an equally recent log can start an election first.
  */
-export function shortenUnfitTimer(state: State): void {
-  if (state.fitness !== 'unfit') return;
+export function shortenTimer(state: State): void {
+  const isWaiting = state.leader === null && state.role.kind !== 'candidate';
+  if (state.fitness !== 'unfit' && !isWaiting) return;
   const { timer } = state;
   timer.dueMs = Math.min(timer.dueMs, state.now + drawPause(state));
 }

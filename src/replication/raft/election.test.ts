@@ -520,6 +520,20 @@ test('an unfit node with the newest entries is elected quickly and transfers lea
   assert.ok(cluster.get('n2').raft.commit > commit);
 });
 
+test('a node without a leader campaigns soon after it has refused an older log', () => {
+  const cluster = Cluster.of(3);
+  cluster.elect('n1');
+  cluster.crash('n3');
+  cluster.propose('n1', 'not on n3');
+  cluster.stabilize();
+  cluster.crash('n1');
+  cluster.crash('n2');
+  for (const id of ['n2', 'n3']) cluster.restart(id);
+  cluster.get('n3').raft.campaignSoon();
+  cluster.run(300);
+  assert.equal(cluster.role('n2'), 'leader');
+});
+
 test('a leader marked as unfit to lead rejects proposals', () => {
   const cluster = Cluster.of(1);
   const { raft } = cluster.get('n1');

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import {
   hastenFailover,
-  shortenUnfitTimer,
+  shortenTimer,
   redrawTimer,
   restartTimer,
   postponeFailover,
@@ -63,7 +63,7 @@ export function onPreVote(state: State, message: PreVote): void {
   const granted = mayVote(state, message, term > state.term);
   if (granted) postponeFailover(state);
   else if (!hearsLeader(state, to) && !isUpToDate(message.last, state.log.lastPosition)) {
-    shortenUnfitTimer(state);
+    shortenTimer(state);
     hastenFailover(state);
   }
   // If the pre-vote is granted, the reply carries the term that the candidate proposed. Otherwise
