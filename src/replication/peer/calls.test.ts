@@ -3,11 +3,12 @@ import { describe, test } from 'node:test';
 
 import { AssertionError } from '../../base/pure/assert.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { Sfc32 } from '../../base/pure/prng.ts';
 import { type Answer, type CallResult, Calls, type CallRequest } from './calls.ts';
 import { MemoryNetwork, type MemoryTransport } from './memory.ts';
 import { Recorder, helloOf, join, realClock } from './transport.suite.ts';
-import { BULK_TOPICS_FROM } from './transport.ts';
+import { BULK_TOPICS_FROM, type Packet } from './transport.ts';
 
 const BODY = Uint8Array.of(1, 2, 3);
 const EMPTY = new Uint8Array(0);
@@ -138,6 +139,27 @@ describe('Calls', () => {
     for (const answer of waiting) answer(null, EMPTY);
     pair.b.calls.handle(3, 2, (_from, _body, answer) => answer(null, EMPTY));
     assert.equal(failure(await pair.a.ask('b', { topic: 2 })), 'answered');
+  });
+
+  test('call() takes a response that has waited unread during a stall', () => {
+    const clock = new ManualClock();
+    let callId = 0;
+    const send = (_to: NodeId, packet: Packet): boolean => {
+      if (packet.kind === 'call') ({ callId } = packet);
+      return true;
+    };
+    const transport = { send, flush: (): void => {} };
+    const calls = new Calls({ transport, clock, random: new Sfc32(1, 1) });
+    const results: string[] = [];
+    for (const to of ['silent', 'b']) {
+      const question = { group: 3, topic: 1, body: BODY, timeoutMs: 100 };
+      calls.call(to, question, (result) => results.push(failure(result)));
+    }
+    clock.pass(2000);
+    clock.advance(0);
+    calls.onPacket('b', { kind: 'answer', callId, error: null, body: EMPTY });
+    clock.advance(200);
+    assert.deepEqual(results, ['answered', 'timeout']);
   });
 
   test('call() fails immediately when the connection closes', async () => {

@@ -67,6 +67,13 @@ export interface CallsOptions {
 
 const OUTSTANDING_MAX = 1024;
 
+/**
+ * A timer that fires later than this shows that the process has stalled. Responses may then wait
+ * unread, so calls get as much more time as it is late, once, and at most `STALL_GRACE_MS_MAX`.
+ */
+const STALL_MS = 10;
+const STALL_GRACE_MS_MAX = 200;
+
 interface Outstanding {
   readonly to: NodeId;
   readonly channel: Channel;
@@ -102,6 +109,8 @@ export class Calls {
   /** A single timer for all calls, set no later than the earliest deadline. */
   #timer: Timer | null = null;
   #timerAtMs = Number.POSITIVE_INFINITY;
+  /** Whether the timer has been postponed after a stall. */
+  #isPostponed = false;
 
   constructor(options: CallsOptions) {
     this.#transport = options.transport;
@@ -318,9 +327,15 @@ export class Calls {
   }
 
   #onWake(): void {
+    const nowMs = this.#clock.now();
+    const lateMs = nowMs - this.#timerAtMs;
     this.#timer = null;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
-    const nowMs = this.#clock.now();
+    this.#isPostponed = lateMs > STALL_MS && !this.#isPostponed;
+    if (this.#isPostponed) {
+      this.#wakeAt(nowMs + Math.min(lateMs, STALL_GRACE_MS_MAX));
+      return;
+    }
     this.#endAll(
       ({ deadlineMs }) => deadlineMs <= nowMs,
       ({ to }) => ({ ok: false, code: 'timeout', message: `${to} did not answer in time` }),
