@@ -57,6 +57,9 @@ const DEPOSED_MS = 1000;
 const PAUSES = { pauseMs: 100, pauseMsMax: 30_000 };
 const STABLE_MS = 30_000;
 
+/** After crashes in a row, the other nodes have at least this long to begin the next term. */
+const TURN_MS = 3000;
+
 /** A single node gives up after this many, so that the command's exit code comes through. */
 const RESTARTS_ALONE = 3;
 
@@ -101,7 +104,8 @@ export class Supervisor {
         if (clock.now() - startedAt >= STABLE_MS) crashes = 0;
         if (ending.kind === 'stopped' || ending.code === 0 || crashes >= this.#restarts)
           return ending.code;
-        const pauseMs = pauseAfter(crashes++, PAUSES);
+        const mayMove = crashes > 0 && term.number > 0 && this.#hosts.length > 1;
+        const pauseMs = Math.max(pauseAfter(crashes++, PAUSES), mayMove ? TURN_MS : 0);
         logger.warn?.('The application has crashed', { code: ending.code, pauseMs });
         // A second crash may have its cause on this machine, so another gets its turn.
         if (crashes > 1) await this.#giveUp();
@@ -115,6 +119,11 @@ export class Supervisor {
   get #restarts(): number {
     const isAlone = this.#parts.node.members.length === 1;
     return this.#options.restarts ?? (isAlone ? RESTARTS_ALONE : Infinity);
+  }
+
+  /** The members that could run a copy. */
+  get #hosts(): NodeId[] {
+    return this.#parts.node.members.filter(({ role }) => role !== 'witness').map(({ id }) => id);
   }
 
   /** Waits until this node may start a copy. Returns null if it stops first. */
@@ -145,8 +154,7 @@ export class Supervisor {
     const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
     if (!isFree(agent.catalog)) this.#watch.term = null;
     if (!(await agent.until(isFree, STEP_MS))) return null;
-    const hosts = node.members.filter(({ role }) => role !== 'witness').map(({ id }) => id);
-    await this.#options.check?.(hosts).catch(async (error: unknown) => {
+    await this.#options.check?.(this.#hosts).catch(async (error: unknown) => {
       await this.#giveUp();
       throw error;
     });
