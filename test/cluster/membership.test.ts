@@ -109,16 +109,19 @@ test('M14: a database created late does not need an initial member that left', a
   await cluster.node(0).entered;
   await databases.create('first', 10_000);
   const gone = Promise.withResolvers<void>();
-  t.mock.method(
-    CatalogTable.prototype,
-    'change',
-    async function (this: CatalogTable, ...args: Parameters<CatalogTable['change']>) {
+  const held = Promise.withResolvers<void>();
+  const change = Reflect.get(CatalogTable.prototype, 'change');
+  async function late(this: CatalogTable, ...args: Parameters<typeof change>) {
+    // The nodes' own changes must pass, among them the one that notes the departure.
+    if (args[0].flat().includes('late')) {
+      held.resolve();
       await gone.promise;
-      return this.change(...args);
-    },
-    { times: 1 },
-  );
+    }
+    return change.apply(this, args);
+  }
+  t.mock.method(CatalogTable.prototype, 'change', late);
   const created = databases.create('late', 10_000);
+  await held.promise;
   await cluster.node(1).leaveCluster();
   await cluster.stop(1);
   gone.resolve();

@@ -187,16 +187,20 @@ test('a new limit holds for the next write, through any node', async () => {
 
 test('a committed change succeeds even if this node cannot apply it yet', async (t) => {
   const changes = t.mock.method(CatalogTable.prototype, 'change').mock;
+  // The nodes also change the catalog by themselves.
+  const isOwn = (call: (typeof changes.calls)[number]): boolean =>
+    call.arguments[0].flat().some((value) => value === 'late' || value === '*');
   const lagging = async <T>(run: () => Promise<T>): Promise<T> => {
-    const before = changes.callCount();
+    changes.resetCalls();
     const caughtUp = Reflect.get(CatalogTable.prototype, 'caughtUp');
     const late = t.mock.method(CatalogTable.prototype, 'caughtUp', function (this: CatalogTable) {
-      const isLate = changes.callCount() > before;
-      return isLate
+      return changes.calls.some(isOwn)
         ? Promise.reject(new QuorliteError('timeout', 'late'))
         : caughtUp.call(this, MS);
     });
-    return run().finally(() => late.mock.restore());
+    const result = await run().finally(() => late.mock.restore());
+    assert(changes.calls.some(isOwn));
+    return result;
   };
   const { users } = databases as NodeDatabases;
   assert.equal((await lagging(() => databases.create('late', MS))).name, 'late');

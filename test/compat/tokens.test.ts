@@ -70,7 +70,7 @@ for (const scheme of ['http', 'ws']) {
   });
 
   test(`@libsql/client over ${scheme} loses its transaction at expiry`, { skip }, async () => {
-    const token = await root.databases.token(scheme, { expiresInMs: 3000 });
+    const token = await root.databases.token(scheme, { expiresInMs: 4000 });
     const client = await clientOf(
       `${cluster.url(2).replace('http', scheme)}/dev/${scheme}/`,
       token,

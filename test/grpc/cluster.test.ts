@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { status } from '@grpc/grpc-js';
 
 import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
+import type { Work } from '../../src/sqlite/request/command.ts';
 import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { dialog, METHOD, one } from './calls.ts';
@@ -58,20 +59,28 @@ test('the request fields acknowledge and max_lag are passed to the database', as
   const writes = mock.method(ReplicatedDatabase.prototype, 'execute').mock;
   const reads = mock.method(ReplicatedDatabase.prototype, 'query').mock;
   const statement = { sql: 'PRAGMA user_version = 0' };
+  // The mocks also see the requests of every node to its catalog.
+  const isOwn = ({ work }: { work: Work }): boolean =>
+    [statement.sql, 'COMMIT', 'SELECT 1'].includes(work.statements.at(-1)?.sql ?? '');
+  const requestsOf = <T extends { work: Work }>(calls: { arguments: [T, ...unknown[]] }[]): T[] =>
+    calls.map((call) => call.arguments[0]).filter(isOwn);
   await leader.call(METHOD.execute, { statement, acknowledge: 'head' });
   await leader.call(METHOD.batch, { statements: [statement], acknowledge: 'tail' });
   await leader.call(METHOD.transaction, { ...one('COMMIT'), acknowledge: 'head' });
   assert.deepEqual(
-    writes.calls.map((call) => call.arguments[0].acknowledge),
+    requestsOf(writes.calls).map(({ acknowledge }) => acknowledge),
     ['head', 'tail', 'head'],
   );
   await assert.rejects(leader.call(METHOD.execute, { statement, acknowledge: 'all' }), {
     code: status.INVALID_ARGUMENT,
   });
-  for (const lag of [0, undefined, 7]) {
+  const lags = [0, undefined, 7];
+  for (const lag of lags)
     await leader.call(METHOD.query, { ...one('SELECT 1'), allow_stale: true, max_lag: lag });
-    assert.equal(reads.calls.at(-1)?.arguments[0].maxLag, lag);
-  }
+  assert.deepEqual(
+    requestsOf(reads.calls).map(({ maxLag }) => maxLag),
+    lags,
+  );
 });
 
 test("a reflection client lists services and makes the calls of ReSqlite's README", async () => {

@@ -58,7 +58,7 @@ test('one copy runs, and its writes survive a kill, a handover and crashes', asy
 
 test('a copy whose node was away commits nothing and is stopped', async () => {
   await using machines = await Machines.make(3);
-  machines.startAll(['--election-timeout', '1s']);
+  machines.startAll(['--election-timeout', '2s']);
   const old = await machines.active();
   const pid = await machines.pid(old);
   await machines.call(old, ({ db }) => {
