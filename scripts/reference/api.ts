@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { ROOT } from '../root.ts';
-import { tableOf } from './markdown.ts';
+import { listOf } from './markdown.ts';
 
 /** A public property or method of an interface or a class. */
 interface Member {
@@ -35,6 +35,26 @@ const OPTIONS: Readonly<Record<string, Types>> = {
   'Options of a transaction': { 'sdk/api/transaction': ['TransactionOptions'] },
 };
 
+/** The options of `open()` that have the meaning and the default of a flag of `serve`. */
+const FLAGS: Readonly<Record<string, string>> = {
+  role: 'role',
+  zone: 'zone',
+  auth: 'auth',
+  jwtKey: 'jwt-key',
+  functions: 'functions',
+  autoBackup: 'auto-backup',
+  autoRestore: 'auto-restore',
+  historyBytesMax: 'history-size',
+  archive: 'archive',
+  archiveKey: 'archive-key',
+  archiveRetentionMs: 'archive-retention',
+  restoreFrom: 'restore-from',
+  electionTimeoutMs: 'election-timeout',
+  heartbeatIntervalMs: 'heartbeat',
+  readWorkers: 'read-workers',
+  writeTimeoutMs: 'write-timeout',
+};
+
 /** The objects of a database, by the expression that reaches each. */
 const OBJECTS: Readonly<Record<string, Types>> = {
   db: { 'sdk/api/queries': ['Queries'], 'sdk/api/quorlite': ['Quorlite'] },
@@ -61,12 +81,12 @@ const DECLARATION = /^.*?(?:\)[^\n]*\{|;(?!\n {4}|\n {2}\}))$/ms;
 /** Returns the page about the library. Its texts are the doc comments of the types. */
 export function apiPage(): string {
   const options = Object.entries(OPTIONS).map(([title, types]) => {
-    const rows = membersOf(types).map((member) => [optionOf(member), member.comment]);
-    return `## ${title}\n\n${tableOf(['option', 'meaning'], rows)}`;
+    const items = membersOf(types).map((member) => [optionOf(member), meaningOf(member)] as const);
+    return `## ${title}\n\n${listOf(items)}`;
   });
   const objects = Object.entries(OBJECTS).map(([path, types]) => {
-    const rows = membersOf(types).map((member) => [callOf(member), summaryOf(member)]);
-    return `## \`${path}\`\n\n${tableOf(['member', 'meaning'], rows)}`;
+    const items = membersOf(types).map((member) => [callOf(member), summaryOf(member)] as const);
+    return `## \`${path}\`\n\n${listOf(items)}`;
   });
   return [INTRODUCTION, ...options, ...objects].join('\n');
 }
@@ -127,6 +147,11 @@ function callOf({ name, declaration, isMethod }: Member): string {
     initial === undefined ? parameter : `${parameter}?`,
   );
   return `\`${name}(${parameters.join(', ')})\``;
+}
+
+function meaningOf({ name, comment }: Member): string {
+  const flag = FLAGS[name];
+  return flag === undefined ? comment : `As [\`--${flag}\`](options.md#serve).`;
 }
 
 function summaryOf({ comment }: Member): string {

@@ -16,8 +16,8 @@ const INTRODUCTION = `# Error codes
 The code of an error is \`error.code\` in JavaScript, the header \`X-QUORLITE-ERROR\` in
 [HTTP](http.md#errors), and the trailer \`quorlite-error\` in [gRPC](grpc.md#errors).
 
-- *Effect* says whether the request changed the data. After \`unknown\`, repeat a write only with
-  an idempotency key.
+- The request has changed no data, unless the table names an effect. If that is \`unknown\`,
+  repeat a write only with an idempotency key.
 - *Retry* says when the same request may succeed: \`soon\`; \`elsewhere\`, on another node;
   \`later\`, when the load has fallen or an operator has acted; or \`never\`.
 - An HTTP status in parentheses applies to the routes that do not run SQL. The others answer 200,
@@ -40,7 +40,10 @@ export function errorsPage(): string {
       inResults ? `200 (${number})` : number,
       statusOf(error, silentLogger).code,
     ];
-    return [`\`${code}\``, meaning.trim(), effect, retry, String(http), `\`${status[grpc]}\``];
+    // The introduction says once that nothing was done.
+    const brief = meaning.trim().replace(/(?::|, so) nothing was done/, '');
+    const text = effect === 'none' ? brief : `${brief} **Effect: \`${effect}\`.**`;
+    return [`\`${code}\``, text, retry, String(http), `\`${status[grpc]}\``];
   });
-  return INTRODUCTION + tableOf(['code', 'meaning', 'effect', 'retry', 'HTTP', 'gRPC'], rows);
+  return INTRODUCTION + tableOf(['code', 'meaning', 'retry', 'HTTP', 'gRPC'], rows);
 }

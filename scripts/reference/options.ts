@@ -4,54 +4,104 @@ import { SPECS } from '../../src/apps/cli/command.ts';
 import { accessOptions } from '../../src/apps/cli/options/access.ts';
 import { kebabCase, optionEntries, type OptionSpec } from '../../src/apps/cli/options/table.ts';
 import { makeProgram } from '../../src/apps/cli/run.ts';
-import { escaped, tableOf } from './markdown.ts';
+import { type Definition, escaped, listOf } from './markdown.ts';
 
-const HEAD = ['option', 'meaning', 'default'];
+/** A command without subcommands. */
+interface Leaf {
+  readonly name: string;
+  readonly summary: string;
+  readonly envPrefix: string;
+  /** Whether it connects to nodes, and so has the options of all client commands. */
+  readonly isClient: boolean;
+  /** The descriptions of its other options. */
+  readonly options: readonly Definition[];
+}
+
+/** These commands imitate other products, and their own pages and `--help` describe them. */
+const IMITATIONS: Readonly<Record<string, string>> = {
+  rqlited: 'rqlite.md#flags',
+  rqlite: 'shell.md#for-scripts-that-use-rqlites-shell',
+  marmot: 'sidecar.md#moving-from-marmot',
+  resqlite: 'resqlite.md',
+  craq: 'key-value.md#the-commands-of-go-craq',
+};
 
 const INTRODUCTION = `# Options
 
-An option is a flag such as \`--http-advertise\`, or a variable with its command's prefix, such as
-\`QUORLITE_HTTP_ADVERTISE\`. A command with \`--config\` also reads it from that TOML file, as
-\`http-advertise\`. A flag overrides a variable, which overrides the file.
+An option is a flag such as \`--http-advertise\`, or a variable such as \`QUORLITE_HTTP_ADVERTISE\`.
+A command with \`--config\` also reads it from that TOML file, as \`http-advertise\`. A flag
+overrides a variable, which overrides the file.
+`;
 
-Other pages have the options of [the library](library.md), and the settings of
-[databases](http.md#settings) and [sinks](changes.md#sinks).
+const CLIENTS = `## Client commands
 
-## Client commands
-
-Every command that connects to nodes has these options. For them, it also reads the
-[shared variables](shell.md#users-and-certificates), such as \`QUORLITE_URL\`.
-
-${tableOf(HEAD, rowsOf(optionEntries(accessOptions)))}`;
+These commands connect to nodes. Their variables begin with the command's first word, as in
+\`QUORLITE_SHELL_DB\`. All have the following options, which they also read from
+[shared variables](shell.md#users-and-certificates) such as \`QUORLITE_URL\`.
+`;
 
 /** Returns the page with the options of all commands. An option is described only once. */
 export function optionsPage(): string {
-  const described = new Map<string, string>();
-  const sections = leavesOf(makeProgram(() => {})).map(([name, command]) => {
-    const spec = SPECS.get(command);
-    const head = `## ${name}\n\n${escaped(command.summary())}\n\n`;
-    if (spec === undefined) throw new Error(`The command ${name} has no specification`);
-    if (!('options' in spec)) return `${head}<pre>\n${escaped(spec.notes.trim())}\n</pre>\n`;
-    const all = optionEntries(spec.options);
-    const rows = rowsOf(all.filter(([, { shared }]) => shared === undefined));
-    for (const row of rows) if (!described.has(row.join())) described.set(row.join(), name);
-    const owners = Map.groupBy(rows, (row) => described.get(row.join()) ?? name);
-    const parts = [...owners].map(([owner, owned]) => {
-      if (owner === name) return tableOf(HEAD, owned);
-      const link = `[${owner}](#${owner.replaceAll(' ', '-')})`;
-      const taken = owned.map((row) => row.join());
-      const left = [...described].flatMap(([row, at]) =>
-        at === owner && !taken.includes(row) ? [row] : [],
-      );
-      if (left.length === 0 || left.length >= taken.length)
-        return `As for ${link}: ${flagsOf(taken)}.\n`;
-      return `The options in the table of ${link}, except ${flagsOf(left)}.\n`;
-    });
-    const kind = rows.length < all.length ? 'A [client command](#client-commands). ' : '';
-    const variables = `${kind}Variables begin with \`${spec.envPrefix}\`.\n`;
-    return `${head}${[variables, ...parts].join('\n')}`;
-  });
-  return [INTRODUCTION, ...sections].join('\n');
+  const leaves = leavesOf(makeProgram(() => {}))
+    .filter(([name]) => !(firstWordOf(name) in IMITATIONS))
+    .map(([name, command]) => leafOf(name, command));
+  // The options of a node belong to `serve`, although `--help` lists `run` first.
+  const serve = leaves.filter(({ name }) => name === 'serve');
+  const local = [...serve, ...leaves.filter((leaf) => !leaf.isClient && !serve.includes(leaf))];
+  const clients = leaves.filter(({ isClient }) => isClient);
+  const all = [...local, ...clients];
+  const imitations = Object.entries(IMITATIONS).map(([name, page]) => `[\`${name}\`](${page})`);
+  return [
+    INTRODUCTION,
+    '## Nodes and local commands\n\nTheir variables begin with `QUORLITE_`, unless noted.\n',
+    ...local.map((leaf) => sectionOf(leaf, all)),
+    CLIENTS,
+    listOf(optionEntries(accessOptions).map(([name, spec]) => describe(name, spec))),
+    ...clients.map((leaf) => sectionOf(leaf, all)),
+    `## Commands of other products\n\n\`--help\` describes ${imitations.join(', ')}.\n`,
+  ].join('\n');
+}
+
+/** Describes the options that no earlier command of `all` has, and links to the others. */
+function sectionOf(leaf: Leaf, all: readonly Leaf[]): string {
+  const ownerOf = (option: Definition): Leaf =>
+    all.find(({ options }) => has(options, option)) ?? leaf;
+  const owners = Map.groupBy(leaf.options, ownerOf);
+  const links = [...owners]
+    .filter(([owner]) => owner !== leaf)
+    .map(([owner, taken]) => linksTo(owner, taken));
+  const usual = leaf.isClient ? `QUORLITE_${firstWordOf(leaf.name).toUpperCase()}_` : 'QUORLITE_';
+  const sentences = [escaped(leaf.summary)];
+  if (links.length > 0) sentences.push(`Takes ${links.join(', ')}.`);
+  if (leaf.envPrefix !== usual) sentences.push(`Variables begin with \`${leaf.envPrefix}\`.`);
+  const head = `### ${leaf.name}\n\n${sentences.join(' ')}\n`;
+  const own = owners.get(leaf);
+  return own === undefined ? head : `${head}\n${listOf(own)}`;
+}
+
+/** Links to options of `owner`: to each one, or to all at once if few of many are left out. */
+function linksTo(owner: Leaf, taken: readonly Definition[]): string {
+  const anchor = `#${owner.name.replaceAll(' ', '-')}`;
+  const left = owner.options.filter((option) => !has(taken, option));
+  if (taken.length <= left.length + 1)
+    return taken.map((option) => `[${flagOf(option)}](${anchor})`).join(', ');
+  const except = left.length === 0 ? '' : ` except ${left.map(flagOf).join(', ')}`;
+  return `the options of [${owner.name}](${anchor})${except}`;
+}
+
+function leafOf(name: string, command: Command): Leaf {
+  const spec = SPECS.get(command);
+  if (spec === undefined || !('options' in spec))
+    throw new Error(`The command ${name} has no table of options`);
+  const all = optionEntries(spec.options);
+  const own = all.filter(([, { shared }]) => shared === undefined);
+  return {
+    name,
+    summary: command.summary(),
+    envPrefix: spec.envPrefix,
+    isClient: own.length < all.length,
+    options: own.map(([key, option]) => describe(key, option)),
+  };
 }
 
 function leavesOf(parent: Command, prefix = ''): (readonly [name: string, command: Command])[] {
@@ -63,17 +113,22 @@ function leavesOf(parent: Command, prefix = ''): (readonly [name: string, comman
   });
 }
 
-function flagsOf(rows: readonly string[]): string {
-  return rows.map((row) => `\`${/--[\w-]+/.exec(row)?.[0]}\``).join(', ');
+function firstWordOf(name: string): string {
+  return name.replace(/ .*/, '');
 }
 
-function rowsOf(options: ReturnType<typeof optionEntries>): string[][] {
-  return options.map(([name, spec]) => rowOf(name, spec));
+function has(options: readonly Definition[], option: Definition): boolean {
+  return options.some((other) => other.join() === option.join());
 }
 
-function rowOf(name: string, spec: OptionSpec<unknown>): string[] {
+function flagOf([term]: Definition): string {
+  return `\`${/--[\w-]+/.exec(term)?.[0]}\``;
+}
+
+function describe(name: string, spec: OptionSpec<unknown>): Definition {
   const { about, short, placeholder, limit, defaultText } = spec;
   const flag = `${short === '' ? '' : `-${short}, `}--${kebabCase(name)} ${placeholder}`.trim();
-  const usual = defaultText === '' || placeholder === '' ? '' : `\`${defaultText}\``;
-  return [`\`${flag}\``, escaped(limit === '' ? about : `${about} (${limit})`), usual];
+  const usual = defaultText === '' || placeholder === '' ? '' : `default: \`${defaultText}\``;
+  const notes = [escaped(limit), usual].filter((note) => note !== '').join('; ');
+  return [`\`${flag}\``, notes === '' ? escaped(about) : `${escaped(about)} (${notes})`];
 }
