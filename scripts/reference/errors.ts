@@ -25,6 +25,8 @@ The code of an error is \`error.code\` in JavaScript, the header \`X-QUORLITE-ER
 
 `;
 
+const REPEATED = /(?::|, so) nothing was done| A retry may succeed\.| Try another node\./g;
+
 /** Returns the page with all error codes. Their meanings are the comments of `ErrorCode`. */
 export function errorsPage(): string {
   const source = readFileSync(join(ROOT, 'src/base/pure/errors.ts'), 'utf8');
@@ -40,8 +42,8 @@ export function errorsPage(): string {
       inResults ? `200 (${number})` : number,
       statusOf(error, silentLogger).code,
     ];
-    // The introduction says once that nothing was done.
-    const brief = meaning.trim().replace(/(?::|, so) nothing was done/, '');
+    // The introduction and the column `retry` already say this.
+    const brief = meaning.trim().replaceAll(REPEATED, '');
     const text = effect === 'none' ? brief : `${brief} **Effect: \`${effect}\`.**`;
     return [`\`${code}\``, text, retry, String(http), `\`${status[grpc]}\``];
   });
