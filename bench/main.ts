@@ -1,5 +1,5 @@
 // npm run bench: compares quorlite with an earlier commit and with other systems.
-// See docs/BENCHMARKS.md.
+// See docs/internals/benchmarking.md.
 
 import { writeFileSync } from 'node:fs';
 
