@@ -1,62 +1,14 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import { test } from 'node:test';
 
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, stableSpecs } from './cluster.ts';
 import { Load } from './load.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';
+import { FAKETIME_NAME, findFaketime, WallClocks } from './wall-clocks.ts';
 
-/** The file name of the multithreaded variant of libfaketime. */
-const FAKETIME_NAME = 'libfaketimeMT.so.1';
 const HOUR_S = 3600;
 const STEP_S = 5 * HOUR_S;
-
-function findFaketime(): string | null {
-  const folders = ['/usr/lib', '/usr/lib64', '/usr/local/lib'];
-  const below = existsSync('/usr/lib') ? readdirSync('/usr/lib') : [];
-  const candidates = [...folders, ...below.map((name) => path.join('/usr/lib', name))];
-  const paths = candidates.map((folder) => path.join(folder, 'faketime', FAKETIME_NAME));
-  return paths.find((file) => existsSync(file)) ?? null;
-}
-
-/** Sets the wall clocks of running nodes. Their monotonic clocks are not affected. */
-class WallClocks {
-  readonly #directory: string;
-  readonly #library: string;
-
-  constructor(directory: string, library: string) {
-    this.#directory = directory;
-    this.#library = library;
-  }
-
-  /** Returns the command prefix that starts a node with a fake wall clock. */
-  prefix(at: number): readonly string[] {
-    this.set(at, 0);
-    return [
-      'env',
-      `LD_PRELOAD=${this.#library}`,
-      `FAKETIME_TIMESTAMP_FILE=${this.#file(at)}`,
-      'FAKETIME_NO_CACHE=1',
-      'FAKETIME_DONT_FAKE_MONOTONIC=1',
-      // Do not fake file timestamps, which quorlite does not read.
-      'NO_FAKE_STAT=1',
-    ];
-  }
-
-  /** Sets a node's wall clock to the real time plus `offsetS` seconds. */
-  set(at: number, offsetS: number): void {
-    // Replace the file atomically, because the node reads it whenever it looks at the clock.
-    const next = `${this.#file(at)}.next`;
-    writeFileSync(next, `${offsetS < 0 ? '' : '+'}${offsetS}`);
-    renameSync(next, this.#file(at));
-  }
-
-  #file(at: number): string {
-    return path.join(this.#directory, `calendar-${at}`);
-  }
-}
 
 /** Stores SQL's `now` in a row, and returns how many seconds it is ahead of the real time. */
 async function stampOffset(url: string): Promise<number> {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { closeSync, cpSync, mkdirSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import path from 'node:path';
 
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
-import { isolatedTest, run } from './isolated.ts';
+import { isolatedTest } from './isolated.ts';
 import { Load } from './load.ts';
+import { SmallDisk } from './small-disk.ts';
 import { type Answered, isAcknowledged, numberIn, read, send, write } from './sql.ts';
 
 const file = import.meta.filename;
@@ -19,57 +19,6 @@ const JOURNAL_MIB = 4 * 16 + 4;
 /** The part of a change that a node keeps in memory. */
 const PAGE_MEMORY_MIB = 64;
 const ROW_BYTES = 256 * 1024;
-
-/** A directory on its own small file system, which a test can fill. */
-class SmallDisk {
-  readonly #at: string;
-  readonly #ballast: string;
-
-  /** Mounts the file system at `at`, keeping the directory's existing content. */
-  constructor(at: string, sizeMib: number) {
-    this.#at = at;
-    this.#ballast = path.join(at, 'ballast');
-    const before = `${at}.before`;
-    renameSync(at, before);
-    mkdirSync(at);
-    run('mount', '-t', 'tmpfs', '-o', `size=${sizeMib}m`, 'tmpfs', at);
-    cpSync(before, at, { recursive: true });
-    rmSync(before, { recursive: true });
-  }
-
-  /** Fills the disk with a ballast file, leaving `spareBytes` free. */
-  fill(spareBytes: number): void {
-    const piece = new Uint8Array(64 * 1024);
-    const ballast = openSync(this.#ballast, 'a');
-    try {
-      for (let written = piece.length; written === piece.length;) {
-        written = writeSync(ballast, piece);
-      }
-    } catch (error) {
-      assert.equal((error as { readonly code?: string }).code, 'ENOSPC');
-    } finally {
-      closeSync(ballast);
-    }
-    if (spareBytes > 0) run('truncate', '--size', `-${spareBytes}`, this.#ballast);
-  }
-
-  /** Frees the space by deleting the ballast file. */
-  free(): void {
-    rmSync(this.#ballast);
-  }
-
-  resize(sizeMib: number): void {
-    run('mount', '-o', `remount,size=${sizeMib}m`, this.#at);
-  }
-
-  /**
-   * Unmounts the disk so that its directory can be removed. The unmount is lazy because the nodes
-   * are still running and have files open.
-   */
-  [Symbol.dispose](): void {
-    run('umount', '--lazy', this.#at);
-  }
-}
 
 /** A cluster whose data directories are partly or entirely on small disks. */
 interface SmallCluster extends AsyncDisposable {

@@ -17,7 +17,12 @@ const INSIDE = 'QUORLITE_FAULT_INSIDE';
 const WAYS: readonly (readonly string[])[] = [[], ['--user', '--map-root-user']];
 
 /** The `unshare` flags for each kind of test. A `mounts` test still uses the host's network. */
-const NAMESPACES = { mounts: ['--mount'], network: ['--mount', '--net'] } as const;
+const NAMESPACES = {
+  mounts: ['--mount'],
+  network: ['--mount', '--net'],
+  // When the first process of a PID namespace ends, the kernel kills all others.
+  processes: ['--mount', '--net', '--pid', '--kill-child', '--mount-proc'],
+} as const;
 
 const OUTPUT_CHARACTERS_MAX = 20_000;
 
@@ -26,7 +31,7 @@ export interface IsolatedTest {
   /** `import.meta.filename` of the test. */
   readonly file: string;
   readonly name: string;
-  readonly own: keyof typeof NAMESPACES;
+  readonly own: 'mounts' | 'network' | 'processes';
   /** Shell commands that check the prerequisites. The test is skipped if they fail. */
   readonly needs: string;
   readonly scenario: () => Promise<void>;
@@ -52,10 +57,13 @@ export function run(program: string, ...args: readonly string[]): string {
   return execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' });
 }
 
-function findWay({
+/** Returns the `unshare` flags with which `needs` succeeds, or the reason why there are none. */
+export function findWay({
   own,
   needs,
-}: IsolatedTest): { readonly way: readonly string[] } | { readonly reason: string } {
+}: Pick<IsolatedTest, 'own' | 'needs'>):
+  | { readonly way: readonly string[] }
+  | { readonly reason: string } {
   let reason = '';
   for (const user of WAYS) {
     const way = [...user, ...NAMESPACES[own]];
