@@ -5,10 +5,18 @@ export class Child<Question extends object, Answer> implements AsyncDisposable {
   readonly #process: ChildProcess;
   readonly #name: string;
 
-  /** Starts the program `file`. `name` identifies it in error messages. */
-  constructor(name: string, file: URL) {
+  /**
+   * Starts the program `file`. `name` identifies it in error messages. `prefix` is a tool, such as
+   * `nsenter`, that replaces itself with the program.
+   */
+  constructor(name: string, file: URL, prefix: readonly string[] = []) {
     this.#name = name;
-    this.#process = fork(file, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
+    const [execPath, ...execArgv] = [...prefix, process.execPath, ...process.execArgv];
+    this.#process = fork(file, {
+      execPath,
+      execArgv,
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    });
   }
 
   /** The child's process id, or 0 if it could not be started. */

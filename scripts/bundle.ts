@@ -28,11 +28,11 @@ const LEAN_HTTP: Plugin = {
 };
 
 /**
- * Writes the package's JavaScript to `dist`. Modules that are always loaded together are merged
- * into one file, because loading hundreds of small files slows the start of every process and
- * worker thread. Dependencies are not bundled.
+ * Writes the package's JavaScript to `directory`. Modules that are always loaded together are
+ * merged into one file, because loading hundreds of small files slows the start of every process
+ * and worker thread. Dependencies are not bundled.
  */
-export async function bundle(): Promise<void> {
+export async function bundle(directory = 'dist'): Promise<void> {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   const { dependencies, optionalDependencies, peerDependencies } = manifest;
   const packages = Object.keys({ ...dependencies, ...optionalDependencies, ...peerDependencies });
@@ -49,6 +49,11 @@ export async function bundle(): Promise<void> {
     // The package must run on Node 22, which does not support `using` declarations.
     transform: { target: 'es2024' },
     checks: { bundlerTimings: false },
-    output: { dir: 'dist', chunkFileNames: 'chunks/[name].js', sourcemap: true, comments: false },
+    output: {
+      dir: directory,
+      chunkFileNames: 'chunks/[name].js',
+      sourcemap: true,
+      comments: false,
+    },
   });
 }

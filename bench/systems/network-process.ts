@@ -1,14 +1,18 @@
-/** Relays TCP connections on the loopback interface, and delays their bytes in both directions. */
+/** Relays TCP connections to the loopback interface, and delays their bytes in both directions. */
 import { connect, createServer, type Socket } from 'node:net';
 
 import { must } from '../../src/base/pure/assert.ts';
 
 /** Relays the connections to port `from` to port `to`. The answer follows once it listens. */
 export interface NetworkQuestion {
+  /** The address on which `from` is opened. */
+  readonly host: string;
   readonly from: number;
   readonly to: number;
   /** The same in all questions to one process. */
   readonly oneWayMs: number;
+  /** If false, a delay may be a millisecond or two off, and takes much less CPU time. */
+  readonly isExact: boolean;
 }
 
 const HOST = '127.0.0.1';
@@ -25,17 +29,23 @@ const queue: { readonly dueMs: number; readonly deliver: () => void }[] = [];
 // Ctrl-C signals the whole process group. Ignore it, because the parent stops this process.
 process.on('SIGINT', () => undefined).on('disconnect', () => process.exit());
 process.on('message', (question) => {
-  const { from, to, oneWayMs } = question as NetworkQuestion;
+  const { host, from, to, ...delay } = question as NetworkQuestion;
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (near) => {
     const far = connect({ host: HOST, port: to, noDelay: true, allowHalfOpen: true });
-    relay(near, far, oneWayMs);
-    relay(far, near, oneWayMs);
+    relay(near, far, delay);
+    relay(far, near, delay);
   });
-  server.listen(from, HOST, () => process.send?.(true));
+  server.listen(from, host, () => process.send?.(true));
 });
 
-function relay(source: Socket, sink: Socket, oneWayMs: number): void {
+function relay(
+  source: Socket,
+  sink: Socket,
+  { oneWayMs, isExact }: Pick<NetworkQuestion, 'oneWayMs' | 'isExact'>,
+): void {
   const later = (deliver: () => void): void => {
+    // Timers of equal length fire in the order in which they were set.
+    if (!isExact) return void setTimeout(deliver, oneWayMs);
     queue.push({ dueMs: performance.now() + oneWayMs, deliver });
     if (queue.length === 1) setImmediate(deliverDue);
   };

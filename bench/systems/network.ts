@@ -56,7 +56,7 @@ export class Network implements AsyncDisposable {
 
   async #portFor(to: number): Promise<number> {
     const from = must((await findFreePorts(1))[0], () => 'No port was found');
-    await this.#process.ask({ from, to, oneWayMs: this.#oneWayMs });
+    await this.#process.ask({ host: HOST, from, to, oneWayMs: this.#oneWayMs, isExact: true });
     return from;
   }
 }

@@ -22,7 +22,7 @@ export interface NodeSpec {
   /** The script to run instead of this package's, such as that of another version. */
   readonly program?: string | undefined;
   /** The subcommand to run instead of `serve`. It must accept the options of `serve`. */
-  readonly command?: 'sidecar';
+  readonly command?: 'sidecar' | 'run';
   /** Arguments to append to the node's command line, after its id, directory and addresses. */
   readonly args: readonly string[];
   /**
