@@ -1,0 +1,17 @@
+import type { Workload } from '../scene.ts';
+import { application } from './application.ts';
+import { bank } from './bank.ts';
+import { registers } from './registers.ts';
+import { restores } from './restores.ts';
+import { stream } from './stream.ts';
+import { tenants } from './tenants.ts';
+
+/** The workloads, which all run at the same time. */
+export const WORKLOADS: readonly Workload[] = [
+  registers,
+  bank,
+  tenants,
+  stream,
+  restores,
+  application,
+];
