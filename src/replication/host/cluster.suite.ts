@@ -203,6 +203,9 @@ export class TestNode {
         openMachine: (group, done) => {
           done(null, this.machine(group));
         },
+        vacateGroup: () => {
+          throw new Error('These tests place no group');
+        },
         removeGroup: (group) => {
           this.storage.journal.forget(group, () => this.machines.delete(group));
         },

@@ -134,6 +134,7 @@ function start(from: MemoryDisk, clock: ManualClock) {
       },
       closeMachine: () => {},
       removeGroup: () => {},
+      vacateGroup: () => {},
       snapshots: SnapshotStore.open({ disk, clock, directory: DIRECTORY }),
       rememberCluster: () => {},
     },

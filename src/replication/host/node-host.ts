@@ -65,6 +65,7 @@ export class NodeHost implements TransportEvents {
   #cluster: ClusterId | null;
   #peerAddress: Address = '';
   #refusesWrites = false;
+  #votersMax = Infinity;
   /** Callbacks waiting for the first cluster configuration. */
   readonly #unconfigured: (() => void)[] = [];
   #stopped = false;
@@ -215,10 +216,13 @@ export class NodeHost implements TransportEvents {
     this.#connect();
   }
 
-  /** Gives a new group its initial data. The `write` callback writes that data to a file. */
-  async found(group: GroupId, write: WriteCopy): Promise<void> {
+  /**
+   * Gives a new group its initial data. The `write` callback writes that data to a file. The group
+   * begins on the nodes `team`, or else on the cluster's voters.
+   */
+  async found(group: GroupId, write: WriteCopy, team?: readonly Member[]): Promise<void> {
     const { snapshots, journal } = this.#ports;
-    const founders = foundersOfCopy(this.config, this.self, this.chains.has(group));
+    const founders = team ?? foundersOfCopy(this.config, this.self, this.chains.has(group));
     const first = await foundingWriteOnCopy(group, founders, snapshots, write);
     await new Promise<void>((resolve) => {
       journal.append(group, first, resolve);
@@ -226,6 +230,14 @@ export class NodeHost implements TransportEvents {
     });
     if (group === FIRST_GROUP) this.#entrance.firstLog = foundedGroup(first);
     else this.groups.founded(group, foundedGroup(first));
+  }
+
+  /** Limits the voters of the groups that are on all nodes and never sleep. */
+  limitVoters(votersMax: number): void {
+    if (votersMax === this.#votersMax) return;
+    this.#votersMax = votersMax;
+    for (const { membership, replica } of this.#awake.values())
+      if (!replica.isChain) membership.onChange();
   }
 
   /** Sets whether all groups reject new writes because the disk is full. */
@@ -371,6 +383,7 @@ export class NodeHost implements TransportEvents {
       closeMachine: (machine, done) => this.#ports.closeMachine(machine, done),
       open: (group, machine, log) => this.#open(group, machine, log),
       remove: (group) => this.#ports.removeGroup(group),
+      vacate: (group, tombstone, done) => this.#ports.vacateGroup(group, tombstone, done),
       close: (group) => {
         group.close();
         this.#host.remove(group.replica);
@@ -400,6 +413,8 @@ export class NodeHost implements TransportEvents {
         this.groups.hasMember(id) ||
         this.chains.hasMember(id),
       clusterReplica: () => this.#awake.get(CLUSTER_GROUP)?.replica,
+      catchUp: (done) => this.groups.catchUp(done),
+      votersMax: () => (isCluster || this.groups.staysAwake(group) ? this.#votersMax : Infinity),
       measures: this.measures,
       events: {
         fatal: (error) => this.fail(error),

@@ -60,6 +60,8 @@ export interface NodePorts {
   closeMachine(machine: Machine, done: () => void): void;
   /** Deletes a group's log and files. The group must not be open. */
   removeGroup(group: GroupId): void;
+  /** The same for a group that lives on elsewhere. The journal keeps its `tombstone`. */
+  vacateGroup(group: GroupId, tombstone: RestoredGroup, done: () => void): void;
   readonly snapshots: SnapshotStore;
   /** Remembers, durably, which cluster this data directory belongs to. */
   readonly rememberCluster: (cluster: ClusterId) => void;

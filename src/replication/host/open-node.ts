@@ -21,6 +21,7 @@ import { DelayedDisk } from './delayed-disk.ts';
 import type { InitialData } from './groups/found-on-copy.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { Machines } from './groups/machines.ts';
+import { writeTombstone } from './groups/tombstone.ts';
 import { EMPTY_JOIN_PLAN, planJoin } from './membership/founding.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
 import { leaveCluster } from './membership/leaving.ts';
@@ -82,7 +83,7 @@ export interface OpenNodeOptions extends Participation {
   /** Opens the database of a replication group. The database's directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   /** Called before the files of a group are deleted, and may move them elsewhere. */
-  readonly beforeRemoval?: (group: GroupId, directory: string) => void;
+  readonly beforeRemoval?: (group: GroupId, directory: string, hasMoved: boolean) => void;
   readonly events: NodeHostEvents;
   readonly journal?: StorageOptions['journal'] | undefined;
   readonly ports?: Partial<SystemPorts>;
@@ -205,6 +206,12 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   undo.defer(() => transport.close());
   const calls = new Calls({ transport, ...time });
   undo.defer(() => calls.close());
+  // The directory goes last, because an interrupted removal is repeated as long as it exists.
+  const removeFiles = (group: GroupId, hasMoved: boolean): void => {
+    snapshots.forget(group);
+    options.beforeRemoval?.(group, `${directory.path}/databases/${group}`, hasMoved);
+    directory.removeDatabase(group);
+  };
   const ports: NodePorts = {
     ...time,
     ...machines,
@@ -213,7 +220,15 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     calls,
     journal,
     restored: (group) => storage.restored(group),
-    removeGroup: (group) => removeGroup(storage, snapshots, group, options),
+    removeGroup: (group) => {
+      journal.forget(group, () => removeFiles(group, false));
+      journal.flush();
+    },
+    vacateGroup: (group, tombstone, done) =>
+      writeTombstone(journal, { group, tombstone }, () => {
+        removeFiles(group, true);
+        done();
+      }),
     snapshots,
     rememberCluster: (joined) => rememberCluster(storage, joined),
   };
@@ -345,24 +360,6 @@ function ownAddress({ peerAdvertise, peerAddress }: HostOptions): Address {
 function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId): void {
   directory.setCluster(cluster);
   journal.setCluster(cluster);
-}
-
-/**
- * Removes a replication group from disk. Its directory is deleted last, because an interrupted
- * removal is retried as long as the directory exists.
- */
-function removeGroup(
-  { directory, journal }: NodeStorage,
-  store: SnapshotStore,
-  group: GroupId,
-  { beforeRemoval }: HostOptions,
-) {
-  journal.forget(group, () => {
-    store.forget(group);
-    beforeRemoval?.(group, `${directory.path}/databases/${group}`);
-    directory.removeDatabase(group);
-  });
-  journal.flush();
 }
 
 function openDisk(syncDelayMs: number): Disk {

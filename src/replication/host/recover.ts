@@ -1,4 +1,4 @@
-import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import { EMPTY_CONFIG, encodeConfig } from '../raft/config-codec.ts';
 import { type Member, PLAIN_ROLE } from '../raft/config.ts';
@@ -20,6 +20,35 @@ export interface KeptGroup {
   readonly damage: string | null;
   /** Whether the group's data is incomplete and cannot be rebuilt without another node. */
   readonly isUnusable: boolean;
+}
+
+/** What the catalog says of a group. */
+export interface Listed {
+  /** Null for a database that is still being made. */
+  readonly name: string | null;
+  /** The nodes that may have it, or null for all. */
+  readonly nodes: readonly Incarnation[] | null;
+}
+
+/** Like `examineGroup`. A database that is on other nodes only must not become an empty one. */
+export function examineListed(
+  {
+    group,
+    applied,
+    listed,
+  }: { readonly group: GroupId; readonly applied: Index; readonly listed: Listed | undefined },
+  stored: StoredNode,
+): KeptGroup & Pick<Listed, 'name'> {
+  const { name = null, nodes = null } = listed ?? {};
+  const kept = { ...examineGroup(group, applied, stored), name };
+  const { storage } = stored;
+  const hasLog = endOf(storage.restored(group)).index > 0;
+  if (nodes === null || (nodes.includes(storage.directory.incarnation) && hasLog)) return kept;
+  return {
+    ...kept,
+    isUnusable: true,
+    damage: 'it is on other nodes. Recover one of them too, and load its backup here',
+  };
 }
 
 /** Inspects the stored log of a group whose database is at index `applied`. */

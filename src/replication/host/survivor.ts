@@ -12,7 +12,7 @@ import { CLUSTER_GROUP } from './node-ports.ts';
 import type { MachinePlace } from './open-node.ts';
 import { openStorage } from './open-storage.ts';
 import { readCatalog, type StoredNode } from './read-catalog.ts';
-import { examineGroup, type KeptGroup, makeClusterAlone } from './recover.ts';
+import { examineListed, type KeptGroup, type Listed, makeClusterAlone } from './recover.ts';
 
 /** Options for opening the databases of a stopped node. */
 export interface SurvivorOptions<M extends Machine> {
@@ -21,11 +21,8 @@ export interface SurvivorOptions<M extends Machine> {
   readonly version: string;
   readonly logger: Logger;
   readonly openMachine: (place: MachinePlace) => Promise<M>;
-  /**
-   * Reads the catalog, which lists all databases, and returns a map from group id to database name.
-   * The name is null for a database that is still being created.
-   */
-  readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, string | null>>;
+  /** Reads the catalog, which lists all databases. */
+  readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, Listed>>;
   /** Runs when the former members can no longer connect. Returns the groups as they then are. */
   readonly prepare: (
     stored: StoredNode,
@@ -84,8 +81,8 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
   for (const group of new Set([CLUSTER_GROUP, ...names.keys(), ...withState])) {
     const machine = withState.has(group) ? await openMachine(directory.databasePath(group)) : null;
     await machine?.close();
-    const kept = examineGroup(group, machine?.applied ?? 0, stored);
-    databases.push({ ...kept, name: names.get(group) ?? null });
+    const applied = machine?.applied ?? 0;
+    databases.push(examineListed({ group, applied, listed: names.get(group) }, stored));
   }
   return {
     id: directory.node,

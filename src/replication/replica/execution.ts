@@ -77,6 +77,8 @@ export class Execution {
   #isYielding = false;
   /** Whether new writes are refused because the disk is full. */
   refuses = false;
+  /** Is called once, before the next command, when no command runs and no transaction is open. */
+  whenFree: (() => void) | null = null;
 
   constructor(options: {
     readonly machine: Machine;
@@ -169,6 +171,10 @@ export class Execution {
   turn(): void {
     if (this.#isYielding) return;
     if (this.#holder?.kind === 'appending') this.#append(this.#holder);
+    if (this.whenFree !== null && !this.isBusy) {
+      this.whenFree();
+      this.whenFree = null;
+    }
     if (this.#proposals.waiting === 0) return;
     const reason = this.#core.refusal ?? (this.refuses ? 'disk-full' : null);
     if (reason !== 'overloaded') this.#isFilled = false;

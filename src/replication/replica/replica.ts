@@ -254,6 +254,12 @@ export class Replica {
     return outcome;
   }
 
+  /** Tries a transfer between two commands, so that it ends no transaction. */
+  transferWhenFree(to: NodeId): void {
+    this.#execution.whenFree = (): void => void this.transferLeadership(to);
+    this.#port.schedule();
+  }
+
   /** Pass true while the disk is full. A leader then refuses writes and tries to step down. */
   refuseWrites(refuse: boolean): void {
     this.#execution.refuses = refuse;

@@ -49,6 +49,12 @@ export const TOPIC = {
   activeCopy: 40,
   /** Asks a node about the application's own SQLite files, or to load one. */
   applicationFiles: 41,
+  /** Passes a request on to a node that has a copy of its database. */
+  relay: 43,
+  /** Sends back a piece of a long answer to `relay`. */
+  relayPiece: 44,
+  /** Asks a node for the changed rows of a database that has moved away from it. */
+  formerChanges: 45,
   /** Asks a node for data that the archive lacks. It uses the channel for bulk data. */
   archive: 32_796,
   /** A one-way chain replication message that carries no log entries. */

@@ -1,11 +1,10 @@
 import type { QuorliteError } from '../../../base/pure/errors.ts';
-import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
 import type { Config } from '../../raft/config.ts';
 import type { Leadership } from '../../raft/effects.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
-import type { Absence } from '../membership/absence.ts';
-import { Membership } from '../membership/membership.ts';
+import { Membership, type MembershipPort } from '../membership/membership.ts';
 import { Transfers } from '../membership/transfers.ts';
 import { isWitness, type NodePorts } from '../node-ports.ts';
 import { encodePong } from '../pong.ts';
@@ -38,14 +37,7 @@ export class Group {
 
   /** Creates the replica and registers it with `host`, which starts running it. */
   constructor(
-    parts: Omit<ReplicaParts, 'events'> & {
-      readonly absence: Absence;
-      /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
-      readonly isNeeded: (id: NodeId) => boolean;
-      /** Returns this node's replica of the Raft group that tracks the cluster's membership. */
-      readonly clusterReplica: () => Replica | undefined;
-      readonly events: GroupEvents;
-    },
+    parts: Omit<ReplicaParts, 'events'> & MembershipPort & { readonly events: GroupEvents },
   ) {
     const { group, machine, options, ports, host, measures, events } = parts;
     const { clock, logger } = ports;

@@ -7,16 +7,19 @@ import type { Calls } from '../../peer/calls.ts';
 import type { Packet } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
 import type { Write } from '../../raft/effects.ts';
-import type { Index } from '../../raft/entry.ts';
+import { isUpToDate } from '../../raft/election.ts';
+import type { Index, Position } from '../../raft/entry.ts';
 import type { Machine } from '../../replica/machine.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { foundedGroup, foundingWrite } from '../membership/founding.ts';
+import type { TeamNodes } from '../membership/team-steps.ts';
 import type { RestoredGroup } from '../node-ports.ts';
 import type { Group } from './group.ts';
 import {
   durableAfterClose,
   type GroupPlan,
+  hasReturned,
   type HostedGroup,
   isJoining,
   logStartOf,
@@ -26,6 +29,7 @@ import { IdleGroups } from './idle-groups.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
 import { Repairs } from './repairs.ts';
 import { endOf, logOf } from './sleep.ts';
+import { tombstoneOf } from './tombstone.ts';
 import { Usage } from './usage.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
@@ -57,6 +61,8 @@ export interface GroupsPort {
   open(group: GroupId, machine: Machine, log: RestoredGroup | null): Group;
   /** Deletes a group's log and files. The group must not be open. */
   remove(group: GroupId): void;
+  /** Like `remove`, but the journal keeps `tombstone` in place of the log. */
+  vacate(group: GroupId, tombstone: RestoredGroup, done: () => void): void;
   /** Stops a group. The caller must then close the group's state machine. */
   close(group: Group): void;
   /** Passes a queued network packet to the node's packet handler again. */
@@ -87,20 +93,35 @@ const WAITING_MAX = 256;
 export class Groups {
   /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
-  /** A replaceable callback for each group that wakes. A sleeping group's log does not change. */
+  /**
+   * A replaceable callback for each group that wakes, or whose log has grown on other nodes. A
+   * sleeping group's log does not change.
+   */
   onWoken: (group: GroupId) => void = () => {};
+  /** A replaceable callback that tells whether a group exists, but only on other nodes. */
+  isElsewhere: (group: GroupId) => boolean = () => false;
+  /** A replaceable callback; see `MembershipPort.catchUp`. */
+  catchUp: (done: (isCurrent: boolean) => void) => void = (done) => done(true);
   readonly repairs: Repairs;
   readonly #port: GroupsPort;
   readonly #idle: IdleGroups;
   readonly #groups = new Map<GroupId, HostedGroup>();
   /** The groups whose `stage` is not 'asleep'. */
   readonly #awake = new Set<HostedGroup>();
+  /** What is left of the groups that this process has vacated. */
+  readonly #tombstones = new Map<GroupId, RestoredGroup>();
+  /** The furthest reported log end of each group that is only on other nodes. */
+  readonly #endsElsewhere = new Map<GroupId, Position>();
   #closed = false;
 
   constructor(port: GroupsPort) {
     this.#port = port;
     const sets = { all: this.#groups, awake: this.#awake };
-    this.repairs = new Repairs(sets, { ...port, wake: (hosted) => this.#wake(hosted) });
+    this.repairs = new Repairs(sets, {
+      ...port,
+      wake: (hosted) => this.#wake(hosted),
+      onElsewhere: (group, end) => this.#onElsewhere(group, end),
+    });
     this.#idle = new IdleGroups(sets, {
       ...port,
       use: (hosted) => this.#use(hosted),
@@ -125,20 +146,21 @@ export class Groups {
 
   /** Registers a group. Returns the tracker in which callers record client activity. */
   add(plan: GroupPlan): Usage {
-    const { group, awaitsCopy = false } = plan;
-    const log = awaitsCopy ? null : this.#port.restored(group);
+    const { group, awaitsCopy = false, team = null } = plan;
+    const log = awaitsCopy ? null : (this.#tombstones.get(group) ?? this.#port.restored(group));
     const hosted: HostedGroup = {
       plan,
       usage: new Usage(this.#port.clock),
       staysAwake: plan.staysAwake,
       isPinned: false,
+      team,
       awaitsCopy,
       stage: 'asleep',
       log,
       open: null,
       durable: null,
-      goal: { index: 0, term: 0 },
-      lagsSince: 0,
+      goal: this.endElsewhere(group),
+      lagsSince: this.#port.clock.now(),
       calledAt: -Infinity,
       waiting: [],
       isWanted: false,
@@ -146,8 +168,10 @@ export class Groups {
       isReady: false,
       isOffered: false,
       isRemoved: false,
+      onVacated: null,
     };
     this.#groups.set(group, hosted);
+    this.#endsElsewhere.delete(group);
     // If this node may have lost log entries, open the group so that the leader can resend them.
     if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
     this.repairs.onAdded(hosted);
@@ -166,6 +190,45 @@ export class Groups {
   pin(group: GroupId, isPinned: boolean): void {
     const hosted = this.#groups.get(group);
     if (hosted !== undefined) hosted.isPinned = isPinned;
+  }
+
+  /** Whether a group stays in memory when it is idle. */
+  staysAwake(group: GroupId): boolean {
+    return this.#groups.get(group)?.staysAwake === true;
+  }
+
+  /** Sets the nodes that a group should have, or null for all. Its leader moves it there. */
+  place(group: GroupId, team: TeamNodes | null): void {
+    const hosted = this.#groups.get(group);
+    if (hosted === undefined || hosted.team?.join() === team?.join()) return;
+    hosted.team = team;
+    hosted.open?.group.membership.follow(this.repairs.members, team);
+    this.repairs.onPlaced(hosted);
+  }
+
+  /** Returns how far the log of a group on other nodes is known to reach. */
+  endElsewhere(group: GroupId): Position {
+    return this.#endsElsewhere.get(group) ?? endOf(null);
+  }
+
+  #onElsewhere(group: GroupId, end: Position): boolean {
+    if (!this.isElsewhere(group)) return false;
+    if (isUpToDate(this.endElsewhere(group), end)) return true;
+    this.#endsElsewhere.set(group, end);
+    this.onWoken(group);
+    return true;
+  }
+
+  /** Whether a group has made this node a member again since its log was at `left`. */
+  hasReturned(group: GroupId, left: Position): boolean {
+    const hosted = this.#groups.get(group);
+    return hosted !== undefined && hasReturned(hosted, this.#port.incarnation, left);
+  }
+
+  /** Deletes this node's copy of a group that lives on elsewhere. After `done`, `add` may follow. */
+  vacate(group: GroupId, done: () => void): void {
+    must(this.#groups.get(group), () => `Group ${group} is not here`).onVacated = done;
+    this.remove(group);
   }
 
   /** Sets a new group's initial log. @throws {QuorliteError} `moved` if the group was removed */
@@ -205,7 +268,17 @@ export class Groups {
   #forget(group: GroupId): void {
     const hosted = this.#groups.get(group);
     this.#groups.delete(group);
-    this.#port.remove(group);
+    if (hosted === undefined || hosted.onVacated === null) {
+      this.#tombstones.delete(group);
+      this.#endsElsewhere.delete(group);
+      this.#port.remove(group);
+    } else {
+      const tombstone = tombstoneOf(hosted.log);
+      const end = endOf(hosted.log);
+      this.#tombstones.set(group, tombstone);
+      this.#endsElsewhere.set(group, isUpToDate(end, hosted.goal) ? end : hosted.goal);
+      this.#port.vacate(group, tombstone, hosted.onVacated);
+    }
     if (hosted === undefined) return;
     this.#awake.delete(hosted);
     // Process the queued requests. The group is gone, so their senders get an error response.
@@ -257,7 +330,7 @@ export class Groups {
 
   /** Records the cluster's members, and starts changing every group to have the same members. */
   follow(members: readonly Member[]): void {
-    for (const { open } of this.#awake) open?.group.membership.follow(members);
+    for (const { open, team } of this.#awake) open?.group.membership.follow(members, team);
     this.repairs.follow(members);
   }
 
@@ -328,7 +401,7 @@ export class Groups {
     if (core.protocol === 'chain') hosted.staysAwake = true;
     else if (hosted.isWanted) core.campaignNow();
     else if (hosted.waiting.every(({ packet }) => packet.kind === 'call')) core.campaignSoon();
-    group.membership.follow(this.repairs.members);
+    group.membership.follow(this.repairs.members, hosted.team);
     // A node that cannot be elected has to wake the others.
     const isAlone = hosted.waiting.every(({ packet }) => packet.kind === 'call');
     if (core.protocol === 'raft' && core.role === 'learner' && isAlone) this.#callVoters(hosted);
@@ -346,8 +419,10 @@ export class Groups {
     const { group } = hosted.plan;
     hosted.calledAt = clock.now();
     const question = { group, topic: TOPIC.ping, body: NO_BYTES, timeoutMs: WAKE_MS };
+    const mayVote = (member: Member): boolean =>
+      member.role !== 'replica' && hosted.team?.includes(member.incarnation) !== false;
     for (const member of this.repairs.members)
-      if (member.role !== 'replica' && member.incarnation !== incarnation)
+      if (mayVote(member) && member.incarnation !== incarnation)
         calls.call(member.id, question, () => {});
   }
 
@@ -374,7 +449,7 @@ export class Groups {
     const { group, machine } = must(hosted.open, () => 'The Raft group is not loaded in memory');
     hosted.stage = 'leaving';
     hosted.open = null;
-    hosted.log = hosted.isRemoved ? null : logOf(group.replica);
+    hosted.log = hosted.isRemoved && hosted.onVacated === null ? null : logOf(group.replica);
     hosted.durable = durableAfterClose(hosted.log, machine);
     const { isUsed } = hosted;
     if (isUsed) this.#port.onAsleep(group.id);

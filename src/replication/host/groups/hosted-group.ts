@@ -5,6 +5,7 @@ import { decodeConfig, EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import type { Config, Member } from '../../raft/config.ts';
 import { isUpToDate } from '../../raft/election.ts';
 import type { Index, Position } from '../../raft/entry.ts';
+import { isAtTeam, type TeamNodes } from '../membership/team-steps.ts';
 import type { RestoredGroup } from '../node-ports.ts';
 import type { Group } from './group.ts';
 import type { LateMachine } from './late-machine.ts';
@@ -24,6 +25,8 @@ export interface GroupPlan {
   readonly staysAwake: boolean;
   /** Whether this process starts the group from a copy. Nothing can wake it before that. */
   readonly awaitsCopy?: boolean;
+  /** See `HostedGroup.team`. Default: null. */
+  readonly team?: TeamNodes | null;
 }
 
 /** A replication group that is registered on this node, whether it is open or not. */
@@ -33,6 +36,8 @@ export interface HostedGroup {
   staysAwake: boolean;
   /** Whether something else chooses the group's leader, so that it must not be moved. */
   isPinned: boolean;
+  /** The nodes that the group should have. Null for all. */
+  team: TeamNodes | null;
   /** See `GroupPlan.awaitsCopy`. False once the copy is in place. */
   awaitsCopy: boolean;
   stage: 'asleep' | 'waking' | 'awake' | 'leaving';
@@ -67,6 +72,8 @@ export interface HostedGroup {
   isOffered: boolean;
   /** Whether the group is being removed from this node. */
   isRemoved: boolean;
+  /** Set if the group that is being removed lives on elsewhere. Called when its files are gone. */
+  onVacated: (() => void) | null;
 }
 
 /** The groups of a node. */
@@ -165,10 +172,20 @@ export function isJoining(hosted: HostedGroup, self: Incarnation): boolean {
   return settledMembersOf(hosted).every(({ incarnation }) => incarnation !== self);
 }
 
-/** Whether this node knows a group's members, and they differ from `members`. */
+/** Whether this node knows a group's members, and they differ from its team or from `members`. */
 export function isOutdated(hosted: HostedGroup, members: readonly Member[]): boolean {
   const own = membersOf(hosted);
-  return own.length > 0 && !isEqual(own, members);
+  if (own.length === 0) return false;
+  if (hosted.team === null) return !isEqual(own, members);
+  const voters = own.map(({ id }) => id);
+  return !isAtTeam(configOf(hosted) ?? { ...EMPTY_CONFIG, members: own, voters }, hosted.team);
+}
+
+/** Whether the log of a group shows that it has taken `self` in again since `left`. */
+export function hasReturned(hosted: HostedGroup, self: Incarnation, left: Position): boolean {
+  const end = logEndOf(hosted);
+  const isMember = configOf(hosted)?.members.some(({ incarnation }) => incarnation === self);
+  return end !== null && isUpToDate(end, left) && isMember === true;
 }
 
 /** Returns the members listed in the newest configuration in `log`. */

@@ -25,7 +25,8 @@ import {
   type RestoredGroup,
 } from '../node-ports.ts';
 
-const EMPTY_MARK: SnapshotMark = { index: 0, term: 0, config: EMPTY_CONFIG };
+/** The beginning of a log that has no entry. */
+export const EMPTY_MARK: SnapshotMark = { index: 0, term: 0, config: EMPTY_CONFIG };
 
 /** Events that a replica reports to its node. */
 export interface ReplicaEvents {

@@ -82,6 +82,12 @@ export class Repairs {
     this.#surveyIn(SOON_MS);
   }
 
+  /** Looks at a group whose team has changed. */
+  onPlaced(hosted: HostedGroup): void {
+    this.#suspects.add(hosted);
+    this.#repairIn(0);
+  }
+
   /** Call it when a group gets a log with which it sleeps. */
   onClosed(hosted: HostedGroup): void {
     this.#suspects.add(hosted);
@@ -190,10 +196,12 @@ export class Repairs {
     });
     let count = own.length;
     for (const { open, isPinned } of own) {
-      const [least] = loads.sort((a, b) => a.count - b.count);
-      if (least === undefined || count - least.count < 2 || own.length - count === AT_ONCE) return;
+      if (own.length - count === AT_ONCE) return;
       const replica = open?.group.replica;
       if (isPinned || replica?.isBusy !== false) continue;
+      const { voters } = replica.raft.config;
+      const least = loads.sort((a, b) => a.count - b.count).find(({ id }) => voters.includes(id));
+      if (least === undefined || count - least.count < 2) continue;
       // Writes would wait while the successor catches up.
       const { commit, progress } = replica.raft.status();
       const match = progress.find(({ id }) => id === least.id)?.match ?? 0;

@@ -40,6 +40,8 @@ export interface SurveyPort {
   readonly calls: Calls;
   /** A group that is always open, to which the calls are addressed. */
   readonly channel: GroupId;
+  /** Notes the end of a log that this node does not have. Returns false for an unknown group. */
+  onElsewhere(group: GroupId, end: Position): boolean;
 }
 
 /** What a survey has learnt about the other nodes. */
@@ -123,8 +125,10 @@ export class Survey {
     let knowsAll = true;
     for (const [group, theirs] of ends) {
       const hosted = this.#groups.all.get(group);
-      knowsAll &&= hosted !== undefined;
-      if (hosted === undefined) continue;
+      if (hosted === undefined) {
+        if (!this.#port.onElsewhere(group, theirs)) knowsAll = false;
+        continue;
+      }
       if (!isUpToDate(hosted.goal, theirs)) {
         if (!isLagging(hosted)) hosted.lagsSince = this.#port.clock.now();
         hosted.goal = theirs;

@@ -24,6 +24,10 @@ export class Absence {
     this.#isConnected = isConnected;
   }
 
+  isPresent(id: NodeId): boolean {
+    return this.#isConnected(id);
+  }
+
   /** Returns the milliseconds since `id` was first found unreachable, or 0 if it is connected. */
   of(id: NodeId): number {
     const askedAt = this.#clock.now();

@@ -6,6 +6,7 @@ import { EMPTY_CONFIG, encodeConfig } from '../../raft/config-codec.ts';
 import type { Config, Member } from '../../raft/config.ts';
 import type { Write } from '../../raft/effects.ts';
 import type { RestoredGroup } from '../node-ports.ts';
+import { FEW_VOTERS } from './few-voters.ts';
 import type { JoinPlan } from './join-plan.ts';
 
 /**
@@ -65,6 +66,10 @@ export function foundersIn({ members, voters }: Config): readonly Member[] {
  */
 export function foundersOfCopy(config: Config, self: Member, isChain: boolean): readonly Member[] {
   const founders = foundersIn(config);
+  // In a large cluster, the catalog lets only a few of the voters vote.
+  const own = config.members.find(({ id, role }) => id === self.id && role === 'voter');
+  if (founders.length >= FEW_VOTERS && own !== undefined && !founders.includes(own))
+    return [...founders, own];
   const candidates = isChain ? config.members.filter(holdsData) : founders;
   if (candidates.some(({ id }) => id === self.id)) return founders;
   const others = candidates.filter(holdsData).map(({ id }) => id);

@@ -15,8 +15,9 @@ import { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { Absence } from './absence.ts';
+import type { MembershipOutcome } from './change-outcome.ts';
 import { encodeJoin } from './join.ts';
-import { Membership, type MembershipOutcome } from './membership.ts';
+import { Membership } from './membership.ts';
 import { PLAIN_PARTICIPATION } from './participation.ts';
 import { ClusterRequests } from './requests.ts';
 
@@ -88,6 +89,8 @@ function leading() {
     electionTimeoutMs: 1000,
     absence,
     isNeeded: (id) => needed.has(id),
+    catchUp: (done) => done(true),
+    votersMax: () => Infinity,
     clusterReplica: () => replica,
   });
   return { clock, agree, hear, replica, needed, membership };

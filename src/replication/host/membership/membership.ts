@@ -1,15 +1,18 @@
 import type { Clock, Timer } from '../../../base/pure/clock.ts';
-import type { ErrorText } from '../../../base/pure/error-table.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import type { Config, ConfigChange, ConfigStep, Member } from '../../raft/config.ts';
-import type { Index } from '../../raft/entry.ts';
+import type { Term } from '../../raft/entry.ts';
 import { isJoint } from '../../raft/quorum.ts';
 import type { ProposalOutcome } from '../../replica/outcome.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Absence } from './absence.ts';
+import { CatchUpRounds } from './catch-up-rounds.ts';
+import { explain, type MembershipOutcome } from './change-outcome.ts';
 import { hasVote, type MemberView, hasPendingChanges, nextSteps, removal } from './duties.ts';
+import { type FewVotersView, fewVotersSteps, hasSpareVoters } from './few-voters.ts';
 import { isSame, isUnchanged, memberOf } from './member.ts';
+import { isAtTeam, nextTeamStep, type TeamNodes } from './team-steps.ts';
 
 /** Interval at which the leader checks whether a learner has caught up. */
 const CHECK_INTERVAL_MS = 25;
@@ -23,20 +26,17 @@ const LOST_MS = 10_000;
 /** Timeout for automatic membership changes. */
 const CHANGE_MS = 5000;
 
-/**
- * A learner catches up in rounds, each of which sends it the entries that it still lacks (Raft
- * thesis, 4.2.1). A warning is logged each time this many rounds have not been enough.
- */
-const ROUNDS_MAX = 10;
-
-/** The result of a membership change: null on success, otherwise `code: message`. */
-export type MembershipOutcome = ErrorText | null;
-
-/** One catch-up round of a learner, which ends when the learner reaches index `goal`. */
-interface Round {
-  readonly startedAt: number;
-  readonly goal: Index;
-  readonly rounds: number;
+/** What the `Membership` of a group asks its node. */
+export interface MembershipPort {
+  readonly absence: Absence;
+  /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
+  readonly isNeeded: (id: NodeId) => boolean;
+  /** Returns this node's replica of the group that defines the cluster's members. */
+  readonly clusterReplica: () => Replica | undefined;
+  /** Calls `done` with true once `follow` has been told of all earlier decisions. */
+  readonly catchUp: (done: (isCurrent: boolean) => void) => void;
+  /** How many members may vote in a group that is on all nodes. */
+  readonly votersMax: () => number;
 }
 
 /**
@@ -47,11 +47,8 @@ export class Membership {
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #electionTimeoutMs: number;
-  readonly #absence: Absence;
-  readonly #isNeeded: (id: NodeId) => boolean;
-  readonly #clusterReplica: () => Replica | undefined;
-  readonly #rounds = new Map<NodeId, Round>();
+  readonly #port: MembershipPort;
+  readonly #rounds: CatchUpRounds;
   #timer: Timer | null = null;
   #closed = false;
   /** The time of the last configuration change or leader change. */
@@ -60,25 +57,24 @@ export class Membership {
   #wanted: readonly Member[] | null = null;
   /** Whether a member is being added, updated or removed to make the group match `#wanted`. */
   #isFollowing = false;
+  /** The nodes among `#wanted` to which the group is limited, or null. */
+  #team: TeamNodes | null = null;
+  /** The latest term in which this leader has made sure that `#team` is no older than the term. */
+  #informedIn: Term = 0;
 
-  constructor(options: {
-    readonly replica: Replica;
-    readonly clock: Clock;
-    readonly logger: Logger;
-    readonly electionTimeoutMs: number;
-    readonly absence: Absence;
-    /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
-    readonly isNeeded: (id: NodeId) => boolean;
-    /** Returns this node's replica of the group that defines the cluster's members. */
-    readonly clusterReplica: () => Replica | undefined;
-  }) {
+  constructor(
+    options: MembershipPort & {
+      readonly replica: Replica;
+      readonly clock: Clock;
+      readonly logger: Logger;
+      readonly electionTimeoutMs: number;
+    },
+  ) {
     this.#replica = options.replica;
     this.#clock = options.clock;
     this.#logger = options.logger;
-    this.#electionTimeoutMs = options.electionTimeoutMs;
-    this.#absence = options.absence;
-    this.#isNeeded = options.isNeeded;
-    this.#clusterReplica = options.clusterReplica;
+    this.#port = options;
+    this.#rounds = new CatchUpRounds(options);
   }
 
   get config(): Config {
@@ -156,11 +152,15 @@ export class Membership {
    * Sets the members that this group should have. The leader then adds, updates or removes members
    * one at a time. If a node has a new data directory, the node is removed and then added again. An
    * empty list is ignored, because it means that this node does not know the cluster's members yet.
+   * With a `team`, the group should have only those of the members.
    */
-  follow(members: readonly Member[]): void {
-    if (this.#replica.isChain || members.length === 0) return;
+  follow(members: readonly Member[], team: TeamNodes | null): void {
+    if (this.#replica.isChain) return;
+    this.#team = team;
+    if (members.length === 0) return;
     this.#wanted = members;
     this.#follow();
+    this.#watch();
   }
 
   /** Checks for members to promote or demote after a configuration or leader change. */
@@ -177,17 +177,64 @@ export class Membership {
   }
 
   #watch(): void {
-    const { learners } = this.config;
-    for (const id of this.#rounds.keys()) {
-      if (!learners.includes(id) || !this.#replica.isLeader) this.#rounds.delete(id);
+    if (this.#replica.isChain) return;
+    if (this.#closed || !this.#replica.isLeader) {
+      this.#rounds.clear();
+      return;
     }
-    if (this.#closed || !this.#replica.isLeader || !hasPendingChanges(this.config)) return;
+    const { config } = this;
+    const team = this.#team;
+    const isDue = team === null ? hasPendingChanges(config) || this.#hasSpares : this.#isAway(team);
+    if (!isDue) return;
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(this.#isWaiting() ? CHECK_INTERVAL_MS : WATCH_MS, () => {
+    const isSoon = team !== null || this.#isWaiting();
+    this.#timer = this.#clock.after(isSoon ? CHECK_INTERVAL_MS : WATCH_MS, () => {
       this.#timer = null;
-      this.#care();
+      if (this.#team === null) this.#care();
+      else this.#moveTo(this.#team);
       this.#watch();
     });
+  }
+
+  #isAway(team: TeamNodes): boolean {
+    return !isAtTeam(this.config, team) || this.#teamStep(team) !== null;
+  }
+
+  #teamStep(team: TeamNodes): ReturnType<typeof nextTeamStep> {
+    return nextTeamStep(this.config, { ...this.#view, team, cluster: this.#wanted ?? [] });
+  }
+
+  #moveTo(team: TeamNodes): void {
+    if (this.#isFollowing || !this.#replica.isLeader || !this.#isInformed()) return;
+    const step = this.#isPending ? null : this.#teamStep(team);
+    if (step === null) return;
+    if (step.kind === 'transfer') {
+      this.#replica.transferWhenFree(step.to);
+      return;
+    }
+    // A change that is refused is not repeated, because the team may be another by then.
+    this.#replica.changeConfig(step, this.#clock.now() + CHANGE_MS, ({ kind }) => {
+      this.#rounds.clear();
+      if (kind === 'applied') this.#logger.info?.('Changed the Raft membership', step);
+    });
+  }
+
+  /**
+   * Whether this leader knows at least the team that its predecessors knew. If not, it finds out.
+   * With an older one, it would take the group back to nodes that are deleting their copies.
+   */
+  #isInformed(): boolean {
+    const { term } = this.#replica.leadership;
+    if (this.#informedIn === term) return true;
+    this.#isFollowing = true;
+    this.#port.catchUp((isCurrent) => {
+      if (isCurrent) this.#informedIn = term;
+      this.#clock.after(isCurrent ? 0 : CHECK_INTERVAL_MS, () => {
+        this.#isFollowing = false;
+        this.#follow();
+      });
+    });
+    return false;
   }
 
   /**
@@ -199,12 +246,15 @@ export class Membership {
   #follow(joinsFirst = false): void {
     const wanted = this.#wanted;
     if (wanted === null || this.#isFollowing || this.#closed || !this.#replica.isLeader) return;
+    if (this.#team !== null) return;
     const { members } = this.config;
     const old = members.find((known) => !wanted.some((member) => isSame(known, member)));
     const next = wanted.find((member) => {
       return !members.some((known) => isSame(known, member) && isUnchanged(known, member));
     });
     if (old === undefined && next === undefined) return;
+    const isNew = next !== undefined && !members.some((known) => isSame(known, next));
+    if (isNew && !this.#isInformed()) return;
     this.#isFollowing = true;
     const done = (outcome: MembershipOutcome): void => {
       this.#isFollowing = false;
@@ -228,7 +278,7 @@ export class Membership {
    * joined could be missing from that list and be removed by mistake.
    */
   #confirmLeaving(member: Member, done: (isConfirmed: boolean) => void): void {
-    const cluster = this.#clusterReplica();
+    const cluster = this.#port.clusterReplica();
     if (cluster === undefined) {
       done(false);
       return;
@@ -246,34 +296,50 @@ export class Membership {
     // Use `filter`, not `some`, so that `#isLost` is called for every voter. `#isLost` measures how
     // long a node has been unreachable. The measurement resets if the node is not checked often.
     const lost = voters.filter((id) => this.#isLost(id));
+    if (this.#hasSpares) {
+      const view = this.#view;
+      return fewVotersSteps(this.config, { ...view, isCurrent: view.isPresent }).length > 0;
+    }
     const isPlaceFree = lost.length > 0 || voters.length % 2 === 0;
     return members.some(({ id, role }) => {
       const isCandidate = hasVote(role) || (role === 'standby' && isPlaceFree);
-      return isCandidate && learners.includes(id) && this.#absence.of(id) === 0;
+      return isCandidate && learners.includes(id) && this.#port.absence.of(id) === 0;
     });
   }
 
   #isLost(id: NodeId): boolean {
-    return this.#absence.of(id) >= LOST_MS;
+    return this.#port.absence.of(id) >= LOST_MS;
   }
 
-  get #view(): MemberView {
+  get #hasSpares(): boolean {
+    return hasSpareVoters(this.config, this.#port.votersMax());
+  }
+
+  get #view(): MemberView & FewVotersView {
     const settledMs = this.#clock.now() - this.#changedAt;
+    const { id: leader } = this.#replica.raft.status();
+    const isPresent = (id: NodeId): boolean => this.#port.absence.isPresent(id);
     return {
-      isCurrent: (id) => this.#absence.of(id) === 0 && this.#isClose(id),
+      leader,
+      votersMax: this.#port.votersMax(),
+      isPresent,
+      isCurrent: (id) => id === leader || (isPresent(id) && this.#rounds.isClose(id)),
       isLost: (id) => this.#isLost(id),
       // Wait a moment after a configuration or leader change before removing node `id`. That node
       // may be a member of a new database that the leader has not heard of yet.
-      isFree: (id) => settledMs >= WATCH_MS && !this.#isNeeded(id),
+      isFree: (id) => settledMs >= WATCH_MS && !this.#port.isNeeded(id),
     };
   }
 
   #care(): void {
     const { config } = this;
     if (!this.#replica.isLeader || isJoint(config) || this.#yield()) return;
-    const steps = nextSteps(config, this.#view);
+    const view = this.#view;
+    const isGoing = config.members.some(({ id, role }) => role === 'leaving' && view.isFree(id));
+    const isFew = this.#hasSpares && !isGoing;
+    const steps = isFew ? fewVotersSteps(config, view) : nextSteps(config, view);
     if (steps.length === 0) return;
-    for (const id of config.learners) this.#rounds.delete(id);
+    this.#rounds.clear();
     this.#perform(steps, (outcome) => {
       if (outcome === null) this.#logger.info?.('Changed the Raft membership', { steps });
     });
@@ -291,7 +357,8 @@ export class Membership {
     const { leader } = this.#replica.raft;
     const isLeaving = members.some(({ id, role }) => id === leader && role === 'leaving');
     const successor = members.find(
-      ({ id, role }) => voters.includes(id) && role !== 'leaving' && this.#absence.of(id) === 0,
+      ({ id, role }) =>
+        voters.includes(id) && role !== 'leaving' && this.#port.absence.of(id) === 0,
     );
     if (!this.#replica.isLeader || !isLeaving || successor === undefined) return false;
     return this.#replica.transferLeadership(successor.id).ok;
@@ -309,29 +376,6 @@ export class Membership {
     if (isOwn && this.#replica.transferLeadership(null).ok)
       done('not-leader: Leadership is being transferred');
     else this.#change({ steps }, this.#clock.now() + CHANGE_MS, done);
-  }
-
-  /**
-   * Whether a learner has caught up with the leader. Progress is measured in rounds. A round ends
-   * when the learner has all entries that the leader had when the round began. The learner has
-   * caught up if it completes a round within one election timeout.
-   */
-  #isClose(id: NodeId): boolean {
-    const now = this.#clock.now();
-    const { last, progress } = this.#replica.raft.status();
-    const match = progress.find((peer) => peer.id === id)?.match ?? 0;
-    const round = this.#rounds.get(id) ?? { startedAt: now, goal: last, rounds: 0 };
-    if (match === 0 || match < round.goal) {
-      this.#rounds.set(id, round);
-      return false;
-    }
-    if (now - round.startedAt <= this.#electionTimeoutMs) return true;
-    const rounds = round.rounds + 1;
-    if (rounds % ROUNDS_MAX === 0) {
-      this.#logger.warn?.('A new node cannot keep up with the writes', { node: id, rounds });
-    }
-    this.#rounds.set(id, { startedAt: now, goal: last, rounds });
-    return false;
   }
 
   /** Whether the current configuration is uncommitted and could still be rolled back. */
@@ -399,30 +443,4 @@ export class Membership {
 /** Whether a member's role lets it both store data and vote, now or after a promotion. */
 function canVote({ role }: Member): boolean {
   return role === 'voter' || role === 'standby';
-}
-
-const REFUSALS: Readonly<Partial<Record<string, string>>> = {
-  pending: 'another membership change is in progress',
-  'not-ready': 'the new leader has not committed a log entry yet',
-  transferring: 'leadership is being transferred',
-  overloaded: 'the leader is overloaded',
-  removed: 'this node has been removed or is being removed',
-};
-
-function describe(reason: string, detail: string): string {
-  return detail === '' ? (REFUSALS[reason] ?? reason) : detail;
-}
-
-function explain(outcome: ProposalOutcome, detail: string): MembershipOutcome {
-  switch (outcome.kind) {
-    case 'applied':
-      return null;
-    case 'refused':
-      if (outcome.reason === 'not-leader') return 'not-leader: This node is not the leader';
-      return `membership: Cannot change the membership: ${describe(outcome.reason, detail)}`;
-    case 'superseded':
-      return 'superseded: Another leader took over before the change was stored';
-    case 'unknown':
-      return `unknown-outcome: Cannot tell whether the membership changed: ${outcome.reason}`;
-  }
 }

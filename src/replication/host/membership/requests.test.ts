@@ -7,7 +7,8 @@ import type { CallHandler, Calls } from '../../peer/calls.ts';
 import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Membership, MembershipOutcome } from './membership.ts';
+import type { MembershipOutcome } from './change-outcome.ts';
+import type { Membership } from './membership.ts';
 import { PLAIN_PARTICIPATION } from './participation.ts';
 import { ClusterRequests } from './requests.ts';
 
