@@ -158,6 +158,13 @@ export class ChangeFiles {
     }
   }
 
+  /** Moves the files to another directory, which must exist. This object is then empty. */
+  moveTo(directory: string): void {
+    for (const path of new Set(this.#blocks.map((block) => block.path)))
+      this.#place.disk.rename(path, directory + path.slice(this.#place.path.length));
+    this.#blocks = [];
+  }
+
   /** Removes all history files. */
   clear(): void {
     for (const path of new Set(this.#blocks.map((block) => block.path)))

@@ -280,6 +280,21 @@ export class HistoryStore {
     }
   }
 
+  /**
+   * Gives a database that comes back to this node the files that `retire` took. The copy that
+   * replaces them then adds its undo blocks, so the earlier history stays usable.
+   */
+  reinstate(group: GroupId, directory: string): void {
+    const { disk, path } = this.options;
+    const kept = this.#groups.get(group);
+    if (kept === undefined || kept.retiredBytes === null) return;
+    for (const kind of RETIRED_KINDS.filter((one) => disk.exists(`${path}/${group}.${one}`)))
+      disk.rename(`${path}/${group}.${kind}`, `${directory}/main.${kind}`);
+    kept.retiredBytes = null;
+    disk.syncDirectory(directory);
+    disk.syncDirectory(path);
+  }
+
   /** Deletes the history of a database after an error. */
   giveUp(group: GroupId, error: unknown): void {
     const fields = { group, reason: messageOf(error) };

@@ -17,16 +17,21 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { PagePart } from '../../sqlite/request/page-change.ts';
-import type { Target } from '../requests/database-gate.ts';
 import type { HeldDatabase } from '../requests/held-database.ts';
 import { LOCKED } from './locked.ts';
 import { type Bound, type Committed, WriteLock } from './write-lock.ts';
+
+/** This node's copy of a database, and the epoch of its name. */
+export interface Located {
+  readonly held: HeldDatabase;
+  readonly epoch: number;
+}
 
 /** Settings and dependencies of a `PageConnection`. */
 export interface PageConnectionOptions {
   readonly clock: Clock;
   /** Returns the database that the client has opened, as it is now. */
-  readonly locate: (timeoutMs: number) => Promise<Target>;
+  readonly locate: (timeoutMs: number) => Promise<Located>;
   /**
    * The term of the application's only active copy, or 0 if other copies may write. Reads are then
    * linearizable, and so need a majority.

@@ -26,6 +26,11 @@ export interface PageUpdate {
   readonly pageCount: number;
   /** The page numbers in ascending order, or null for all. Unless empty, it begins with 1. */
   readonly pages: readonly number[] | null;
+  /**
+   * Set if the pages come from another node. Makes those at the positions `from` to `to`, exclusive,
+   * readable, beside page 1. It must be called in ascending order. @throws {QuorliteError}
+   */
+  readonly fetch?: (from: number, to: number) => Promise<void>;
   /** Copies a page, as a SQLite file in WAL mode has it. @throws {QuorliteError} */
   readonly read: (page: number, into: Uint8Array, at: number) => void;
   readonly release: () => void;

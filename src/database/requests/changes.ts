@@ -23,7 +23,7 @@ const ASK_MS = 5000;
 const ASK_AGAIN_MS = 250;
 
 /** Sent in place of a log index to ask another node where its change history starts. */
-const OLDEST: Index = -1;
+export const OLDEST: Index = -1;
 
 /** Sent in place of a log index to ask another node where a new subscriber starts. */
 const NEWEST: Index = Number.MAX_SAFE_INTEGER - 1;
@@ -64,6 +64,14 @@ export interface ChangesOptions {
   readonly rpc: Rpc;
   readonly clock: Clock;
   readonly show?: ShowChanges | undefined;
+  readonly former?: () => FormerNodes | null;
+}
+
+/** The nodes from which a database has moved away. They keep its earlier changes. */
+export interface FormerNodes {
+  readonly ids: readonly NodeId[];
+  /** Carries the question that a member would get. */
+  readonly ask: Rpc['ask'];
 }
 
 /** Reads row changes from this node, or from another node with a longer history. */
@@ -155,7 +163,9 @@ export class Changes {
   async #oldest(): Promise<Index> {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
-    const others = await Promise.all(this.#others.map((id) => this.#ask(id, OLDEST)));
+    const others = await Promise.all(
+      this.#keepers.map(({ to, via }) => this.#ask(to, OLDEST, via)),
+    );
     const oldest = Math.min(
       own,
       ...others.flatMap((part) => (typeof part === 'string' ? [] : part.through)),
@@ -214,10 +224,10 @@ export class Changes {
   async #askOthers(index: Index): Promise<HistoryPart> {
     const silent: NodeId[] = [];
     let isAnyBehind = false;
-    for (const to of this.#others) {
-      const part = await this.#ask(to, index);
+    for (const { to, via } of this.#keepers) {
+      const part = await this.#ask(to, index, via);
       if (typeof part !== 'string') return part;
-      if (part === 'no-answer') silent.push(to);
+      if (part === 'no-answer' && !silent.includes(to)) silent.push(to);
       isAnyBehind ||= part === 'behind';
     }
     // This node stores no data, and a node that does has not applied `index` yet. That node will
@@ -240,12 +250,24 @@ export class Changes {
       .sort((a, b) => Number(b === leader) - Number(a === leader));
   }
 
+  /** All nodes that may have changes which this one lacks, each with the way to ask it. */
+  get #keepers(): readonly { readonly to: NodeId; readonly via: Pick<Rpc, 'ask'> }[] {
+    const { rpc } = this.#options;
+    const former = this.#options.former?.() ?? null;
+    const earlier = former?.ids.map((to) => ({ to, via: former })) ?? [];
+    return [...this.#others.map((to) => ({ to, via: rpc })), ...earlier];
+  }
+
   /** Requests changes from one node. Returns the changes, or the reason why there are none. */
-  #ask(to: NodeId, index: Index): Promise<HistoryPart | 'not-kept' | 'behind' | 'no-answer'> {
+  #ask(
+    to: NodeId,
+    index: Index,
+    via: Pick<Rpc, 'ask'> = this.#options.rpc,
+  ): Promise<HistoryPart | 'not-kept' | 'behind' | 'no-answer'> {
     const body = new ByteWriter(8).varint(index + 1).copy();
     return new Promise((resolve) => {
       const question = { to, topic: TOPIC.changes, body, timeoutMs: ASK_MS };
-      this.#options.rpc.ask(question, (answer) => {
+      via.ask(question, (answer) => {
         if (answer.kind !== 'answered') resolve('no-answer');
         else if (answer.error === null) resolve(decodePart(answer.body) ?? 'no-answer');
         else if (answer.error === BEHIND) resolve('behind');
@@ -311,7 +333,7 @@ function unpack(record: HistoryPart['records'][number]): HistoryPart['records'][
 }
 
 /** Encodes a batch of changes: the last log index that it covers, followed by its records. */
-function encodePart({ records, through }: HistoryPart): Uint8Array {
+export function encodePart({ records, through }: HistoryPart): Uint8Array {
   const bytes = encodeRecords(records);
   return new ByteWriter(bytes.length + 8).varint(through).raw(bytes).view();
 }

@@ -12,8 +12,7 @@ import { moved } from '../state/failure.ts';
 import { isUnused } from '../state/piece-channel.ts';
 import type { ChangesRequest } from './changes.ts';
 import type { Database } from './database.ts';
-import type { HeldDatabase } from './held-database.ts';
-import type { ReplicatedDatabase } from './replicated-database.ts';
+import type { GroupAccess, GroupDatabase } from './group-database.ts';
 import type {
   Backup,
   BackupRequest,
@@ -35,7 +34,7 @@ const CLOSED: ReadonlySet<ErrorCode> = new Set(['stopping', 'not-ready']);
 
 /** The database that has a name, as far as this node knows. */
 export interface Target {
-  readonly held: HeldDatabase;
+  readonly held: GroupAccess;
   readonly record: {
     readonly id: GroupId;
     readonly generation: number;
@@ -63,7 +62,7 @@ export interface Names {
   outside(): DatabaseStatus;
 }
 
-type Run<T> = (database: ReplicatedDatabase, target: Target) => Promise<T>;
+type Run<T> = (database: GroupDatabase, target: Target) => Promise<T>;
 
 /**
  * A database name. Each request goes to the database that has the name. If that database loses the
@@ -173,7 +172,7 @@ export class DatabaseGate implements Database {
     return this.#use((database) => database.compact());
   }
 
-  get #inside(): ReplicatedDatabase | null {
+  get #inside(): GroupDatabase | null {
     return this.#names.target(this.#name)?.held.inside ?? null;
   }
 

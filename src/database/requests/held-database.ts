@@ -1,6 +1,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
 import { moved } from '../state/failure.ts';
+import type { GroupAccess } from './group-database.ts';
 import type { ReplicatedDatabase } from './replicated-database.ts';
 import type { DatabaseStatus } from './request.ts';
 
@@ -12,10 +13,10 @@ export interface Sleeper {
 }
 
 /** This node's part of one replication group, whether it is in memory or not. */
-export class HeldDatabase {
+export class HeldDatabase implements GroupAccess {
   /** The database while it is in memory. */
   inside: ReplicatedDatabase | null = null;
-  /** Whether the group was removed from this node, because it was dropped or replaced. */
+  /** Whether the group was removed from this node, because it has ended or moved. */
   isRemoved = false;
   readonly #outside: () => DatabaseStatus;
   #sleeper: Sleeper | null = null;

@@ -26,10 +26,12 @@ import type { LocalPages } from '../pages/local-pages.ts';
 import type { PageUpdate } from '../replicas/page-source.ts';
 import type { PullRequest } from '../replicas/pull.ts';
 import { moved } from '../state/failure.ts';
+import type { KeptReplies } from '../state/kept-replies.ts';
 import { ROLLBACK } from '../state/long-work.ts';
 import { makeChannel, receivePieces } from '../state/piece-channel.ts';
 import type { Changes, ChangesRequest } from './changes.ts';
 import type { Database } from './database.ts';
+import type { GroupDatabase } from './group-database.ts';
 import type { Headers } from './headers.ts';
 import { type DatabaseEngine, noData, outsideChain } from './no-data.ts';
 import { onlyReads } from './open-transactions.ts';
@@ -86,6 +88,8 @@ export interface DatabaseParts {
   readonly rpc: Rpc;
   /** Returns the cluster configuration. */
   readonly cluster: () => Config;
+  /** Whether the database is on some of the nodes only. */
+  readonly isPlaced: () => boolean;
   readonly requests: ClusterRequests;
   readonly transfers: Transfers;
   readonly clock: Clock;
@@ -94,7 +98,7 @@ export interface DatabaseParts {
   readonly trailingBytes: number;
   readonly backup: BackUp;
   readonly pull: (request: PullRequest, epoch: number) => Promise<PageUpdate>;
-  readonly machine: Pick<DatabaseEngine, 'copy' | 'header' | 'pragmas' | 'lastWrite'>;
+  readonly machine: Pick<DatabaseEngine, 'copy' | 'header' | 'pragmas' | 'lastWrite' | 'replies'>;
   readonly headers: Headers;
   readonly pages: LocalPages;
   readonly onlyReads: Database['onlyReads'];
@@ -105,7 +109,7 @@ export interface DatabaseParts {
 }
 
 /** A replicated database on this node. All client protocols use this class. */
-export class ReplicatedDatabase implements Database {
+export class ReplicatedDatabase implements GroupDatabase {
   readonly #parts: DatabaseParts;
   /** The bytes of requests that stay in memory while a transaction or a long write blocks them. */
   #bytes = 0;
@@ -127,17 +131,25 @@ export class ReplicatedDatabase implements Database {
     return this.#parts.replica.isReady;
   }
 
-  /** The PRAGMA values that all connections share, encoded by `packSettings`. */
+  /** Whether this node votes, as far as its own log tells. */
+  get isVoter(): boolean {
+    const { voters, votersOutgoing } = this.#config();
+    const { id } = this.#parts.self();
+    return voters.includes(id) || votersOutgoing.includes(id);
+  }
+
   get pragmas(): number {
     return this.#parts.machine.pragmas;
   }
 
-  /** No later entry that this node has applied has changed the data. */
   get lastWrite(): Index {
     return this.#parts.machine.lastWrite;
   }
 
-  /** `epoch` identifies the name under which the client knows the database (`Header.epoch`). */
+  replies(): Promise<KeptReplies | undefined> {
+    return Promise.resolve(this.#parts.machine.replies);
+  }
+
   execute(request: WriteRequest, epoch = 0): Promise<Reply> {
     const { work, timeoutMs, forward, caller } = request;
     const { transaction = null, mayStayOpen = false, key = null } = request;
@@ -265,7 +277,6 @@ export class ReplicatedDatabase implements Database {
     return this.#parts.changes.read(request, epoch);
   }
 
-  /** Writes all acknowledged data to a file from which another group can start. */
   async copy(path: string, epoch: number, gap = 0): Promise<Index> {
     const { machine } = this.#parts;
     await this.caughtUp(COPY_MS);
@@ -349,8 +360,9 @@ export class ReplicatedDatabase implements Database {
   #views(): readonly NodeView[] {
     const { self, version, replica, connected, cluster } = this.#parts;
     const own = self().id;
-    const { members } = cluster();
-    const { voters, votersOutgoing } = this.#config();
+    const { voters, votersOutgoing, members: holders } = this.#config();
+    const hasCopy = ({ id }: Member): boolean => holders.some((one) => one.id === id);
+    const members = this.#parts.isPlaced() ? cluster().members.filter(hasCopy) : cluster().members;
     const peers = new Map(connected().map((peer) => [peer.id, peer]));
     return members.map(({ id, clientAddress, peerAddress }) => ({
       id,

@@ -42,18 +42,46 @@ export function isUnused(channel: SharedArrayBuffer): boolean {
  */
 export function sendPiece(channel: SharedArrayBuffer, piece: Uint8Array): void {
   const head = new Int32Array(channel, 0, HEAD_BYTES / 4);
-  const part = new Uint8Array(channel, HEAD_BYTES);
   for (let at = 0; at < piece.length; at += PART_BYTES_MAX) {
-    const bytes = piece.subarray(at, at + PART_BYTES_MAX);
     // Wait until the receiver has emptied the buffer. The loop is needed because a delayed
     // `Atomics.notify` for an earlier part can wake this thread too early.
     while (Atomics.load(head, STATE) === FULL) Atomics.wait(head, STATE, FULL);
-    part.set(bytes);
-    head[LENGTH] = bytes.length;
-    head[REST] = piece.length - at - bytes.length;
-    Atomics.store(head, STATE, FULL);
-    Atomics.notify(head, STATE);
+    fill(channel, piece.subarray(at));
   }
+}
+
+/** Like `sendPiece`, for the main thread. Rejects once `signal` is aborted. */
+export async function passPiece(
+  channel: SharedArrayBuffer,
+  piece: Uint8Array,
+  signal: AbortSignal | null,
+): Promise<void> {
+  const head = new Int32Array(channel, 0, HEAD_BYTES / 4);
+  const wake = (): void => void Atomics.notify(head, STATE);
+  giveChannel(channel);
+  signal?.addEventListener('abort', wake);
+  try {
+    for (let at = 0; at < piece.length; at += PART_BYTES_MAX) {
+      while (Atomics.load(head, STATE) === FULL) {
+        signal?.throwIfAborted();
+        await Atomics.waitAsync(head, STATE, FULL).value;
+      }
+      fill(channel, piece.subarray(at));
+    }
+  } finally {
+    signal?.removeEventListener('abort', wake);
+  }
+}
+
+/** Puts as much of `rest` as fits into the empty buffer. */
+function fill(channel: SharedArrayBuffer, rest: Uint8Array): void {
+  const head = new Int32Array(channel, 0, HEAD_BYTES / 4);
+  const bytes = rest.subarray(0, PART_BYTES_MAX);
+  new Uint8Array(channel, HEAD_BYTES).set(bytes);
+  head[LENGTH] = bytes.length;
+  head[REST] = rest.length - bytes.length;
+  Atomics.store(head, STATE, FULL);
+  Atomics.notify(head, STATE);
 }
 
 /** Yields the pieces of a result as a worker sends them. `last` supplies the final piece. */

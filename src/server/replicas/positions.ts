@@ -83,7 +83,7 @@ export class Positions {
   async first(generation: number, revision: string): Promise<void> {
     await this.#databases.find(POSITIONS).catch(async (error: unknown) => {
       if (!hasCode(error, 'unknown-database')) throw error;
-      await this.#databases.create(POSITIONS, TIMEOUT_MS).catch((cause: unknown) => {
+      await this.#databases.create(POSITIONS, TIMEOUT_MS, { copies: 0 }).catch((cause: unknown) => {
         if (!hasCode(cause, 'name-taken')) throw cause;
       });
     });

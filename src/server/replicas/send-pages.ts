@@ -36,7 +36,7 @@ export async function sendPages(
   layout: PageLayout,
 ): Promise<void> {
   const { contentType, head, prefixBytes, count } = layout;
-  const first = pieceOf(update, layout, 0);
+  const first = await pieceOf(update, layout, 0);
   if (count <= PIECE_PAGES) {
     answers.pieces(response, 200, { contentType }, [head, first]);
     return;
@@ -45,7 +45,7 @@ export async function sendPages(
     yield Buffer.concat([head, first]);
     for (let from = PIECE_PAGES; from < count; from += PIECE_PAGES) {
       await nextTurn();
-      yield pieceOf(update, layout, from);
+      yield await pieceOf(update, layout, from);
     }
   }
   const more = ['Content-Length', String(head.length + count * (prefixBytes + PAGE_BYTES))];
@@ -55,10 +55,11 @@ export async function sendPages(
   });
 }
 
-function pieceOf(update: PageUpdate, layout: PageLayout, from: number): Buffer {
+async function pieceOf(update: PageUpdate, layout: PageLayout, from: number): Promise<Buffer> {
   const { prefixBytes, finish, count } = layout;
   const recordBytes = prefixBytes + PAGE_BYTES;
   const end = Math.min(count, from + PIECE_PAGES);
+  await update.fetch?.(from, end);
   const piece = Buffer.alloc((end - from) * recordBytes);
   for (let at = from; at < end; at++) {
     const page = at >= countOf(update) ? 1 : (update.pages?.[at] ?? at + 1);
