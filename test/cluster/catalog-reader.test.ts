@@ -18,14 +18,14 @@ test('a read of the catalog fetches what has changed, or all after many changes'
   const table = new CatalogTable(cluster.node(0).database, new SystemRandom());
   const after = async (changes) => table.change(changes, MS).then(() => table.read());
   await after(UPGRADE);
-  await after(create('first', [], null, {}));
+  await after(create('first', [], { like: null, settings: {}, site: null }));
   const names = Array.from({ length: MANY }, (_, at) => `planned${at}`);
   const many = await after([[INSERT], ...plan(names)]);
   assert.deepEqual([many.databases.size, many.planned.size], [MANY + 2, MANY]);
   assert.equal(await table.read(), many);
 
   const one = await after([
-    ...create('last', [], null, {}),
+    ...create('last', [], { like: null, settings: {}, site: null }),
     ...unplan('planned7'),
     ["DELETE FROM databases WHERE name = 'first'"],
     ["INSERT INTO users VALUES ('ann', '{}')"],

@@ -242,7 +242,7 @@ export class ApplicationFiles {
     if (this.#local === null) throw new QuorliteError('unavailable', 'this node has no files');
     await agent.catchUp(STEP_MS);
     if (!(await this.#isEmpty(database))) return;
-    const { warnings = [] } = await databases.load(database, this.#local.read(path));
+    const { warnings = [] } = await databases.load(database, this.#local.read(path), { copies: 0 });
     await databases.configure(database, UNTENDED, STEP_MS);
     for (const warning of warnings) logger.warn?.(warning, { path });
     logger.info?.('Loaded a file of the application. It is no longer used', { path, database });
@@ -264,8 +264,11 @@ export class ApplicationFiles {
   }
 }
 
-/** An application expects no other writer, so the cluster does not run `PRAGMA optimize`. */
-const UNTENDED = { optimizeIntervalMs: 0 } as const;
+/**
+ * An application expects no other writer, so the cluster does not run `PRAGMA optimize`. It reads
+ * the pages on its own node, whichever that is.
+ */
+const UNTENDED = { optimizeIntervalMs: 0, copies: 0 } as const;
 
 function ignoreTaken(error: unknown): void {
   if (!(error instanceof QuorliteError) || error.code !== 'name-taken') throw error;

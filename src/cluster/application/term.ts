@@ -1,8 +1,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { PageConnection } from '../../database/pages/page-connection.ts';
+import { type Located, PageConnection } from '../../database/pages/page-connection.ts';
 import { lostName } from '../../database/requests/database-gate.ts';
-import type { Named } from '../catalog/agent.ts';
 import type { Parts } from '../catalog/parts.ts';
 import { type Catalog, isAligned } from '../catalog/records.ts';
 import { fence } from './transitions.ts';
@@ -36,7 +35,7 @@ export class Term {
 
   /** Opens the database `name`. */
   connect(name: string, onOutdated: () => void): PageConnection {
-    const locate = (timeoutMs: number): Promise<Named> => this.#locate(name, timeoutMs);
+    const locate = (timeoutMs: number): Promise<Located> => this.#locate(name, timeoutMs);
     return new PageConnection({ ...this.#parts, locate, onOutdated, writer: this.number });
   }
 
@@ -51,14 +50,13 @@ export class Term {
   /** Makes this node the leader of the copy's databases that are in memory. */
   lead(): void {
     const { agent, node } = this.#parts;
-    // Only a voter can lead, and each attempt would keep a database from sleeping.
-    if (!node.host.config.voters.includes(node.id)) return;
     for (const [id, held] of node.awake) {
       const record = agent.catalog.fenced.get(id);
       if (record === undefined) continue;
       const { header, settings } = record;
       const isOwn = header.writer === this.number && settings.protocol === 'raft';
-      const leader = isOwn ? held.inside?.leader() : null;
+      // Only a voter can lead, and each attempt would keep a database from sleeping.
+      const leader = isOwn && held.inside?.isVoter === true ? held.inside.leader() : null;
       if (!leader || leader.id === node.id || this.#moving.has(id)) continue;
       this.#moving.add(id);
       const end = (): void => void this.#moving.delete(id);
@@ -67,12 +65,20 @@ export class Term {
     }
   }
 
-  async #locate(name: string, timeoutMs: number): Promise<Named> {
-    const { agent, table } = this.#parts;
+  async #locate(name: string, timeoutMs: number): Promise<Located> {
+    const { agent, node, table } = this.#parts;
     if (!agent.named.has(name)) await agent.catchUp(timeoutMs);
-    const named = agent.named.get(name);
-    if (named === undefined) throw lostName(name);
-    const { id, lineage, header } = named.record;
+    const { record, epoch } = agent.named.get(name) ?? {};
+    if (record === undefined || epoch === undefined) throw lostName(name);
+    const { id, lineage, header, settings, placement } = record;
+    if (settings.copies > 0) throw notEverywhere(name);
+    const held = node.held.get(id);
+    if (held === undefined || placement !== null)
+      throw new QuorliteError(
+        'not-ready',
+        `the database ${name} is still being copied to all nodes`,
+      );
+    const named = { held, epoch };
     if (this.number === 0 || this.#fenced.has(id)) return named;
     if (header.writer === undefined) await table.change(fence(lineage), timeoutMs);
     const isReady = (catalog: Catalog): boolean =>
@@ -97,4 +103,12 @@ export class Term {
     const others = this.#fenced.size === 0 ? [...fenced.values()] : [];
     return others.every((record) => record.name === null || isAligned(record));
   }
+}
+
+function notEverywhere(name: string): QuorliteError {
+  const text = `the application needs ${name} on every node, but it has the setting "copies"`;
+  return new QuorliteError(
+    'invalid-request',
+    `${text}. Run: quorlite database set ${name} --copies 0`,
+  );
 }

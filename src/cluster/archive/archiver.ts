@@ -17,6 +17,7 @@ import { type Access, SealedStore } from './sealed-store.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
 import { takeOver } from './take-over.ts';
+import { TeamWatch } from './team-watch.ts';
 import { ArchiveWriter, type Outcome } from './writer.ts';
 
 /** The line that is logged for a failed assertion. The archive never stops a node. */
@@ -73,6 +74,7 @@ export class Archiver {
   readonly #options: ArchiverOptions;
   #parts: Parts | null = null;
   #writer: ArchiveWriter | null = null;
+  #teams: TeamWatch | null = null;
   /** The term of the catalog in which `#writer` has read the archive. */
   #term = 0;
   /** When the next log object may be written. */
@@ -95,6 +97,7 @@ export class Archiver {
       nowMs,
       this.#stuckSince,
       this.#loss?.since ?? nowMs,
+      this.#teams?.blindSince ?? nowMs,
       writer === null ? nowMs : Math.min(writer.behindSince, writer.uncheckedAt),
     );
     const isWriter = this.#parts?.node.isLeader === true;
@@ -147,8 +150,11 @@ export class Archiver {
     if (!node.isLeader) {
       this.#stuckSince = Infinity;
       this.#loss = null;
+      this.#teams = null;
       return LOOK_MS;
     }
+    this.#teams ??= new TeamWatch(shared.parts);
+    await this.#teams.look();
     const outcome = await this.#turn(shared, catalog, startedAt >= this.#writeAt);
     if (outcome === 'full') return 0;
     if (outcome === 'written') this.#writeAt = startedAt + WRITE_MS;

@@ -49,6 +49,8 @@ export interface Renewal {
 /** What this node can tell about a group without waking it. */
 export type LocalLog =
   | { readonly kind: 'asleep'; readonly lastIndex: Index }
+  /** Other nodes have the group, and have reported this end of its log. */
+  | { readonly kind: 'elsewhere'; readonly lastIndex: Index }
   /** The group is awake, but this node has no current state of it. */
   | { readonly kind: 'absent' }
   | {
@@ -141,6 +143,11 @@ function entriesWork(
   }
   const ask: Work[] = now >= entries.askAt ? [{ kind: 'ask', after: end }] : [];
   if (archived.endedMs !== null || local.kind === 'absent') return ask;
+  if (local.kind === 'elsewhere') {
+    const sameThrough = entries.kind === 'checked' ? entries.sameThrough : null;
+    const isSame = local.lastIndex === end.index || local.lastIndex <= (sameThrough ?? -1);
+    return isSame ? [{ kind: 'complete', sameThrough }] : ask;
+  }
   if (local.kind === 'asleep') {
     const sameThrough = entries.kind === 'checked' ? entries.sameThrough : null;
     const isSame = local.lastIndex === end.index || local.lastIndex === sameThrough;

@@ -7,7 +7,8 @@ import { assert, must, unreachable } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { momentText } from '../../database/history/moment.ts';
-import type { Parts } from '../catalog/parts.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import {
   type BaseState,
   type EntriesState,
@@ -146,13 +147,20 @@ export class Backlogs {
         if (work.kind !== 'add') this.#start(followed, work, archived);
         else ready.push({ key, since, take: (next) => this.#take(followed, work.what, next) });
       const isAtRest = due[0]?.kind === 'complete' && followed.base.kind === 'none';
-      if (isAtRest && local.kind === 'asleep') this.#active.delete(followed);
+      const isWatched = local.kind === 'asleep' || local.kind === 'elsewhere';
+      if (isAtRest && isWatched) this.#active.delete(followed);
     }
     return ready.sort((a, b) => a.since - b.since);
   }
 
   #localLog(group: GroupId): LocalLog {
-    const { opened, machines } = this.#shared.parts.node;
+    const { node, agent } = this.#shared.parts;
+    const { opened, machines, held } = node;
+    if (agent.accessTo(group) !== held.get(group)) {
+      // While the group moves to or from this node, no report of its log is kept.
+      if (held.has(group)) return { kind: 'absent' };
+      return { kind: 'elsewhere', lastIndex: opened.host.groups.endElsewhere(group).index };
+    }
     const replica = opened.host.groups.replica(group);
     if (replica === null)
       return { kind: 'asleep', lastIndex: opened.host.groups.closedLastIndex(group) };
@@ -189,6 +197,7 @@ export class Backlogs {
     followed.entries = { kind: 'asking' };
     running.asking++;
     try {
+      const applied = await this.#appliedElsewhere(followed.group);
       const entries = await sources.entries(followed.group, after);
       if (entries.rest === 'gap') {
         followed.entries = { kind: 'gap' };
@@ -198,7 +207,7 @@ export class Backlogs {
       } else if (entries.blocks.length === 0 && entries.rest === 'none') {
         const local = this.#localLog(followed.group);
         const isSame = local.kind === 'awake' && local.last.digest === after.digest;
-        const sameThrough = isSame ? local.applied : null;
+        const sameThrough = isSame ? local.applied : applied;
         followed.entries = { kind: 'checked', askAt: clock.now() + POLL_MS, sameThrough };
         this.#caughtUp(followed, askedAt);
       } else followed.entries = { kind: 'fetched', entries };
@@ -208,6 +217,16 @@ export class Backlogs {
     } finally {
       running.asking--;
     }
+  }
+
+  /** Returns how far a group on other nodes is applied, with the entries that change nothing. */
+  async #appliedElsewhere(group: GroupId): Promise<Index | null> {
+    const access = this.#shared.parts.agent.accessTo(group);
+    if (access === undefined || this.#localLog(group).kind !== 'elsewhere') return null;
+    return await access.use(async (database) => {
+      await database.caughtUp(STEP_MS);
+      return database.status().commitIndex;
+    });
   }
 
   async #copy(followed: Followed, archived: Archived, at: BaseAt): Promise<void> {

@@ -120,7 +120,7 @@ export class ClusterRestore {
   /** Asks the leader of `main`, because this node may have no copy of it. */
   async #isMainEmpty(): Promise<boolean> {
     const main = this.#parts.agent.named.get(MAIN);
-    if (main?.held.isReady !== true)
+    if (main === undefined || this.#parts.node.held.get(main.record.id)?.isReady !== true)
       throw new QuorliteError('not-ready', `${MAIN} is not open yet`);
     const work = workOf([['PRAGMA page_count']], false);
     const request = {

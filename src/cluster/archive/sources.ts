@@ -17,6 +17,7 @@ import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { checkpoint, rebuildIn, withSource } from '../history/local-history.ts';
 import { Peers } from '../history/peers.ts';
+import { holdersFirst, mayHave } from '../placement/placement.ts';
 import type { Base, End } from './manifest.ts';
 import { writeBase, writeReplies, type Output } from './objects.ts';
 import { splitBlocks } from './reader.ts';
@@ -133,10 +134,12 @@ export class Sources {
     read: (answer: Uint8Array) => T,
   ): Promise<T> {
     let [failure, delay] = [null as unknown, null as QuorliteError | null];
-    for (const id of [null, ...this.#peers.others]) {
+    const { node, agent } = this.#parts;
+    const record = agent.catalog.databases.get(question.group);
+    for (const id of holdersFirst([node.id, ...this.#peers.others], record, node.members)) {
       try {
         return read(
-          await (id === null
+          await (id === node.id
             ? this.#answer(question)
             : this.#peers.ask(id, question, { timeoutMs })),
         );
@@ -159,15 +162,26 @@ export class Sources {
     const { databases, retired } = this.#parts.agent.catalog;
     const record = databases.get(question.group) ?? retired.get(question.group);
     if (record === undefined) throw moved();
+    const { placement } = record;
+    const { incarnation } = this.#parts.node;
+    if (placement !== null && ![...mayHave(placement), ...placement.former].includes(incarnation))
+      throw notCurrent();
     if (question.kind === 'base') {
       return encodeText(JSON.stringify(await this.#upload(record, question.at)));
     }
     const { after } = question;
-    const { blocks, rest } = await withSource(this.#parts, record, ({ store, group, end }) => {
-      // Entries that change nothing may follow a seal, and not every node has them.
-      const isPast = record.endedMs !== null && end !== null && after.index > end.index;
-      return Promise.resolve(entriesAfter(store, group, after, isPast ? after : end));
-    });
+    const { blocks, rest, isCurrent } = await withSource(
+      this.#parts,
+      record,
+      ({ store, group, end }) => {
+        // Entries that change nothing may follow a seal, and not every node has them.
+        const isPast = record.endedMs !== null && end !== null && after.index > end.index;
+        const entries = entriesAfter(store, group, after, isPast ? after : end);
+        return Promise.resolve({ ...entries, isCurrent: end !== null || record.endedMs !== null });
+      },
+    );
+    // Only a node that has the database can tell that there is a gap.
+    if (!isCurrent && blocks.length === 0) throw notCurrent();
     // A chain that an operator has restarted may have lost entries.
     if (rest === 'other' && !record.settings.chain.restartEpoch) throw copied();
     const ended = rest === 'none' && record.endedMs !== null ? 'ended' : rest;
@@ -182,6 +196,7 @@ export class Sources {
     // A node that has lost some history can only start from a new checkpoint.
     if (at === 'latest') await checkpoint(this.#parts, record.id);
     const rebuilt = await withSource(this.#parts, record, async (source) => {
+      if (source.end === null && record.endedMs === null && at === 'latest') throw notCurrent();
       const isYoung = (source.end?.index ?? 0) < begins + YOUNG_ENTRIES;
       const early = at === 'first' && isYoung ? begins : Infinity;
       const moment = { ...LATEST, index: typeof at === 'string' ? early : at.index };
@@ -200,6 +215,10 @@ export class Sources {
     await writeReplies(await this.#output(), base, replies);
     return { ...base, hasReplies: true };
   }
+}
+
+function notCurrent(): QuorliteError {
+  return new QuorliteError('no-data', 'no node with a current copy of the database answers');
 }
 
 function isLacking(error: unknown): boolean {

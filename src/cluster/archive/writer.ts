@@ -166,6 +166,11 @@ export class ArchiveWriter {
     const confirm = (): void => {
       for (const addition of additions) addition.confirm();
       for (const key of Object.keys(databases)) this.#backlogs.visit(key);
+      for (const id of catalog.databases.changedSince(
+        this.#matched?.databases ?? catalog.databases,
+      ))
+        if (catalog.databases.get(id)?.placed !== this.#matched?.databases.get(id)?.placed)
+          this.#backlogs.visit(keyOf(this.#cluster, id));
       if (isFirst) for (const key of Object.keys(manifest.databases)) this.#backlogs.doubt(key);
       this.#matched = catalog;
     };

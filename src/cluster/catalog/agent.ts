@@ -4,13 +4,16 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import type { Target } from '../../database/requests/database-gate.ts';
-import type { HeldDatabase } from '../../database/requests/held-database.ts';
+import type { GroupAccess } from '../../database/requests/group-database.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import type { Layout } from '../../replication/chain/layout.ts';
+import { FEW_VOTERS } from '../../replication/host/membership/few-voters.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { followHistory } from '../history/keeping.ts';
+import { mayHave, servesAlone } from '../placement/placement.ts';
+import { Remotes } from '../placement/remotes.ts';
 import { chainsOf, saveLayouts } from './chains.ts';
 import { catalogOf } from './contents.ts';
 import type { DatabaseNode } from './database-node.ts';
@@ -58,6 +61,11 @@ export class Agent {
   knowsUsers = false;
   /** The tokens of the operations for which this process is making a copy. */
   readonly staging: Set<string> = new Set();
+  /** The groups of which this node has a copy, although their placement does not name it. */
+  readonly surplus: Set<GroupId> = new Set();
+  readonly #remotes: Remotes;
+  /** The groups that must be matched again, although their rows are the same. */
+  readonly #unmatched = new Set<GroupId>();
   readonly #parts: AgentParts;
   readonly #events: AgentEvents;
   /** Whether this node started with a usable catalog. False if it is new or lost the catalog. */
@@ -81,6 +89,7 @@ export class Agent {
   constructor(parts: AgentParts, events: AgentEvents) {
     this.#parts = parts;
     this.#events = events;
+    this.#remotes = new Remotes(parts, this);
     this.#hadCatalog = parts.table.index > 0 || parts.node.hadEmptyCatalog;
   }
 
@@ -106,11 +115,29 @@ export class Agent {
     this.#stopped = reason;
     this.#retry?.cancel();
     for (const held of this.#parts.node.held.values()) held.leave(reason);
+    this.#remotes.stop(reason);
     for (const look of this.#waiting) look();
   }
 
   get isStopped(): boolean {
     return this.#stopped !== null;
+  }
+
+  /** Returns the way on which this node reaches a group, or undefined if it knows none. */
+  accessTo(id: GroupId): GroupAccess | undefined {
+    const { node } = this.#parts;
+    const placement = this.catalog.databases.get(id)?.placement ?? null;
+    const isOwn = placement === null || servesAlone(placement, node.incarnation);
+    return (isOwn ? node.held.get(id) : undefined) ?? this.#remotes.get(id);
+  }
+
+  /** Deletes this node's copy of a group that has moved away. */
+  vacate(id: GroupId): void {
+    this.surplus.delete(id);
+    this.#parts.node.vacate(id, () => {
+      this.#unmatched.add(id);
+      this.#refreshLater();
+    });
   }
 
   /** Resolves when this node matches all changes that were committed before the call. */
@@ -199,15 +226,19 @@ export class Agent {
       incarnation === node.incarnation ? [] : readings,
     );
     followHistory(node, catalog);
+    node.host.limitVoters(catalog.teams.size > 0 ? FEW_VOTERS : Infinity);
     node.history.sweepSoon(catalog.retired.changedSince(this.catalog.retired));
     const { databases, newestId } = catalog;
     const moving = movingIn(catalog);
     const ids = new Set([
       ...databases.changedSince(this.#matched),
       ...moving.symmetricDifference(this.#moving),
+      ...this.#unmatched,
       // Groups that are only on disk remain from a crash during their removal.
       ...(isCurrent && !this.isCurrent ? [...databases.keys(), ...node.opened.groupsStored()] : []),
     ]);
+    this.#unmatched.clear();
+    this.catalog = catalog;
     const names = new Map<string, Named | undefined>();
     for (const id of ids) {
       const name = this.#matched.get(id)?.name ?? null;
@@ -215,36 +246,49 @@ export class Agent {
     }
     for (const id of ids) {
       const record = databases.get(id);
-      // An outdated catalog may list a database that was dropped, so it adds no new one.
-      if (record === undefined || (!isCurrent && !node.held.has(id) && !node.had(id))) continue;
-      const [held, isMoving] = [this.#hold(record, catalog), moving.has(id)];
-      if (record.name !== null)
-        names.set(record.name, { held, record, epoch: record.named, isMoving });
+      this.surplus.delete(id);
+      this.#remotes.follow(id, record);
+      if (record === undefined) continue;
+      if (this.#isHosted(record, isCurrent)) this.#hold(record, catalog);
+      const held = this.accessTo(id);
+      if (held !== undefined && record.name !== null)
+        names.set(record.name, { held, record, epoch: record.named, isMoving: moving.has(id) });
     }
-    [this.catalog, this.named, this.isCurrent] = [catalog, this.named.with(names), isCurrent];
+    [this.named, this.isCurrent] = [this.named.with(names), isCurrent];
     [this.#matched, this.#moving] = [databases, moving];
     for (const id of ids) {
       const isKept = databases.has(id) || id > newestId || id === CLUSTER_GROUP;
-      if (!isKept && (isCurrent || node.held.has(id))) node.remove(id);
+      if (!isKept && (isCurrent || node.held.has(id)) && !node.isVacating(id)) node.remove(id);
     }
     return [...names.keys()].filter((name) => !this.named.has(name));
   }
 
-  #hold(
-    { id, name, founders, maker, settings, header }: DatabaseRecord,
-    { operations }: Catalog,
-  ): HeldDatabase {
+  /** Whether this node runs its part of a group. */
+  #isHosted({ id, placement }: DatabaseRecord, isCurrent: boolean): boolean {
     const { node } = this.#parts;
+    if (node.isVacating(id)) return false;
+    if (node.held.has(id)) return true;
+    // An outdated catalog may list a database that was dropped, so it adds no new one.
+    if (placement === null) return isCurrent || node.had(id);
+    return node.hasFilesOf(id) || (isCurrent && mayHave(placement).includes(node.incarnation));
+  }
+
+  #hold(
+    { id, name, founders, maker, settings, header, placement }: DatabaseRecord,
+    { operations }: Catalog,
+  ): void {
+    const { node } = this.#parts;
+    const team = placement && (placement.goal ?? placement.nodes);
+    if (placement !== null && !mayHave(placement).includes(node.incarnation)) this.surplus.add(id);
     // The limits could interrupt the check of a new database. It gets them before its name.
     const { maxBytes, statementTimeoutMs } = name === null ? DEFAULT_SETTINGS : settings;
     const awaitsCopy = operations.some(({ made, token }) => made === id && this.staging.has(token));
-    const held =
-      node.held.get(id) ?? node.add({ group: id, founders, staysAwake: name === MAIN, awaitsCopy });
+    if (node.held.has(id)) node.host.groups.place(id, team);
+    else node.add({ group: id, founders, staysAwake: name === MAIN, awaitsCopy, team });
     node.configure(id, { ...settings, maxBytes, statementTimeoutMs }, header.writer !== undefined);
     // The node that makes a database must write its first data before it loads the group.
     const isChain = settings.protocol === 'chain' && maker !== node.incarnation;
     if (name === MAIN || isChain) node.keepAwake(id);
-    return held;
   }
 
   readonly #saveLayouts = (layouts: ReadonlyMap<GroupId, Layout>, done: () => void): void => {

@@ -3,7 +3,7 @@ import { VERSION } from '../../base/pure/version.ts';
 import { LocalPages } from '../../database/pages/local-pages.ts';
 import { pull } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
-import { Changes } from '../../database/requests/changes.ts';
+import { Changes, type FormerNodes } from '../../database/requests/changes.ts';
 import { Headers } from '../../database/requests/headers.ts';
 import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-data.ts';
 import { ReadService } from '../../database/requests/read.ts';
@@ -25,12 +25,14 @@ export interface DatabaseHost {
   /** Missing if the database never sleeps. */
   readonly usage?: Usage | undefined;
   readonly status: () => DatabaseStatus;
+  /** Returns null if the database is on all nodes. */
+  readonly former: () => FormerNodes | null;
 }
 
 /** Creates the `ReplicatedDatabase` for a loaded group. */
 export function assembleDatabase(
   group: Group,
-  { node, options, machine, usage, status }: DatabaseHost,
+  { node, options, machine, usage, status, former }: DatabaseHost,
 ): ReplicatedDatabase {
   const { host, calls, clock, random, transport } = node;
   const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = options;
@@ -68,9 +70,11 @@ export function assembleDatabase(
       isClosed: () => machine.isSealed,
       isRenamed: (epoch) => !machine.accepts(epoch, true),
       show: options.showChanges,
+      former,
     }),
     rpc,
     cluster: () => host.config,
+    isPlaced: () => former() !== null,
     requests: host.requests,
     transfers,
     clock,

@@ -45,7 +45,8 @@ export class CodeRenewal {
     const { agent, clock, node } = this.#parts;
     const named = agent.named.get(name);
     const machine = named && node.machines.get(named.record.id);
-    if (machine === undefined || named?.held.inside?.isReadyLeader !== true) return;
+    const held = named && node.held.get(named.record.id);
+    if (machine === undefined || held?.inside?.isReadyLeader !== true) return;
     const latest = this.#attempts.get(machine);
     if (latest !== undefined && clock.now() < latest.dueMs) return await latest.ended;
     if (node.host.leastFormat < RELEASE_FORMAT) return;

@@ -2,6 +2,8 @@
 
 import type { Readings } from '../../base/pure/readings.ts';
 import type { Layout } from '../../replication/chain/layout.ts';
+import { cohortsAfter } from '../placement/cohorts.ts';
+import type { Team } from '../placement/placement.ts';
 import { MAIN } from './names.ts';
 import {
   type ActiveCopy,
@@ -17,7 +19,15 @@ import { SortedMap } from './sorted-map.ts';
 import type { Keyed } from './touched.ts';
 import { PLANNED } from './transitions.ts';
 
-type Small = 'sqlite_sequence' | 'clocks' | 'departures' | 'upgrades' | 'chains' | 'active_copy';
+type Small =
+  | 'sqlite_sequence'
+  | 'clocks'
+  | 'departures'
+  | 'upgrades'
+  | 'chains'
+  | 'active_copy'
+  | 'teams'
+  | 'drains';
 
 /** Rows of the tables that exist. `fenced` must cover the rows of `databases`. */
 export type Tables = Partial<Record<Keyed | Small | 'fenced', readonly Row[]>>;
@@ -39,7 +49,7 @@ const SUBSETS: Readonly<Record<Subset, (record: DatabaseRecord) => boolean>> = {
 };
 
 /** The parts of a catalog that a read only amends. */
-type Large = Subset | 'databases' | 'retired' | 'operations' | 'planned' | 'users';
+type Large = Subset | 'databases' | 'retired' | 'operations' | 'planned' | 'users' | 'cohorts';
 
 const EMPTY: Pick<Catalog, Large> = {
   databases: new SortedMap(),
@@ -51,6 +61,7 @@ const EMPTY: Pick<Catalog, Large> = {
   operations: [],
   planned: new SortedMap(),
   users: new SortedMap(),
+  cohorts: new Map(),
 };
 
 /** Interprets all rows of the catalog. Without tables, only `main` exists, with `settings`. */
@@ -77,6 +88,11 @@ export function changed(
   const users = (tables.users ?? []).map(
     (row) => [row['name'], row['document']] as [string, string],
   );
+  const ids = new Set([
+    ...gone<number>('databases').map(([id]) => id),
+    ...records.map(({ id }) => id),
+  ]);
+  const replaced = [...ids].flatMap((id) => before.databases.get(id) ?? []);
   return {
     ...small,
     ...operationsOf(before, tables.operations ?? [], new Map(gone<string>('operations'))),
@@ -87,6 +103,7 @@ export function changed(
     fenced: subset('fenced'),
     withSinks: subset('withSinks'),
     users: before.users.with(new Map([...gone<string>('users'), ...users])),
+    cohorts: cohortsAfter(before.cohorts, replaced, records),
   };
 }
 
@@ -107,7 +124,13 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
       tables.chains?.map((row) => [Number(row['id']), JSON.parse(String(row['layout'])) as Layout]),
     ),
     active: (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveCopy,
+    teams: new Map(tables.teams?.map(teamOf).map((team) => [team.id, team])),
+    drains: new Set(tables.drains?.map((row) => String(row['incarnation']))),
   };
+}
+
+function teamOf({ id, copies, nodes }: Row): Team {
+  return { id: Number(id), copies: Number(copies), nodes: JSON.parse(String(nodes)) as string[] };
 }
 
 /** A new term changes the row of every fenced database, so no record keeps an old one. */

@@ -1,4 +1,4 @@
-import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import type { GroupDatabase } from '../../database/requests/group-database.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Named } from './agent.ts';
@@ -13,7 +13,7 @@ export async function copying(
   { held, epoch }: Named,
   gap: number,
 ): Promise<{ write: WriteCopy; isEmpty: boolean }> {
-  const use = <T>(run: (database: ReplicatedDatabase) => Promise<T>): Promise<T> =>
+  const use = <T>(run: (database: GroupDatabase) => Promise<T>): Promise<T> =>
     held.use(run).catch((error: unknown) => {
       throw held.isRemoved ? moved() : error;
     });

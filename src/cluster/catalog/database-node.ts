@@ -7,12 +7,14 @@ import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import { SystemClock } from '../../base/system/system.ts';
+import { FormerChanges } from '../../database/changes/former-changes.ts';
 import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
 import { abilitiesOf } from '../../database/requests/abilities.ts';
+import type { FormerNodes } from '../../database/requests/changes.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { NO_DATA } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
@@ -26,6 +28,7 @@ import type { WorkerPool } from '../../database/workers/pool.ts';
 import { fileWorkOf } from '../../database/workers/work.ts';
 import type { Group } from '../../replication/host/groups/group.ts';
 import type { GroupPlan } from '../../replication/host/groups/hosted-group.ts';
+import { endOf } from '../../replication/host/groups/sleep.ts';
 import { foundersOfCopy } from '../../replication/host/membership/founding.ts';
 import { FIRST_GROUP, CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { type OpenedNode, openNode as openHost } from '../../replication/host/open-node.ts';
@@ -42,7 +45,7 @@ import {
 import { ClusterClock } from '../clock/cluster-clock.ts';
 import { assembleDatabase } from './assemble-database.ts';
 import { farAbove } from './log-indexes.ts';
-import type { InitialFile, NodeOptions } from './node-options.ts';
+import { type InitialFile, type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 
 /** Events that a node reports to its owner. */
@@ -66,6 +69,9 @@ export class DatabaseNode {
   /** See `SqlPort.copiedScriptBytes`. */
   readonly copiedScriptBytes: number;
   readonly history: HistoryStore;
+  readonly formerChanges: FormerChanges;
+  /** A replaceable callback for the nodes that a group has left. Null if it is on all nodes. */
+  formerOf: (group: GroupId) => FormerNodes | null = () => null;
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
@@ -73,6 +79,9 @@ export class DatabaseNode {
   readonly #held = new Map<GroupId, HeldDatabase>();
   readonly #awake = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
+  /** The groups of which the previous process has left entries or files, and that are still here. */
+  readonly #inherited: Set<GroupId>;
+  readonly #vacating = new Set<GroupId>();
 
   constructor(
     options: NodeOptions,
@@ -96,6 +105,13 @@ export class DatabaseNode {
     const { logger, historyBytesMax: bytesMax = 0 } = options;
     const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
     this.history = new HistoryStore({ disk, clock, logger, bytesMax, ...paths });
+    this.formerChanges = new FormerChanges({
+      disk,
+      clock,
+      path: `${storage.directory.path}/moved`,
+    });
+    const logs = storage.groups.filter((group) => endOf(storage.restored(group)).index > 0);
+    this.#inherited = new Set([...logs, ...storage.directory.groups]);
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
     });
@@ -141,11 +157,15 @@ export class DatabaseNode {
         };
         const makeRecorder = (main: MainFile): Recorder | null =>
           group === CLUSTER_GROUP ? null : new Recorder(opened().history, group, main);
+        opened().history.reinstate(group, place.directory);
         const machine = await openDatabase({ ...place, ...common, limits, makeRecorder });
         machines.set(group, machine);
         return machine;
       },
-      beforeRemoval: (group, directory) => opened().history.retire(group, directory),
+      beforeRemoval: (group, directory, hasMoved) => {
+        opened().history.retire(group, directory);
+        if (hasMoved) opened().formerChanges.keep(group, directory);
+      },
       events: {
         onEntered: (group) => {
           events.onEntered(opened().#assemble(group));
@@ -194,6 +214,15 @@ export class DatabaseNode {
     return this.#options.electionTimeoutMs;
   }
 
+  /** The setting `copies` of a new database that is not given one. */
+  get defaultCopies(): number {
+    return this.#options.copies ?? 0;
+  }
+
+  get replaceAfterMs(): number {
+    return this.#options.replaceAfterMs ?? REPLACE_AFTER_MS;
+  }
+
   get isArchived(): boolean {
     return this.#options.isArchived === true;
   }
@@ -229,6 +258,11 @@ export class DatabaseNode {
   /** Returns whether this node found a stored log for the group at startup. */
   had(group: GroupId): boolean {
     return this.#node.storage.restored(group) !== null;
+  }
+
+  /** Whether this node has had a copy of a group since its start, even an unfinished one. */
+  hasFilesOf(group: GroupId): boolean {
+    return this.#inherited.has(group);
   }
 
   /** Whether the log of the catalog (the list of databases) contained no writes at startup. */
@@ -358,10 +392,29 @@ export class DatabaseNode {
 
   /** Removes a group from this node, with its data. */
   remove(group: GroupId): void {
+    this.#release(group);
+    this.host.groups.remove(group);
+  }
+
+  /** Like `remove`, for a group that lives on elsewhere. Until `done`, it must be left alone. */
+  vacate(group: GroupId, done: () => void): void {
+    this.#release(group);
+    this.#vacating.add(group);
+    this.host.groups.vacate(group, () => {
+      this.#vacating.delete(group);
+      done();
+    });
+  }
+
+  isVacating(group: GroupId): boolean {
+    return this.#vacating.has(group);
+  }
+
+  #release(group: GroupId): void {
     this.#held.get(group)?.remove();
     this.#held.delete(group);
     this.#limits.delete(group);
-    this.host.groups.remove(group);
+    this.#inherited.delete(group);
   }
 
   /** Returns the status of this node. If `group` is not null, includes its database's status. */
@@ -400,6 +453,7 @@ export class DatabaseNode {
     const machine = this.#machines.get(group.id) ?? NO_DATA;
     const usage = this.#held.get(group.id)?.usage ?? undefined;
     const status = (): DatabaseStatus => this.status(group);
-    return assembleDatabase(group, { node, options, machine, usage, status });
+    const former = (): FormerNodes | null => this.formerOf(group.id);
+    return assembleDatabase(group, { node, options, machine, usage, status, former });
   }
 }

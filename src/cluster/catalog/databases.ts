@@ -23,6 +23,10 @@ import { withStamps } from '../../sqlite/request/sink-settings.ts';
 import { publishReadings } from '../clock/publisher.ts';
 import { TimeTravel } from '../history/time-travel.ts';
 import { Undos } from '../history/undos.ts';
+import { Placements } from '../placement/commands.ts';
+import { Mover } from '../placement/mover.ts';
+import { foundersOn } from '../placement/placement.ts';
+import { checkCopies, copiesOfNew, preparePlacement, siteOfNew } from '../placement/sites.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
@@ -70,6 +74,7 @@ interface Member extends Parts {
   readonly reconciler: Reconciler;
   readonly operations: Operations;
   readonly upkeep: Upkeep;
+  readonly mover: Mover;
   readonly past: TimeTravel;
   readonly undos: Undos;
 }
@@ -79,6 +84,7 @@ export class NodeDatabases implements DatabaseRegistry {
   readonly users: CatalogUsers;
   readonly main: Database;
   readonly tokens: DatabaseTokens;
+  readonly placement: Placements;
   readonly #ports: Ports;
   readonly #names: RecordNames;
   readonly #gates = new Map<string, Database>();
@@ -108,6 +114,7 @@ export class NodeDatabases implements DatabaseRegistry {
     };
     this.main = this.#gateOf(MAIN);
     this.tokens = new DatabaseTokens(this.#names, users, () => this.#entered);
+    this.placement = new Placements(() => this.#entered);
   }
 
   /** Marks the node as started. Calls `onUsable` when `main` accepts requests. */
@@ -158,7 +165,8 @@ export class NodeDatabases implements DatabaseRegistry {
     const operations = new Operations(parts, reconciler);
     const undos = new Undos(parts);
     const past = new TimeTravel({ ...parts, operations, undos });
-    this.#member = { ...parts, reconciler, upkeep, operations, past, undos };
+    const mover = new Mover(parts);
+    this.#member = { ...parts, reconciler, upkeep, mover, operations, past, undos };
     node.host.groups.knowsGroupsOf = (id) => reconciler.knowsGroupsOf(id);
     const jumps = loadJumps(node.opened.disk, node.opened.storage.directory.path);
     if (jumps !== null)
@@ -173,6 +181,7 @@ export class NodeDatabases implements DatabaseRegistry {
     this.#refusal = reason;
     this.#member?.reconciler.stop();
     this.#member?.upkeep.stop();
+    this.#member?.mover.stop();
     this.#member?.agent.stop(reason);
   }
 
@@ -261,7 +270,9 @@ export class NodeDatabases implements DatabaseRegistry {
     checkNames(settings.chain ?? {}, members, null);
     checkMinimum(settings.chain ?? {}, members);
     checkName(name);
-    const created = await this.#create(name, null, { ...NEW_SETTINGS, ...settings }, timeoutMs);
+    const all = { ...NEW_SETTINGS, ...copiesOfNew(this.#entered.node, settings), ...settings };
+    checkCopies(name, settingsOf(all), null);
+    const created = await this.#create(name, null, all, timeoutMs);
     await this.#storeKeys(name, foreignKeys, timeoutMs);
     return created;
   }
@@ -294,6 +305,8 @@ export class NodeDatabases implements DatabaseRegistry {
       const after = settingsOf(mergeSettings(JSON.parse(record.stored), patch));
       checkNames(patch.chain ?? {}, node.members, agent.catalog.layouts.get(record.id) ?? null);
       if (patch.chain !== undefined) checkMinimum(after.chain, node.members);
+      checkCopies(name, { ...after, protocol: protocol ?? after.protocol }, record);
+      if (after.copies > 0) await preparePlacement(this.#entered);
       if (protocol !== undefined && protocol !== record.settings.protocol)
         return this.#convert(name, { ...patch, protocol });
       const isInHeader = !isDeepStrictEqual(limitsOf(after), record.header.limits);
@@ -356,7 +369,9 @@ export class NodeDatabases implements DatabaseRegistry {
     const { id: like, settings } = source.record;
     operations.keepFree(to);
     const { write, isEmpty } = await copying(this.#entered, source, 0);
-    if (isEmpty) return this.#create(to, like, { protocol: settings.protocol }, FIND_MS);
+    const { protocol, copies } = settings;
+    if (isEmpty)
+      return this.#create(to, like, { protocol, ...(copies > 0 && { copies }) }, FIND_MS);
     this.#entered.node.checkMayFound(settings.protocol === 'chain');
     const copy = { like, patch: {}, write };
     const request = { kind: 'fork', old: null, name: to, isForced: false, copy } as const;
@@ -391,7 +406,7 @@ export class NodeDatabases implements DatabaseRegistry {
     settings: Partial<DatabaseSettings>,
     timeoutMs: number,
   ): Promise<DatabaseInfo> {
-    const { node, table, agent, operations } = this.#entered;
+    const { node, table, agent, operations, reconciler } = this.#entered;
     mergeSettings({}, settings);
     operations.checkRoom();
     for (let isFirst = true; ; isFirst = false) {
@@ -400,9 +415,15 @@ export class NodeDatabases implements DatabaseRegistry {
         operations.keepFree(name);
         await operations.upgrade();
       }
+      const site = await siteOfNew(
+        { ...this.#entered, presence: reconciler.presence },
+        settings.copies ?? 0,
+      );
       // A chain gets its members later.
-      const founders = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
-      const [row] = (await table.change(create(name, founders, like, settings), timeoutMs)).rows;
+      const voters = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
+      const founders = site === null ? voters : foundersOn(site.nodes, node.members);
+      const change = create(name, founders, { like, settings, site });
+      const [row] = (await table.change(change, timeoutMs)).rows;
       if (row === undefined) continue;
       // The change is committed, so it has succeeded even if this node cannot apply it yet.
       await agent.catchUp(timeoutMs).catch(() => {});
@@ -464,11 +485,12 @@ export class NodeDatabases implements DatabaseRegistry {
 
   #onMatched(lost: readonly string[]): void {
     if (this.#member === null) return;
-    const { agent, reconciler, clock } = this.#member;
+    const { agent, node, reconciler, mover, clock } = this.#member;
     for (const name of lost) if (name !== MAIN) this.#gates.delete(name);
     reconciler.look();
+    mover.look();
     const open = (): void => {
-      const held = agent.named.get(MAIN)?.held;
+      const held = node.held.get(agent.named.get(MAIN)?.record.id ?? -1);
       if (this.#onUsable === null || held === undefined || agent.isStopped) return;
       if (!held.isReady) held.whenReady(open);
       else if (this.#holds.size > 0 || !this.#isUsable(held.status())) clock.after(HOLD_MS, open);

@@ -3,6 +3,7 @@
 import { must } from '../../base/pure/assert.ts';
 import type { HistoryWindow } from '../../base/pure/history.ts';
 import { pageOf, type PageOptions } from '../../base/pure/name-page.ts';
+import { idsIn } from '../placement/placement.ts';
 import { viewOf } from './chains.ts';
 import { MAIN } from './names.ts';
 import type { Parts } from './parts.ts';
@@ -11,10 +12,17 @@ import type { DatabaseInfo, DatabasePage, Where } from './registry.ts';
 
 /** Describes a database under `name`. `parts` is null until the node is a member. */
 export function describe(parts: Parts | null, name: string, record: DatabaseRecord): DatabaseInfo {
-  const { id, settings } = record;
+  const { id, settings, placement } = record;
+  const members = parts?.node.members ?? [];
   const layout = parts?.agent.catalog.layouts.get(id);
-  if (layout === undefined) return { name, id, settings };
-  return { name, id, settings, chain: viewOf(layout, parts?.node.host.chains.coordinator ?? null) };
+  if (layout !== undefined) {
+    const chain = viewOf(layout, parts?.node.host.chains.coordinator ?? null);
+    return { name, id, settings, nodes: chain.order, chain };
+  }
+  const withData = members.filter(({ role }) => role !== 'witness');
+  if (placement === null) return { name, id, settings, nodes: withData.map((one) => one.id) };
+  const info = { name, id, settings, nodes: idsIn(placement.nodes, withData) };
+  return placement.goal === null ? info : { ...info, movingTo: idsIn(placement.goal, members) };
 }
 
 /** Describes the database that has `name` on this node, if there is one. */

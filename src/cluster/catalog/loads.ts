@@ -75,7 +75,8 @@ export class Load implements Disposable {
         await this.#upload.publish(path, newMark(clock, state));
         return state.index;
       };
-      const patch = old === null ? NEW_SETTINGS : {};
+      const { copies = node.defaultCopies } = this.#options;
+      const patch = old === null ? { ...NEW_SETTINGS, ...(copies > 0 && { copies }) } : {};
       const copy = { like: old?.id ?? null, patch, write, caller: this.#caller };
       return { kind: 'load', old, name, isForced, copy };
     });
@@ -154,7 +155,7 @@ export class Load implements Disposable {
 
 /** Returns the start of content that replaces `named`, or that gets a free name. */
 export async function after(
-  { node, random }: Parts,
+  { random }: Parts,
   named: Named | undefined,
   isForced: boolean,
 ): Promise<Start> {
@@ -162,11 +163,16 @@ export async function after(
   const { held, record } = named;
   return held.use(async (database) => {
     if (!isForced) await database.caughtUp(STEP_MS);
-    const last = Math.max(database.status().lastIndex, record.begins);
     // The file may be a backup that has the effects of these requests.
-    const replies = node.machines.get(record.id)?.replies;
-    // The first load of a new cluster may bring the content of a lost one.
-    const index = record.begins === 0 ? farAbove(last, random) : last + INDEX_GAP;
+    const replies = await database.replies().catch((error: unknown) => {
+      if (isForced) return undefined;
+      throw error;
+    });
+    const last = Math.max(database.status().lastIndex, record.begins);
+    // The first load of a new cluster may bring the content of a lost one. And this node may have
+    // no log of a database whose nodes are lost.
+    const isUnknown = record.begins === 0 || (isForced && record.placement !== null);
+    const index = isUnknown ? farAbove(last, random) : last + INDEX_GAP;
     return { index, settings: database.pragmas, replies };
   });
 }

@@ -2,7 +2,8 @@
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
-import type { Member } from '../../replication/raft/config.ts';
+import { type PlacementAction, placementActions } from '../placement/next-moves.ts';
+import type { Presence } from '../placement/placement.ts';
 import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
 
 /** An operation is aborted if the node that makes its copy has been unreachable for this long. */
@@ -12,14 +13,11 @@ export const LOST_MS = 6000;
 const RESTORES_MAX = 4;
 
 /** What the leader knows about the nodes. */
-export interface Situation {
-  readonly members: readonly Member[];
+export interface Situation extends Presence {
   /** The lowest `RELEASE_FORMAT` of the members; 0 if the leader has not met them all. */
   readonly format: number;
   /** Whether the leader has an archive from which it can fill the planned names. */
   readonly mayRestore: boolean;
-  /** How long the leader has been unable to reach a node; 0 if it is connected. */
-  absentMs(incarnation: Incarnation): number;
 }
 
 /** An idempotent step. `transitions.ts` has the effect of each. */
@@ -29,7 +27,8 @@ export type Action =
   | { readonly kind: 'restore'; readonly name: string }
   | { readonly kind: 'align' | 'abort'; readonly id: GroupId }
   | { readonly kind: 'finish'; readonly token: string }
-  | { readonly kind: 'depart'; readonly incarnation: Incarnation };
+  | { readonly kind: 'depart'; readonly incarnation: Incarnation }
+  | PlacementAction;
 
 /** Returns the steps that are due. They do not depend on each other. */
 export function nextActions(catalog: Catalog, situation: Situation): Action[] {
@@ -53,14 +52,14 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
   for (const { role, incarnation } of situation.members)
     if (role === 'leaving' && !departures.has(incarnation))
       actions.push({ kind: 'depart', incarnation });
-  return actions;
+  return [...actions, ...placementActions(catalog, situation)];
 }
 
 /** Whether a step may become due without a change of the catalog. */
 export function isWaiting(catalog: Catalog): boolean {
   const isMade = ({ maker }: DatabaseRecord): boolean => maker !== null;
   const mayNote = catalog.isUpgraded && catalog.format < RELEASE_FORMAT;
-  return mayNote || catalog.unsettled.values().some(isMade);
+  return mayNote || catalog.cohorts.size > 0 || catalog.unsettled.values().some(isMade);
 }
 
 /** A single node with only `main` leaves its catalog empty, and so starts faster. */

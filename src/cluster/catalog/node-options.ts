@@ -14,6 +14,9 @@ import type { PersistOptions } from '../../replication/replica/compaction.ts';
 import type { OpenTarget } from '../sinks/target.ts';
 import type { DatabaseRegistry } from './registry.ts';
 
+/** A restart or an update of a machine takes less, and so copies nothing. */
+export const REPLACE_AFTER_MS = 600_000;
+
 /** The complete options of a node. The CLI or the library fills in the defaults. */
 export interface NodeOptions extends Participation {
   /** Absolute path of the data directory, which is created if missing. */
@@ -78,6 +81,10 @@ export interface NodeOptions extends Participation {
   readonly trailingBytes: number;
   /** The disk space for the history of all databases; null lets the node choose. Default: 0. */
   readonly historyBytesMax?: number | null;
+  /** The setting `copies` of the databases that are made through this node. Default: 0. */
+  readonly copies?: number;
+  /** How long a node may be absent before others take its place in its teams. */
+  readonly replaceAfterMs?: number;
   /** Whether the cluster has an archive, which is fed from the history. Default: no. */
   readonly isArchived?: boolean;
   /** For development only. Adds a delay to every disk sync, to simulate a slower disk. */

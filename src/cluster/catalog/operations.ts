@@ -2,6 +2,7 @@ import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import { siteOfCopy } from '../placement/sites.ts';
 import type { Named } from './agent.ts';
 import { notRestored, unknownDatabase } from './names.ts';
 import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
@@ -117,7 +118,11 @@ export class Operations {
       if (request.revived !== undefined && [...agent.catalog.databases.values()].some(isRevived))
         throw busy();
       const token = hexadecimal(random, 32);
-      const copy = request.copy && { ...request.copy, maker: node.incarnation };
+      const site = await siteOfCopy(
+        { ...this.#parts, presence: this.#reconciler.presence },
+        request,
+      );
+      const copy = request.copy && { ...request.copy, maker: node.incarnation, site };
       agent.staging.add(token);
       let made: DatabaseRecord | null = null;
       try {

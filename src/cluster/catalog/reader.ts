@@ -21,6 +21,8 @@ const SMALL = {
   upgrades: 'SELECT max(format) AS format FROM upgrades',
   chains: 'SELECT id, layout FROM chains',
   active_copy: 'SELECT term, node FROM active_copy',
+  teams: 'SELECT * FROM teams ORDER BY id',
+  drains: 'SELECT incarnation FROM drains',
 } as const;
 
 const SCHEMA: Change = ["SELECT name FROM sqlite_schema WHERE type = 'table'"];

@@ -5,6 +5,9 @@ import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { SPOOL_MS } from '../history/keeping.ts';
+import { mayHave, type Presence } from '../placement/placement.ts';
+import { addPlacement } from '../placement/schema.ts';
+import { changesFor } from '../placement/transitions.ts';
 import { type Action, isWaiting, nextActions, type Situation } from './next-actions.ts';
 import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
 import type { DatabaseRecord } from './records.ts';
@@ -51,16 +54,26 @@ export class Reconciler {
     );
   }
 
+  /** Which nodes this node reaches. Only the catalog's leader measures absences without a break. */
+  get presence(): Presence {
+    const { members, replaceAfterMs } = this.#parts.node;
+    return {
+      members,
+      replaceAfterMs,
+      isPresent: (incarnation) => this.#absence.isPresent(incarnation),
+      absentMs: (incarnation) => this.#absence.of(incarnation),
+    };
+  }
+
   /** Starts the steps that are due. Call it after each change of the catalog. */
   look(): void {
     const { node, agent, clock } = this.#parts;
     if (this.#isStopped || !agent.isCurrent) return;
     const formatOf = ({ incarnation }: Member): number => node.host.formatOf(incarnation) ?? 0;
     const situation: Situation = {
-      members: node.members,
+      ...this.presence,
       format: Math.min(RELEASE_FORMAT, ...node.members.map(formatOf)),
       mayRestore: this.restore !== null,
-      absentMs: (incarnation) => this.#absence.of(incarnation),
     };
     if (agent.catalog.planned.size > 0 && this.restore === null && !this.#hasWarned) {
       const text = 'The cluster lacks databases until a start with --restore-from has succeeded';
@@ -78,16 +91,18 @@ export class Reconciler {
 
   /**
    * Whether this node knows every database that may need the leaving node `id`. No database that
-   * is created after the node's departure needs it, and this node must be a member of the others.
+   * is created after the node's departure needs it, and this node must be a member of the others. The
+   * catalog itself tells of those that are on some nodes only.
    */
   knowsGroupsOf(id: NodeId): boolean {
     const { node, agent } = this.#parts;
     const { departures, databases } = agent.catalog;
     const { incarnation = '' } = node.members.find((member) => member.id === id) ?? {};
     if (!departures.has(incarnation) && !this.#unwritten.has(incarnation)) return false;
-    return [...databases.values()].every(
-      (record) => record.settings.protocol === 'chain' || !node.host.groups.isJoining(record.id),
-    );
+    return databases.values().every(({ id: group, settings, placement }) => {
+      if (placement !== null) return !mayHave(placement).includes(incarnation);
+      return settings.protocol === 'chain' || !node.host.groups.isJoining(group);
+    });
   }
 
   stop(): void {
@@ -142,6 +157,9 @@ export class Reconciler {
         return table.change(finish(action.token, this.#expired()), STEP_MS);
       case 'depart':
         return this.#depart(action.incarnation);
+      default:
+        await addPlacement(this.#parts);
+        return table.change(changesFor(action), STEP_MS);
     }
   }
 
@@ -171,8 +189,8 @@ export class Reconciler {
 }
 
 /** Writes the header that the catalog asks for to a database's log, and records that. */
-export async function align({ node, table, agent }: Parts, id: GroupId): Promise<void> {
-  const [record, held] = [agent.catalog.databases.get(id), node.held.get(id)];
+export async function align({ table, agent }: Parts, id: GroupId): Promise<void> {
+  const [record, held] = [agent.catalog.databases.get(id), agent.accessTo(id)];
   if (record === undefined || held === undefined) return;
   // `quorlite recover` leaves a new database empty if the node had not received it yet. It must not
   // take the place of the old one then.

@@ -11,6 +11,7 @@ import {
   DEFAULT_SETTINGS,
   limitsOf,
 } from '../../sqlite/request/database-settings.ts';
+import type { Placement, Team } from '../placement/placement.ts';
 import { MAIN } from './names.ts';
 import type { SortedMap } from './sorted-map.ts';
 
@@ -54,6 +55,12 @@ export interface DatabaseRecord {
   readonly renamed: Index;
   /** Where `quorlite recover` has moved the end of its log. */
   readonly jumps: readonly Jump[];
+  /** The team on whose nodes it should be, or null. */
+  readonly team: number | null;
+  /** Where it is. Null if it is on all nodes. */
+  readonly placement: Placement | null;
+  /** Counts the changes of `placement`. */
+  readonly placed: number;
 }
 
 /** The kinds of operation that take several steps. `restore` fills a name that is planned. */
@@ -112,6 +119,11 @@ export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, Data
   readonly users: SortedMap<string, string>;
   readonly layouts: ReadonlyMap<GroupId, Layout>;
   readonly active: ActiveCopy;
+  readonly teams: ReadonlyMap<number, Team>;
+  /** The nodes that an operator wants empty. */
+  readonly drains: ReadonlySet<Incarnation>;
+  /** The databases that are or should be on some nodes only. Those of a cohort are placed alike. */
+  readonly cohorts: ReadonlyMap<string, SortedMap<GroupId, DatabaseRecord>>;
 }
 
 /** A row, by column name. */
@@ -137,6 +149,9 @@ interface DatabaseRow {
   readonly renamed?: number;
   readonly ended?: number;
   readonly jumps?: string;
+  readonly team?: number | null;
+  readonly placement?: string | null;
+  readonly placed?: number;
 }
 
 const NO_JUMPS: readonly Jump[] = [];
@@ -145,6 +160,8 @@ const NO_JUMPS: readonly Jump[] = [];
 const SHARED_MAX = 64;
 
 const parseFounders = shared((text) => JSON.parse(text) as readonly Member[]);
+
+const parsePlacement = shared((text) => JSON.parse(text) as Placement);
 
 const parseSettings = shared((stored) => {
   // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
@@ -188,6 +205,9 @@ export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
     begins: row.begins ?? 0,
     renamed: row.named === epoch ? (row.renamed ?? 0) : 0,
     jumps: row.jumps === undefined ? NO_JUMPS : (JSON.parse(row.jumps) as Jump[]),
+    team: row.team ?? null,
+    placement: typeof row.placement === 'string' ? parsePlacement(row.placement) : null,
+    placed: row.placed ?? 0,
   };
 }
 

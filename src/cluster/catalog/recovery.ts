@@ -12,6 +12,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { placeRecovered } from '../placement/transitions.ts';
 import { notedStart } from './archive-notes.ts';
 import type { Change } from './ask.ts';
 import { farAbove } from './log-indexes.ts';
@@ -79,7 +80,12 @@ export async function noteJumps(
         "SELECT name, type FROM pragma_table_info('databases')",
       );
       const since = notedStart(clock.calendar());
-      await table.change([...changesFor(jumps, columns.has('jumps')), ...since], STEP_MS);
+      const kept = Object.keys(jumps).map(Number);
+      const placed = columns.has('placement') ? placeRecovered(node.incarnation, kept) : [];
+      await table.change(
+        [...changesFor(jumps, columns.has('jumps')), ...placed, ...since],
+        STEP_MS,
+      );
       await agent.catchUp(STEP_MS);
       disk.remove(pathIn(storage.directory.path));
       disk.syncDirectory(storage.directory.path);

@@ -2,6 +2,7 @@ import type { Caller } from '../../base/pure/caller.ts';
 import type { ChainView } from '../../base/pure/chain-policy.ts';
 import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';
+import type { PlacementControl } from '../../base/pure/placement.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
@@ -13,6 +14,10 @@ export interface DatabaseInfo {
   /** The id of the database's replication group. A load or a change of protocol changes it. */
   readonly id: number;
   readonly settings: DatabaseSettings;
+  /** The nodes that have a copy. */
+  readonly nodes: readonly string[];
+  /** While the database moves, the nodes that will have a copy. */
+  readonly movingTo?: readonly string[];
   /** The chain's nodes, if the database uses chain replication. */
   readonly chain?: ChainView;
   /** Only in a list, and only if this node has an earlier state of the database. */
@@ -63,6 +68,8 @@ export interface LoadOptions {
   readonly isForced?: boolean | undefined;
   /** Whether FTS3 and FTS4 tables become FTS5 tables. */
   readonly convertsFts?: boolean | undefined;
+  /** The setting `copies`, if the load creates the database. Default: that of the node. */
+  readonly copies?: number;
 }
 
 /** A new position for a sink, and the conditions for saving it. */
@@ -93,6 +100,7 @@ export interface DatabaseRegistry {
   /** The default database, for requests that do not name one. */
   readonly main: Database;
   readonly tokens: TokenRegistry;
+  readonly placement: PlacementControl;
   /**
    * Returns the database called `name`.
    * @throws {QuorliteError} `unknown-database`, listing the existing names

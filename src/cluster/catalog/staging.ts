@@ -7,6 +7,7 @@ import { sleep } from '../../base/system/waiting.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { foundersOn } from '../placement/placement.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import type { OperationKind } from './records.ts';
 
@@ -52,8 +53,10 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
     return held;
   };
   current();
+  const placement = agent.catalog.databases.get(id)?.placement ?? null;
+  const team = placement === null ? undefined : foundersOn(placement.nodes, node.members);
   try {
-    await node.host.found(id, async (path) => (begins = await write(path)));
+    await node.host.found(id, async (path) => (begins = await write(path)), team);
     await whenReplicated(parts, id, kind === 'convert', current);
   } finally {
     // If the operation was aborted, that is the cause of any failure.

@@ -22,10 +22,11 @@ import { encodeEntry, NO_BODY, NO_REPLIES } from '../../database/state/entry.ts'
 import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { applyLog, type StoredNode } from '../../replication/host/read-catalog.ts';
-import { examineGroup, type KeptGroup } from '../../replication/host/recover.ts';
+import { examineGroup, type KeptGroup, type Listed } from '../../replication/host/recover.ts';
 import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { mayHave } from '../placement/placement.ts';
 import { CatalogReader } from './reader.ts';
 import { planJumps } from './recovery.ts';
 import { READ_MS } from './table.ts';
@@ -68,10 +69,8 @@ export function openSurvivor(directory: string, logger: Logger): Promise<Survivo
   });
 }
 
-/** Returns the name of each group, or null for one that is still being made. */
-export async function readNames(
-  catalog: DatabaseMachine,
-): Promise<ReadonlyMap<GroupId, string | null>> {
+/** Returns what the catalog says of each group. */
+export async function readNames(catalog: DatabaseMachine): Promise<ReadonlyMap<GroupId, Listed>> {
   const reader = new CatalogReader(
     (work) =>
       new Promise((resolve, reject: (error: QuorliteError) => void) => {
@@ -79,7 +78,12 @@ export async function readNames(
       }),
   );
   const { databases } = await reader.read();
-  return new Map([...databases.values()].map(({ id, name }) => [id, name]));
+  return new Map(
+    [...databases.values()].map(({ id, name, placement }) => [
+      id,
+      { name, nodes: placement && mayHave(placement) },
+    ]),
+  );
 }
 
 /** Returns what opens the databases of a stopped node. */

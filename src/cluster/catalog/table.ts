@@ -56,6 +56,11 @@ export class CatalogTable {
     return this.#newest.catalog;
   }
 
+  /** Whether the latest read has found a table. */
+  has(table: string): boolean {
+    return this.#reader.has(table);
+  }
+
   /** Runs a query on the local catalog. It has no rows if its table does not exist. */
   async select(...query: Change): Promise<readonly Row[]> {
     const [rows = []] = await this.#reader.select([query]);

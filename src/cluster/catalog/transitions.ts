@@ -7,6 +7,8 @@ import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import type { Revision } from '../../database/requests/headers.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import type { Site } from '../placement/placement.ts';
+import { placeNew, staysOn } from '../placement/transitions.ts';
 import type { Change } from './ask.ts';
 import { NAMES, NOW } from './name-rows.ts';
 import { MAIN } from './names.ts';
@@ -106,15 +108,23 @@ function integer(value: number | null): bigint | null {
 export function create(
   name: string,
   founders: readonly Member[],
-  like: GroupId | null,
-  settings: object,
+  { like, settings, site }: { like: GroupId | null; settings: object; site: Site | null },
 ): Change[] {
   const staying = `(SELECT iif(count(*) = 0, ?2, json_group_array(json(value))) FROM json_each(?2)
     WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;
   const sql = `INSERT INTO databases(name, founders, settings)
     SELECT ?1, ${staying}, json_patch(${settingsLike('?3', false)}, ?4) WHERE ${isFree('?1')}
-    RETURNING *`;
-  return [[sql, name, JSON.stringify(founders), integer(like), JSON.stringify(settings)]];
+    ${site === null ? 'RETURNING *' : `AND ${staysOn('?2')}`}`;
+  const insert: Change = [
+    sql,
+    name,
+    JSON.stringify(founders),
+    integer(like),
+    JSON.stringify(settings),
+  ];
+  if (site === null) return [insert];
+  const made = 'SELECT * FROM databases WHERE id = last_insert_rowid() AND changes() = 1';
+  return [...placeNew(site, insert), [made]];
 }
 
 /** Patches the settings of `record` if they are still the same, and returns its new row. */
@@ -153,7 +163,12 @@ export interface Beginning {
   /** The dropped group whose database the operation brings back. */
   readonly revived?: DatabaseRecord | undefined;
   /** The node that makes the new database, the source of its settings, and a patch of them. */
-  readonly copy: { maker: Incarnation; like: GroupId | null; patch: object } | null;
+  readonly copy: {
+    maker: Incarnation;
+    like: GroupId | null;
+    patch: object;
+    site: Site | null;
+  } | null;
 }
 
 /**
@@ -189,9 +204,17 @@ export function begin({ token, kind, old, name, isForced, revived, copy }: Begin
   if (copy === null) return [...changes, [`SELECT id ${own}`, token]];
   const make = `INSERT INTO databases(maker, replaces, settings, revision, generation)
     SELECT ?2, old, json_patch(${settingsLike('?3', old !== null)}, ?4), 1, ?5 ${own}`;
+  const row: Change = [
+    make,
+    token,
+    copy.maker,
+    integer(copy.like),
+    JSON.stringify(copy.patch),
+    lineage,
+  ];
   return [
     ...changes,
-    [make, token, copy.maker, integer(copy.like), JSON.stringify(copy.patch), lineage],
+    ...(copy.site === null ? [row] : placeNew(copy.site, row)),
     ['UPDATE operations SET made = last_insert_rowid() WHERE token = ?1', token],
     [`SELECT * FROM databases WHERE id = (SELECT made ${own})`, token],
   ];

@@ -20,12 +20,12 @@ import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 
 /**
- * Calls `use` with this node's history of a group, which includes all acknowledged writes. Reading
- * it fails once `signal` is aborted.
+ * Calls `use` with this node's history of a group, which includes all acknowledged writes unless
+ * its `end` is null. Reading it fails once `signal` is aborted.
  */
 export async function withSource<T>(
   parts: Parts & { readonly signal?: AbortSignal },
-  { id: group, endedMs, header }: DatabaseRecord,
+  { id: group, endedMs, header, placement }: DatabaseRecord,
   use: (source: Source) => Promise<T>,
 ): Promise<T> {
   const { node } = parts;
@@ -33,20 +33,27 @@ export async function withSource<T>(
   const own = { store, group, pace: new Pace(parts.clock, parts.signal ?? null) };
   try {
     await store.learn(group, own.pace);
-    if (endedMs !== null) {
+    if (endedMs !== null || (held === undefined && placement !== null)) {
       await whenRemoved(parts, group);
       using saved = await openRetired(store, group);
-      return await use({ ...own, saved, end: await sealOf(own, header.revision) });
+      const end = endedMs === null ? null : await sealOf(own, header.revision);
+      return await use({ ...own, saved, end });
     }
     if (held === undefined) throw moved();
     return await held.use(async (database) => {
-      await database.caughtUp(STEP_MS);
+      // The database may be on its way to or from this node.
+      const isCurrent = placement === null || database.isVoter;
+      if (isCurrent) await database.caughtUp(STEP_MS);
       const recorder = node.machines.get(group)?.recorder ?? null;
       if (recorder === null) throw moved();
       recorder.flush();
-      return use({ ...own, saved: recorder.main, end: recorder.last });
+      return use({ ...own, saved: recorder.main, end: isCurrent ? recorder.last : null });
     });
   } catch (error) {
+    const isElsewhere = (parts.agent.catalog.databases.get(group)?.placement ?? null) !== null;
+    // The files have moved under the reader.
+    if (isElsewhere && node.held.get(group) !== held)
+      throw new QuorliteError('no-data', 'the database is moving');
     if (held?.isRemoved === true) throw moved();
     throw error instanceof DamagedPage ? new QuorliteError('corrupt', error.message) : error;
   }

@@ -21,6 +21,7 @@ import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { CommitsRequest, RestoreRequest } from '../catalog/registry.ts';
 import { cancelled } from '../catalog/staging.ts';
+import { holdersFirst } from '../placement/placement.ts';
 import { Admission } from './admission.ts';
 import { type OwnHolder, retiredIn, timelineOf } from './holders.ts';
 import { makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
@@ -133,7 +134,12 @@ export class TimeTravel {
     let answer: T | null = null;
     const failures = new Map<string, QuorliteError>();
     const { id: self } = this.#parts.node;
-    for (const id of [self, ...this.#peers.others]) {
+    const record = this.#parts.agent.named.get(question.name)?.record;
+    for (const id of holdersFirst(
+      [self, ...this.#peers.others],
+      record,
+      this.#parts.node.members,
+    )) {
       try {
         answer = (
           id === self
@@ -209,7 +215,7 @@ export class TimeTravel {
     node.checkMayFound(model.settings.protocol === 'chain');
     const isForced = question.kind === 'restore' && question.isForced === true;
     const rebuilt = await withSource(parts, record, async (source) => {
-      this.#checkExists(record, moment);
+      this.#checkExists(record, moment, source.end !== null);
       // Now, so that a refusal comes before the work. `check` renews the reservation.
       if (isInPlace) await this.#reserveUndo(newest, isForced);
       return rebuildIn(this.#parts, source, within);
@@ -326,10 +332,10 @@ export class TimeTravel {
   }
 
   /** @throws {QuorliteError} if `moment` is in the future, or its log index was never used */
-  #checkExists({ id, endedMs, jumps }: DatabaseRecord, moment: Moment): void {
+  #checkExists({ id, endedMs, jumps }: DatabaseRecord, moment: Moment, isCurrent: boolean): void {
     const { node, clock } = this.#parts;
     const { index, clockMs } = moment;
-    const machine = endedMs === null ? node.machines.get(id) : undefined;
+    const machine = endedMs === null && isCurrent ? node.machines.get(id) : undefined;
     const now = { index: machine?.applied ?? Infinity, clockMs: clock.calendar() };
     if (clockMs === Infinity ? index > now.index : clockMs > now.clockMs + AHEAD_MS)
       throw new QuorliteError(

@@ -18,6 +18,7 @@ import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Parts } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
+import { idsIn, mayHave } from '../placement/placement.ts';
 import { retiredIn } from './holders.ts';
 import { checkpoint } from './local-history.ts';
 import { Peers } from './peers.ts';
@@ -53,14 +54,19 @@ export class Undos {
   }
 
   /** Asks all nodes to keep the last state of a group. Resolves once one will. Never rejects. */
-  async reserve({ id: group, settings }: DatabaseRecord, undo: Undo['kind']): Promise<Reservation> {
+  async reserve(
+    { id: group, settings, placement }: DatabaseRecord,
+    undo: Undo['kind'],
+  ): Promise<Reservation> {
     if (settings.historyMs === 0) return { kind: 'off' };
     const { node, clock } = this.#parts;
     const ask = (id: NodeId): Promise<Reservation> =>
       id === node.id
         ? withTimeout({ clock, timeoutMs: RESERVE_MS }, () => this.#reserveHere(group, undo))
         : this.#ask(id, { kind: 'reserve', group, undo }, RESERVE_MS);
-    const nodes = [node.id, ...this.#peers.others];
+    const all = [node.id, ...this.#peers.others];
+    const holders = placement && idsIn(mayHave(placement), node.members);
+    const nodes = all.filter((id) => holders?.includes(id) !== false);
     const first = Promise.withResolvers<Reservation>();
     const answers = nodes.map(async (id): Promise<Reservation> => {
       const answer = await ask(id).catch(
@@ -138,6 +144,10 @@ export class Undos {
       // The entries since the checkpoint may have given way already.
       if (history.reachFrom(group, index) < recorder.last.index)
         await checkpoint(this.#parts, group);
+      // During a move, a copy may be incomplete, or may not stay until the operation.
+      const { placement } = this.#parts.agent.catalog.databases.get(group) ?? {};
+      const stays = (placement?.goal ?? placement?.nodes)?.includes(this.#parts.node.incarnation);
+      if (stays === false || (stays === true && !database.isVoter)) throw moved();
       return { kind: 'reserved' };
     });
   }

@@ -9,6 +9,8 @@ export interface DatabaseSettings {
   readonly protocol: Protocol;
   /** How the nodes of the chain are chosen. Used only if `protocol` is `chain`. */
   readonly chain: Partial<ChainPolicy>;
+  /** On how many nodes the database is kept: 3 or 5. With 0, it is on all of them. */
+  readonly copies: number;
   /** Maximum size of the database. 0, or a value above 64 GiB, means 64 GiB. */
   readonly maxBytes: number;
   /** Time limit for one statement. 0 uses the node's limit. */
@@ -61,6 +63,7 @@ export type DatabaseLimits = Omit<
   | 'sinks'
   | 'protocol'
   | 'chain'
+  | 'copies'
   | 'foreignKeys'
 >;
 
@@ -86,17 +89,21 @@ export const DEFAULT_SETTINGS: DatabaseSettings = {
   sinks: {},
   protocol: 'raft',
   chain: {},
+  copies: 0,
 };
 
 /** What a new database stores. Those of earlier releases lack it, and so keep no history. */
 export const NEW_SETTINGS: Partial<DatabaseSettings> = { historyMs: DAY_MS };
+
+/** The values of the setting `copies`. An even number would tolerate no more losses. */
+export const COPIES: readonly number[] = [0, 3, 5];
 
 /** The minimum and maximum of each numeric setting. 0 is always allowed as well. */
 const RANGES: Readonly<
   Record<
     Exclude<
       keyof DatabaseSettings,
-      'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain' | 'foreignKeys'
+      'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain' | 'copies' | 'foreignKeys'
     >,
     readonly [number, number]
   >
@@ -138,6 +145,11 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
     }
     if (name === 'changes' || name === 'foreignKeys') {
       if (typeof value !== 'boolean') throw refusal(`the "${name}" setting must be true or false`);
+      continue;
+    }
+    if (name === 'copies') {
+      if (!COPIES.includes(value as number))
+        throw refusal('copies must be 3, 5, or 0 for all nodes');
       continue;
     }
     if (name === 'shardLeader') {

@@ -30,7 +30,7 @@ export function shardNames(databases: DatabaseRegistry): readonly string[] {
 export async function createShards(databases: DatabaseRegistry, count: number): Promise<void> {
   if (shardNames(databases).length < count) await databases.list(STEP_MS);
   for (let shard = shardNames(databases).length; shard < count; shard++) {
-    await databases.create(shardName(shard), STEP_MS).catch((error: unknown) => {
+    await databases.create(shardName(shard), STEP_MS, { copies: 0 }).catch((error: unknown) => {
       if (!(error instanceof QuorliteError && error.code === 'name-taken')) throw error;
     });
     // Wait until the local catalog has the shard, whichever node created it.

@@ -1,0 +1,116 @@
+import type { Timer } from '../../base/pure/clock.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { isAtTeam } from '../../replication/host/membership/team-steps.ts';
+import type { Position } from '../../replication/raft/entry.ts';
+import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import type { DatabaseRecord } from '../catalog/records.ts';
+import { checkpoint } from '../history/local-history.ts';
+import { movingIn } from './cohorts.ts';
+import { arrivedAt } from './placement.ts';
+import { changesFor } from './transitions.ts';
+
+/** The pause between two looks while a database moves to this node, and at other work. */
+const MOVING_MS = 25;
+const WAITING_MS = 1000;
+
+/** How many copies a node deletes at a time. */
+const VACATING_MAX = 4;
+
+/**
+ * A node's own part in moves. It tells the catalog when a group that it leads has reached its goal,
+ * and deletes the copies that are no longer needed. The leader's `Membership` does the move itself.
+ */
+export class Mover {
+  readonly #parts: Parts;
+  /** The groups for which a step is under way. */
+  readonly #busy = new Set<GroupId>();
+  #timer: Timer | null = null;
+  #isStopped = false;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Starts the steps that are due. Call it after each change of the catalog. */
+  look(): void {
+    const { agent, node, clock } = this.#parts;
+    if (this.#isStopped || !agent.isCurrent) return;
+    const arriving = movingIn(agent.catalog).filter(
+      ({ placement }) => placement?.goal?.includes(node.incarnation) === true,
+    );
+    for (const record of arriving)
+      if (this.#arrivalOf(record) !== null) this.#start(record.id, () => this.#noteArrival(record));
+    for (const id of agent.surplus
+      .values()
+      .filter((one) => this.#isUnneeded(one))
+      .take(VACATING_MAX))
+      this.#start(id, () => this.#vacate(id));
+    node.formerChanges.sweep((group) => agent.catalog.databases.get(group)?.settings ?? null);
+    this.#timer?.cancel();
+    const isWaiting = agent.surplus.size > 0 || !node.formerChanges.isEmpty;
+    if (arriving.length > 0 || isWaiting)
+      this.#timer = clock.after(arriving.length > 0 ? MOVING_MS : WAITING_MS, () => this.look());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #start(id: GroupId, step: () => Promise<void>): void {
+    const { clock, logger } = this.#parts;
+    if (this.#busy.has(id)) return;
+    this.#busy.add(id);
+    step().then(
+      () => this.#busy.delete(id),
+      (error: unknown) => {
+        if (this.#isStopped) return;
+        logger.info?.('The move of a database has to wait', {
+          group: id,
+          reason: messageOf(error),
+        });
+        clock.after(WAITING_MS, () => this.#busy.delete(id));
+      },
+    );
+  }
+
+  /** If this node leads a group whose committed members are its goal, returns a committed entry. */
+  #arrivalOf({ id, placement }: DatabaseRecord): Position | null {
+    const { groups } = this.#parts.node.host;
+    const replica = groups.replica(id);
+    // Without clients, the group may have fallen asleep at its goal.
+    if (replica === null) groups.wake(id);
+    if (replica?.isReady !== true) return null;
+    const { config, configIndex, commit, term } = replica.raft.status();
+    const hasArrived = configIndex <= commit && isAtTeam(config, placement?.goal ?? []);
+    return hasArrived ? { index: commit, term } : null;
+  }
+
+  async #noteArrival(record: DatabaseRecord): Promise<void> {
+    const { agent, node, table } = this.#parts;
+    const { id, placed, placement } = record;
+    // A successor may have taken the group elsewhere, which only a majority can tell.
+    await node.held.get(id)?.use((database) => database.caughtUp(STEP_MS));
+    const settled = this.#arrivalOf(record);
+    if (settled === null || placement === null) return;
+    const arrived = arrivedAt(placement, settled, node.members);
+    await table.change(changesFor({ kind: 'place', id, placed, placement: arrived }), STEP_MS);
+    await agent.catchUp(STEP_MS);
+  }
+
+  /** The catalog may be outdated, so the group's own log must not show a later return. */
+  #isUnneeded(id: GroupId): boolean {
+    const { agent, node } = this.#parts;
+    const placement = agent.catalog.databases.get(id)?.placement ?? null;
+    if (placement?.goal !== null || !agent.surplus.has(id)) return false;
+    return !node.host.groups.hasReturned(id, placement.settled);
+  }
+
+  async #vacate(id: GroupId): Promise<void> {
+    const { agent, node } = this.#parts;
+    // That saves the history and the changed rows, which stay on this node.
+    await node.held.get(id)?.use(() => checkpoint(this.#parts, id));
+    if (!this.#isStopped && this.#isUnneeded(id)) agent.vacate(id);
+  }
+}

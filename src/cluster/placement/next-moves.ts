@@ -1,0 +1,157 @@
+/** The part of `nextActions` that places databases. It is a pure function too. */
+
+import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import { RELEASE_FORMAT } from '../../database/state/entry.ts';
+import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+import { type Cohort, cohortsIn, movingIn } from './cohorts.ts';
+import {
+  areSameNodes,
+  firstPlacement,
+  mayHave,
+  movingTo,
+  type Placement,
+  type Presence,
+  type Team,
+} from './placement.ts';
+import { type Landscape, landscapeOf, repaired, teamFor } from './teams.ts';
+
+/** A node takes part in this many moves at a time, so that copying leaves time for its clients. */
+export const MOVES_MAX = 2;
+
+/** An idempotent step. `transitions.ts` has the effect of each. */
+export type PlacementAction =
+  | { readonly kind: 'staff'; readonly team: Team; readonly nodes: readonly Incarnation[] }
+  | { readonly kind: 'disband'; readonly team: number }
+  | { readonly kind: 'forget drain'; readonly node: Incarnation }
+  | {
+      readonly kind: 'assign';
+      readonly ids: readonly GroupId[];
+      readonly from: number | null;
+      readonly team: Team;
+    }
+  | {
+      readonly kind: 'place';
+      readonly id: GroupId;
+      /** The step has no effect unless the record still has this `placed`. */
+      readonly placed: number;
+      readonly placement: Placement | null;
+    };
+
+/** Returns the steps that are due. */
+export function placementActions(catalog: Catalog, presence: Presence): PlacementAction[] {
+  const isUnused = catalog.cohorts.size + catalog.teams.size + catalog.drains.size === 0;
+  if (isUnused || catalog.format < RELEASE_FORMAT) return [];
+  const landscape = landscapeOf(catalog, presence);
+  // Each call asks for every member, or the measurement of its absence would begin again.
+  for (const { incarnation } of presence.members) presence.absentMs(incarnation);
+  const actions: PlacementAction[] = [];
+  for (const node of catalog.drains)
+    if (presence.members.every(({ incarnation }) => incarnation !== node))
+      actions.push({ kind: 'forget drain', node });
+  for (const { id } of landscape.teams)
+    if (!landscape.counts.has(id)) actions.push({ kind: 'disband', team: id });
+  if (manyAbsent(landscape).length > 0) return actions;
+  const teamAction = nextTeamAction(catalog, landscape);
+  return [...actions, ...(teamAction === null ? moves(catalog, landscape) : [teamAction])];
+}
+
+/**
+ * Returns the absent nodes if they are so many that nothing should move: at least two, and a third
+ * of those that have copies. That is more likely a split of the network than a loss of machines.
+ */
+export function manyAbsent({ teams, eligible, presence }: Landscape): Incarnation[] {
+  const used = eligible
+    .map(({ incarnation }) => incarnation)
+    .filter((node) => teams.some(({ nodes }) => nodes.includes(node)));
+  const absent = used.filter((node) => !presence.isPresent(node));
+  return absent.length >= 2 && 3 * absent.length >= used.length ? absent : [];
+}
+
+/** Returns the nodes on which a database should be; null for all, undefined if it has no team. */
+export function destinationOf(
+  { teams }: Pick<Catalog, 'teams'>,
+  { settings: { copies }, team }: DatabaseRecord,
+): readonly Incarnation[] | null | undefined {
+  if (copies === 0) return null;
+  const own = team === null ? undefined : teams.get(team);
+  return own?.copies === copies ? own.nodes : undefined;
+}
+
+/** Whether enough of the nodes of a database are present to change its members. */
+export function hasMajority({ nodes }: Placement, presence: Presence): boolean {
+  const voting = presence.members.filter(
+    ({ incarnation, role }) => nodes.includes(incarnation) && role !== 'replica',
+  );
+  const present = voting.filter(({ incarnation }) => presence.isPresent(incarnation));
+  return 2 * present.length > voting.length;
+}
+
+/** One at a time, because each changes the loads on which the next choice depends. */
+function nextTeamAction(catalog: Catalog, landscape: Landscape): PlacementAction | null {
+  for (const team of landscape.teams.filter(({ id }) => landscape.counts.has(id))) {
+    const nodes = repaired(landscape, team);
+    if (!areSameNodes(nodes, team.nodes)) return { kind: 'staff', team, nodes };
+  }
+  for (const { sample } of cohortsIn(catalog)) {
+    if (destinationOf(catalog, sample) !== undefined) continue;
+    const team = teamFor(landscape, sample.settings.copies);
+    if (team !== null) return { kind: 'assign', ids: [sample.id], from: sample.team, team };
+  }
+  return null;
+}
+
+function moves(catalog: Catalog, { presence, members }: Landscape): PlacementAction[] {
+  const everywhere = firstPlacement(members.map(({ incarnation }) => incarnation));
+  const busy = new Map<Incarnation, number>();
+  const occupy = (placement: Placement): void => {
+    for (const node of mayHave(placement)) busy.set(node, (busy.get(node) ?? 0) + 1);
+  };
+  // A move that waits for an absent node copies nothing, and must not hold up the others.
+  const canEnd = (placement: Placement): boolean =>
+    hasMajority(placement, presence) &&
+    (placement.goal ?? []).every((one) => placement.nodes.includes(one) || presence.isPresent(one));
+  for (const { placement } of movingIn(catalog))
+    if (placement !== null && canEnd(placement)) occupy(placement);
+  const hasRoom = (placement: Placement): boolean =>
+    mayHave(placement).every(
+      (node) => !presence.isPresent(node) || (busy.get(node) ?? 0) < MOVES_MAX,
+    );
+  const actions: PlacementAction[] = [];
+  for (const { records, sample } of byUrgency(cohortsIn(catalog), presence)) {
+    const destination = destinationOf(catalog, sample);
+    const { nodes, goal } = sample.placement ?? everywhere;
+    if (destination === undefined) continue;
+    if (
+      destination !== null &&
+      sample.placement !== null &&
+      areSameNodes(goal ?? nodes, destination)
+    )
+      continue;
+    const idle = records.values().filter((record) => goal !== null || isIdle(catalog, record));
+    for (const { id, placed, placement: before } of idle.take(
+      goal === null ? MOVES_MAX : Infinity,
+    )) {
+      const placement = destination && movingTo(before ?? everywhere, destination);
+      const isHeldUp =
+        placement !== null && goal === null && !(canEnd(placement) && hasRoom(placement));
+      if (isHeldUp) break;
+      if (placement !== null && goal === null) occupy(placement);
+      actions.push({ kind: 'place', id, placed, placement });
+    }
+  }
+  return actions;
+}
+
+/** Databases that lack a copy come first. */
+function byUrgency(cohorts: readonly Cohort[], presence: Presence): Cohort[] {
+  const lacking = ({ sample: { placement, settings } }: Cohort): number =>
+    placement === null
+      ? 0
+      : settings.copies - placement.nodes.filter((one) => presence.isPresent(one)).length;
+  return cohorts.toSorted((a, b) => lacking(b) - lacking(a));
+}
+
+/** A database that is being made needs its maker as leader, and one that is ending needs no move. */
+function isIdle({ operations }: Catalog, { id, name }: DatabaseRecord): boolean {
+  return name !== null && operations.every(({ old }) => old !== id);
+}
