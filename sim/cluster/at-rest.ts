@@ -45,7 +45,10 @@ async function unequal(cluster: Cluster, name: string): Promise<string | null> {
     run: async ({ node }) =>
       (await node.databases.find(name)).verify({ timeoutMs: 30_000, full: true }),
   });
-  const hashes = answer.kind === 'done' ? answer.value.nodes.map(({ hash }) => hash) : [];
+  const isLost = (id: string): boolean =>
+    cluster.machines.some((one) => one.id === id && one.isLost);
+  const nodes = answer.kind === 'done' ? answer.value.nodes.filter(({ id }) => !isLost(id)) : [];
+  const hashes = nodes.map(({ hash }) => hash);
   return new Set(hashes).size === 1 ? null : `${name}: ${JSON.stringify(answer)}`;
 }
 
@@ -59,10 +62,13 @@ async function lackingCopy(cluster: Cluster): Promise<string | null> {
     ({ running }) => running?.node.databases.known()[0] === undefined,
   );
   if (down !== undefined) return `${down.id} is not running, or has no catalog`;
-  for (const { name, id, settings } of databasesOf(cluster)) {
+  for (const { name, id, settings, nodes } of databasesOf(cluster)) {
     if (settings.protocol === 'chain') continue;
     const indexes: number[] = [];
-    for (const { running } of cluster.members) {
+    const holders = cluster.members.filter(
+      (one) => settings.copies === 0 || nodes.includes(one.id),
+    );
+    for (const { running } of holders) {
       const { databases } = (running as Running).node;
       const isKnown = databases.known().some((one) => one.id === id);
       indexes.push(isKnown ? (await databases.find(name)).status().appliedIndex : -1);
@@ -73,8 +79,11 @@ async function lackingCopy(cluster: Cluster): Promise<string | null> {
 }
 
 function strayFiles(cluster: Cluster): string | null {
-  const known = new Set([0, ...databasesOf(cluster).map(({ id }) => id)]);
   for (const { id, disk } of cluster.members) {
+    const own = databasesOf(cluster).filter(
+      (one) => one.settings.copies === 0 || one.nodes.includes(id),
+    );
+    const known = new Set([0, ...own.map((one) => one.id)]);
     const stray = [...disk.directories(), ...disk.files()].find((path) => {
       const group = new RegExp(`^${DATA}/(?:databases|snapshots)/(\\d+)`).exec(path)?.[1];
       return path.includes('/upload-') || (group !== undefined && !known.has(Number(group)));

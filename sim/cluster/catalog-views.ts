@@ -28,6 +28,7 @@ const COMPARED = [
   'operations',
   'planned',
   'users',
+  'cohorts',
 ] as const;
 
 /** A change can write a row without changing it. So many in one read are a cost that grows. */
@@ -60,8 +61,10 @@ export function watchCatalogViews(world: World): () => void {
 }
 
 function differenceOf(view: Catalog, whole: Catalog): string | null {
-  const listed = (part: unknown): unknown =>
-    part instanceof SortedMap ? [...part.entries()] : part;
+  const listed = (part: unknown): unknown => {
+    if (part instanceof SortedMap) return [...part.entries()];
+    return part instanceof Map ? new Map([...part].map(([key, one]) => [key, listed(one)])) : part;
+  };
   const wrong = COMPARED.find(
     (part) => !isDeepStrictEqual(listed(view[part]), listed(whole[part])),
   );

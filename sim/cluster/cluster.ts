@@ -42,9 +42,9 @@ export class Cluster {
     this.found(restores);
   }
 
-  /** The machines that nobody has asked to leave. */
+  /** The machines that nobody has asked to leave, and that are not lost. */
   get members(): readonly Machine[] {
-    return this.machines.filter(({ isDismissed }) => !isDismissed);
+    return this.machines.filter(({ isDismissed, isLost }) => !isDismissed && !isLost);
   }
 
   /** Starts the machines of a new cluster. Its voters create it, and the others join it. */

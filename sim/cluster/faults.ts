@@ -3,6 +3,7 @@ import type { Damage } from '../common/disk.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Fault } from './plan.ts';
+import { loseMachine } from './teams/losses.ts';
 
 const MACHINES_MAX = 7;
 /** How often a run crashes a node in the phase that its plan aims at. */
@@ -34,10 +35,12 @@ export class Faults {
     for (const fault of world.plan.faults) this.#schedule(fault);
     const [ambushes, draw] = [[...world.plan.ambushes], world.drawFor('ambushes')];
     let aimed = world.plan.aim === null ? 0 : AIMED_MAX;
-    world.onPhase = (phase) => {
+    world.onPhase = (phase, at) => {
       if (phase !== world.plan.aim || aimed-- <= 0) return world.onOperation();
       const kind = draw.pick(['kill', 'power', 'blackout'] as const);
-      const [node, other] = [draw.below(60), draw.below(60)];
+      const [drawn, other] = [draw.below(60), draw.below(60)];
+      const own = cluster.members.findIndex(({ id }) => id === at);
+      const node = own < 0 || other % 3 === 0 ? drawn : own;
       this.#schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
     };
     const aims = world.drawFor('locks');
@@ -160,6 +163,9 @@ export class Faults {
       case 'remove':
         this.#remove(machine);
         return nothing;
+      case 'lose':
+        this.#tasks.push(loseMachine(this.#cluster, machine));
+        return nothing;
     }
   }
 
@@ -196,7 +202,7 @@ export class Faults {
     const [first = machine] = cluster.machines;
     const voters = cluster.members.filter(({ role }) => role === 'voter');
     if (machine === first || (machine.role === 'voter' && voters.length < 3)) return;
-    if (cluster.machines.some(({ isCorrupt }) => isCorrupt)) return;
+    if (cluster.machines.some(({ isCorrupt, isLost }) => isCorrupt || isLost)) return;
     if (machine.number > cluster.world.plan.roles.length) return;
     this.#dismiss(machine);
   }

@@ -17,7 +17,8 @@ const GROUPS = 7;
 /** Whether a fault or a limit may have taken some history of these groups from all nodes. */
 export function mayHaveLost(cluster: Cluster, states: States, groups: readonly number[]): boolean {
   const { world, machines } = cluster;
-  const isHit = (one: Machine): boolean => one.hadDiskFault || one.isCorrupt || one.isDismissed;
+  const isHit = (one: Machine): boolean =>
+    one.hadDiskFault || one.isCorrupt || one.isDismissed || one.isLost;
   const spared = machines.flatMap((one) => (isHit(one) ? [] : (one.running ?? [])));
   const isKept = (group: number): boolean => spared.some((one) => states.hasApplied(one, group));
   const mayBeLost = world.plan.hasLittleHistory || (machines.some(isHit) && !groups.every(isKept));

@@ -79,6 +79,8 @@ export class Machine {
   readonly applicationFiles: LocalFiles;
   /** Whether an operator has asked to remove the node. It may then exit as `not-member`. */
   isDismissed = false;
+  /** Whether it is switched off for good, but still a member. */
+  isLost = false;
   /** Whether a fault of the disk was injected. The node may then exit with a disk error. */
   hadDiskFault = false;
   /** Whether a file was damaged. */
@@ -105,6 +107,10 @@ export class Machine {
     const timing = randomness.stream(STREAM.diskTime, number);
     const faultRandom = randomness.stream(STREAM.diskCrash, number);
     this.disk = new MachineDisk({ events, timing, faultRandom });
+  }
+
+  get zone(): string {
+    return `z${this.number % (this.#world.plan.teams?.zones ?? 1)}`;
   }
 
   /** Starts a process, unless one runs or the machine is retired. */
@@ -139,6 +145,8 @@ export class Machine {
     const { network, now } = this.#world;
     if (lifetime !== null) {
       for (const phase of new Set(this.#world.phases)) this.#world.count(`crash in ${phase}`);
+      for (const [phase, sinceMs] of this.#world.movePhases)
+        if (now - sinceMs < 1) this.#world.count(`crash in ${phase}`);
       lifetime.end();
       network.onProcessEnd(lifetime, how === 'power');
       this.disk.onProcessEnd(now);
@@ -216,7 +224,7 @@ export class Machine {
 
   #settings(): NodeSettings {
     const { role, join, bootstrapExpect, bucket } = this.#options;
-    const { sync, sleepAfterMs } = this.#world.plan;
+    const { sync, sleepAfterMs, teams } = this.#world.plan;
     return {
       ...NODE_DEFAULTS,
       ...bucket.settings,
@@ -229,6 +237,7 @@ export class Machine {
       peerAddress: addressOf(this.number),
       peerAdvertise: null,
       role,
+      ...(teams && { copies: 3, replaceAfterMs: teams.replaceAfterMs, zone: this.zone }),
       join,
       bootstrapExpect,
       sleepAfterMs,

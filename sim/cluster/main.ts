@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 
 import { BUGS } from './bugs.ts';
 import { findBug } from './find-bug.ts';
-import { drawPlan, PHASES, type Plan } from './plan.ts';
+import { drawPlan, MOVE_PHASES, PHASES, type Plan } from './plan.ts';
 import { type Report, run } from './run.ts';
 import { mayShow } from './triggers.ts';
 
@@ -14,6 +14,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --seeds N       run this many seeds instead
   --eras          run only the seeds in which one cluster follows another
   --space         run only the seeds in which the disks are tight
+  --teams         run only the seeds in which databases move between nodes
   --until-failure stop at the first seed that fails
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -33,6 +34,7 @@ const { values, positionals } = parseArgs({
     'until-failure': { type: 'boolean', default: false },
     eras: { type: 'boolean', default: false },
     space: { type: 'boolean', default: false },
+    teams: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -78,7 +80,7 @@ async function runTwice(plan: Plan): Promise<void> {
 }
 
 async function soak(): Promise<void> {
-  const counts = new Map(PHASES.map((phase) => [`crash in ${phase}`, 0]));
+  const counts = new Map([...PHASES, ...MOVE_PHASES].map((phase) => [`crash in ${phase}`, 0]));
   const add = (name: string, count: number): void =>
     void counts.set(name, (counts.get(name) ?? 0) + count);
   let [seeds, ranMs] = [0, 0];
@@ -91,6 +93,7 @@ async function soak(): Promise<void> {
     if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
     if (values.eras && plan.disasters.length === 0) continue;
     if (values.space && plan.tight === null) continue;
+    if (values.teams && plan.teams === undefined) continue;
     seeds++;
     const report = await run(plan);
     show(plan, report);

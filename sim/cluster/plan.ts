@@ -28,8 +28,11 @@ export const FAULT_KINDS = [
   'remove',
 ] as const;
 
-/** One of `FAULT_KINDS`, a cut link of a node that does not vote, or a jump of all clocks. */
-export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica' | 'all-clocks';
+/**
+ * One of `FAULT_KINDS`, a cut link of a node that does not vote, a jump of all clocks, or the loss
+ * of a machine for good.
+ */
+export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica' | 'all-clocks' | 'lose';
 
 /** How a cluster ends, and where the next one comes from. */
 export type Disaster = 'recover' | 'restore' | 'restore-at';
@@ -43,6 +46,15 @@ export const PHASES: readonly string[] = [
   ]),
   'configure decided',
 ];
+
+/** Every phase of a move. With `joint`, old and new voters decide together. */
+export const MOVE_PHASES: readonly string[] = [
+  'begun',
+  'copying',
+  'joint',
+  'arrived',
+  'deleting',
+].map((phase) => `move ${phase}`);
 
 /** A fault. `node` and `other` select among the nodes that exist when it begins. */
 export interface Fault {
@@ -94,6 +106,8 @@ export interface Plan {
   readonly disasters: readonly Disaster[];
   /** If set, the run tells the story of `space/`, in which the limit or the disk is too small. */
   readonly tight: 'limit' | 'disk' | null;
+  /** If set, the run tells the story of `teams/`, in which databases move between the nodes. */
+  readonly teams?: { readonly zones: number; readonly replaceAfterMs: number };
 }
 
 const CLUSTERS: readonly (readonly Role[])[] = [
@@ -113,6 +127,7 @@ export function drawPlan(seed: number): Plan {
   const draw = new Randomness(seed).stream(STREAM.plan, 0);
   if (seed % 5 === 0) return drawEras(seed, draw);
   if (seed % 10 === 8) return drawSpace(seed, draw);
+  if (seed % 10 === 7 || seed % 20 === 19) return drawTeams(seed, draw);
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
@@ -203,6 +218,27 @@ function drawSpace(seed: number, draw: Draw): Plan {
     faults: plan.faults.filter(({ kind }) => ERA_FAULTS.includes(kind)),
     disasters: [],
     tight: seed % 20 === 8 ? 'limit' : 'disk',
+  };
+}
+
+function drawTeams(seed: number, draw: Draw): Plan {
+  const plan = drawEras(seed, draw);
+  const roles = Array<Role>(draw.pick([4, 4, 5, 5, 6, 6, 9])).fill('voter');
+  if (draw.percent(20)) roles.push(draw.pick(['replica', 'standby', 'witness'] as const));
+  const some = draw.shuffle([...ERA_FAULTS, 'add', 'remove', 'lose', 'lose'] as const).slice(0, 4);
+  const kinds = [...some, 'power', 'isolate', 'deaf-catalog', 'slow-catalog'] as const;
+  const faultsUntil = (count: number, untilMs: number): Fault[] =>
+    Array.from({ length: count }, () => drawFault(draw, kinds, untilMs));
+  return {
+    ...plan,
+    roles: roles.slice(-9),
+    thinkMs: draw.pick([500, 1500]),
+    hasArchive: draw.percent(40),
+    faults: faultsUntil(draw.between(1, 7), plan.workMs).sort((a, b) => a.atMs - b.atMs),
+    ambushes: faultsUntil(draw.below(5), draw.pick([1, 5, 50, 500])),
+    aim: draw.percent(80) ? draw.pick(MOVE_PHASES) : null,
+    disasters: [],
+    teams: { zones: draw.pick([1, 1, 2, 3]), replaceAfterMs: draw.pick([2000, 6000]) },
   };
 }
 

@@ -5,7 +5,11 @@ import { openDatabase } from '../../src/database/open.ts';
 import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';
 import { applyLog } from '../../src/replication/host/read-catalog.ts';
-import { examineGroup, makeClusterAlone } from '../../src/replication/host/recover.ts';
+import {
+  examineGroup,
+  examineListed,
+  makeClusterAlone,
+} from '../../src/replication/host/recover.ts';
 import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import type { Cluster } from './cluster.ts';
@@ -62,10 +66,8 @@ async function command(machine: Machine, lifetime: Lifetime): Promise<void> {
     if (group === CLUSTER_GROUP) continue;
     const database = withState.has(group) ? await open(group) : null;
     await database?.close();
-    groups.push({
-      ...examineGroup(group, database?.applied ?? 0, stored),
-      name: names.get(group) ?? null,
-    });
+    const applied = database?.applied ?? 0;
+    groups.push(examineListed({ group, applied, listed: names.get(group) }, stored));
   }
   await makeClusterAlone(storage, random, () => moveLogEnds(ports, stored, groups));
   storage.journal.close();

@@ -27,7 +27,11 @@ import { tellSpace } from './space/story.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
 import { States } from './states.ts';
 import { Swaps } from './swaps.ts';
+import { Operator } from './teams/operator.ts';
+import { checkPlaced } from './teams/placed.ts';
+import { watchMoves } from './teams/watch.ts';
 import { UserChanges } from './users.ts';
+import type { Workload } from './workload.ts';
 import { type Violation, World } from './world.ts';
 
 const RECORDED = ['main', 'log1', 'log2'];
@@ -63,6 +67,7 @@ export async function run(
     delayCatalogs(cluster),
     states.watch(world),
     giveUpAtRandom(world),
+    ...(plan.teams === undefined ? [] : [watchMoves(cluster)]),
   ];
   try {
     const tell = hasEras ? tellEras : plan.tight === null ? story : tellSpace;
@@ -92,7 +97,25 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   await setUp(cluster);
   const faults = new Faults(cluster);
   const audit = new Audit(cluster, states);
-  const workloads = [
+  const clients = world.plan.teams === undefined ? clientsOf : clientsOfTeams;
+  const workloads = [...clients(cluster, states), audit];
+  const working = Promise.all(workloads.map((workload) => workload.run()));
+  await world.sleep(world.plan.workMs);
+  world.isWorking = false;
+  world.note('run', 'the faults end');
+  await Promise.all([faults.repairAll(), working]);
+  if (world.plan.teams !== undefined) await checkPlaced(cluster, states);
+  await checkAtRest(cluster);
+  if (world.phases.length > 0)
+    world.violate('available', `still under way: ${world.phases.join()}`);
+  for (const workload of workloads) await workload.check();
+  await checkHistories(cluster, states);
+  await checkArchive(cluster, states, audit);
+}
+
+function clientsOf(cluster: Cluster, states: States): Workload[] {
+  const { world } = cluster;
+  return [
     new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
     new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
     new Names(cluster, { names: ['c1'], pace: 6, isInPlace: true }),
@@ -108,19 +131,22 @@ async function story(cluster: Cluster, states: States): Promise<void> {
     new UserChanges(cluster),
     new Past(cluster, states),
     new ClientReplicas(cluster, states),
-    audit,
   ];
-  const working = Promise.all(workloads.map((workload) => workload.run()));
-  await world.sleep(world.plan.workMs);
-  world.isWorking = false;
-  world.note('run', 'the faults end');
-  await Promise.all([faults.repairAll(), working]);
-  await checkAtRest(cluster);
-  if (world.phases.length > 0)
-    world.violate('available', `still under way: ${world.phases.join()}`);
-  for (const workload of workloads) await workload.check();
-  await checkHistories(cluster, states);
-  await checkArchive(cluster, states, audit);
+}
+
+/** Fewer clients, because these runs have more nodes. */
+function clientsOfTeams(cluster: Cluster, states: States): Workload[] {
+  return [
+    new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
+    new Names(cluster, { names: ['d1'], pace: 12, isInPlace: true, hasScripts: true }),
+    ...RECORDED.slice(1).map((name) => new Recorded(cluster, name)),
+    new Session(cluster, 'session1'),
+    new Ledger(cluster),
+    new Connection(cluster),
+    new Past(cluster, states),
+    new ClientReplicas(cluster, states),
+    new Operator(cluster, [SHARED, ...RECORDED.slice(1)]),
+  ];
 }
 
 /** Waits for the cluster to form, and creates what the workloads need. */

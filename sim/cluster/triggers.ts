@@ -87,6 +87,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
+  if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   const copies = bug.includes('side by side') ? 'all' : 'one';
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;

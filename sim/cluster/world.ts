@@ -34,6 +34,7 @@ export type Invariant =
   | 'moments'
   | 'names'
   | 'past'
+  | 'placement'
   | 'recorded'
   | 'replica'
   | 'restored'
@@ -83,10 +84,12 @@ export class World {
   readonly slow: Set<string> = new Set();
   /** The kind and phase of each operation on a database that is under way. */
   phases: readonly string[] = [];
+  /** The phases of moves that were entered a moment ago, each with that time. */
+  readonly movePhases: Map<string, number> = new Map();
   /** Called when an operation on a database starts or ends. */
   onOperation: () => void = () => {};
-  /** Called when an operation enters a phase. */
-  onPhase: (phase: string) => void = () => {};
+  /** Called when an operation or a move enters a phase, with the node that it happens on. */
+  onPhase: (phase: string, at?: string) => void = () => {};
   /** Called when a copy of the application has the write lock, with the number of its machine. */
   onLocked: (machine: number) => void = () => {};
   /** Called when a node with a damaged file cannot start, and asks to be removed. */
