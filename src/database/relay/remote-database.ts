@@ -88,6 +88,7 @@ export class RemoteDatabase implements GroupDatabase, GroupAccess {
   async execute(request: WriteRequest, epoch = 0): Promise<Reply> {
     const { work, timeoutMs, transaction = null, mayStayOpen = false, key = null } = request;
     checkWork(work);
+    checkToken(transaction);
     if (!request.forward) await this.#refuseHere(timeoutMs);
     let doubt = null as string | null;
     const trip: Trip = {
@@ -114,6 +115,7 @@ export class RemoteDatabase implements GroupDatabase, GroupAccess {
     const { work, timeoutMs, level, channel, transaction = null, mayStayOpen = false } = request;
     const { freshnessMs, isFreshnessStrict, maxLag } = request;
     checkWork(work);
+    checkToken(transaction);
     if (!request.forward && (level === 'weak' || level === 'strong'))
       await this.#refuseHere(timeoutMs);
     const bounds = { freshnessMs, isFreshnessStrict, maxLag };
@@ -232,6 +234,11 @@ export class RemoteDatabase implements GroupDatabase, GroupAccess {
     await this.caughtUp(timeoutMs);
     throw notLeader(this.#route.leader);
   }
+}
+
+/** On the wire, an empty token means none, so the request would run outside its transaction. */
+function checkToken(transaction: string | null): void {
+  if (transaction === '') throw transactionEnded('the transaction is unknown to this node');
 }
 
 function replyOf({ head: { session, ...reply }, bytes: body }: Message<RelayedReply>): Reply {
