@@ -64,7 +64,9 @@ export class Remotes {
       viewOf: (id) => this.#viewOf(id),
       statusOf: (group) => {
         const appliedIndex = groups.endElsewhere(group).index;
-        return { ...node.status(null), group, appliedIndex };
+        // The read level `auto` depends on it, and must not change when a database moves away.
+        const voter = node.members.some(({ id, role }) => id === node.id && role !== 'replica');
+        return { ...node.status(null), group, appliedIndex, voter };
       },
       remove: (id, timeoutMs) =>
         new Promise((resolve, reject) => {
