@@ -118,6 +118,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} lacks a current copy of database {{ $labels.database }}'
           runbook: docs/runbook/QuorliteCopyMissing.md
+      - alert: QuorliteTooFewCopies
+        # A node that is cut off misses all others, so the lowest count is taken.
+        expr: min by (job) (quorlite_placement_lacking) > 0
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} databases have fewer copies than their setting asks for'
+          runbook: docs/runbook/QuorliteTooFewCopies.md
       - alert: QuorliteSinkLostChanges
         expr: sum by (database, sink) (increase(quorlite_sink_lost_total[1h])) > 0
         labels: { severity: warning }

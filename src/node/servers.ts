@@ -17,6 +17,7 @@ import type { BackupCounts } from '../database/requests/report.ts';
 import { writeClockMetrics } from '../server/metrics/clock-metrics.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
+import { writePlacementMetrics } from '../server/metrics/placement-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -123,6 +124,7 @@ function reportsOf(
       writeSinks(out, sinks.reports);
       writeHistoryMetrics(out, databases.history, archive?.status ?? null);
       writeClockMetrics(out, databases.clock);
+      writePlacementMetrics(out, databases.placement.counts());
       sidecar?.writeMetrics(out);
     },
   };

@@ -16,6 +16,7 @@ import { consoleRoutes } from './admin/console-routes.ts';
 import { databaseRoutes } from './admin/database-routes.ts';
 import { activeRoutes, healthRoutes, type MoreChecks } from './admin/health-routes.ts';
 import { monitoringRoutes } from './admin/monitoring-routes.ts';
+import { placementRoutes } from './admin/placement-routes.ts';
 import { profileRoutes } from './admin/profile-routes.ts';
 import { userRoutes } from './admin/user-routes.ts';
 import { changeRoutes } from './changes/routes.ts';
@@ -143,6 +144,7 @@ export class HttpServer {
       ...tursoRoutes({ answers, subscribers: this.#subscribers }),
       ...libsqlRoutes(answers, databases),
       ...databaseRoutes(databases, answers),
+      ...placementRoutes(databases.placement, answers),
       ...loadRoutes(databases, answers),
       ...userRoutes(options.directory, answers),
       ...healthRoutes(answers, users, databases, options.readiness),

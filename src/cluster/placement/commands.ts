@@ -6,10 +6,10 @@ import type { Operations } from '../catalog/operations.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Reconciler } from '../catalog/reconciler.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { cohortsAfter } from './cohorts.ts';
+import { cohortsAfter, cohortsIn } from './cohorts.ts';
 import { areSameNodes } from './placement.ts';
 import { type Assignment, planRebalance } from './rebalance.ts';
-import { reportOn } from './report.ts';
+import { lackingIn, reportOn } from './report.ts';
 import { preparePlacement } from './sites.ts';
 import { landscapeOf, nextId, overMoreZones } from './teams.ts';
 import { changesFor, setDrain } from './transitions.ts';
@@ -18,6 +18,9 @@ import { changesFor, setDrain } from './transitions.ts';
 const ASSIGNED_MAX = 250;
 
 type CommandParts = Parts & { readonly operations: Operations; readonly reconciler: Reconciler };
+
+/** How many databases have the setting `copies`, lack a copy, and have yet to move. */
+export type PlacementCounts = Readonly<Record<'databases' | 'lacking' | 'remaining', number>>;
 
 /** What an operator can ask of the placement. Each command only edits rows of the catalog. */
 export class Placements implements PlacementControl {
@@ -29,6 +32,24 @@ export class Placements implements PlacementControl {
 
   async report(): Promise<PlacementReport> {
     return this.#reportOn(await this.#current());
+  }
+
+  /** Counts in this node's catalog, which needs no leader. Returns null if it is not a member. */
+  counts(): PlacementCounts | null {
+    try {
+      const {
+        agent: { catalog },
+        reconciler: { presence },
+      } = this.#parts();
+      return {
+        databases: cohortsIn(catalog).reduce((sum, { records }) => sum + records.size, 0),
+        lacking: lackingIn(catalog, presence),
+        remaining: reportOn(catalog, presence).remaining,
+      };
+    } catch (error) {
+      if (error instanceof QuorliteError) return null;
+      throw error;
+    }
   }
 
   async drain(

@@ -17,7 +17,7 @@ function backupHandler({ answers, logger }: Omit<ClusterRoutesOptions, 'server'>
   return async (exchange) => {
     const { method, parameters, response, database } = exchange;
     const { backup: content, noLeader, timeoutMs } = parameters;
-    if (!noLeader && redirects(answers, exchange)) return;
+    if (!noLeader && (await redirects(answers, exchange))) return;
     const level = noLeader ? 'none' : 'linearizable';
     const request = { content, level, timeoutMs, caller: response } as const;
     const { index, generation = 0, servedBy, pieces } = await database.backup(request);

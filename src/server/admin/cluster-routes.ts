@@ -2,6 +2,7 @@ import { clientUrl } from '../../base/pure/address.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { findLeader } from '../common/find-leader.ts';
 import { parseRemove, parseStepdown } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -63,8 +64,8 @@ function nodesHandler({ answers }: ClusterRoutesOptions): Handler {
 
 /** `GET /leader` */
 function leaderHandler({ answers }: ClusterRoutesOptions): Handler {
-  return ({ response, parameters, database }) => {
-    const leader = database.leader();
+  return async ({ response, parameters, database }) => {
+    const leader = await findLeader(database, parameters.timeoutMs);
     if (!isReachable(leader)) answers.error(response, NO_LEADER);
     else answers.json(response, nodeDocument(leader), parameters.pretty);
   };
@@ -77,7 +78,7 @@ function stepdownHandler({ answers }: ClusterRoutesOptions): Handler {
     const asked = parseStepdown(await bodyOf(exchange), contentType);
     if (asked.error !== undefined) {
       answers.error(response, { status: 400, text: asked.error });
-    } else if (!redirects(answers, exchange)) {
+    } else if (!(await redirects(answers, exchange))) {
       if (asked.id !== null) await checkSuccessor(database, asked.id);
       const before = database.leader()?.clientAddress;
       try {
@@ -109,7 +110,7 @@ function removeHandler({ answers }: ClusterRoutesOptions): Handler {
     const id = parseRemove(await bodyOf(exchange));
     if (id === null) {
       answers.empty(response, 400);
-    } else if (!redirects(answers, exchange)) {
+    } else if (!(await redirects(answers, exchange))) {
       await database.remove(id, parameters.timeoutMs);
       answers.empty(response, 200, database.leader()?.clientAddress);
     }
@@ -143,17 +144,17 @@ function snapshotHandler({ answers }: ClusterRoutesOptions): Handler {
 /** `GET /status` */
 function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handler {
   return async ({ response, parameters, database }) => {
+    const leader = await findLeader(database, parameters.timeoutMs);
     const nodes = await database.nodes(NO_PROBE_MS).catch((error: unknown) => {
       // `/status` should work even without a leader, so respond with an empty node list.
       logger.debug?.('Cannot list the nodes for the /status response', { error });
       return [];
     });
-    const readiness = database.readiness();
     const document = statusDocument({
       ...server(),
       database: database.status(),
       nodes,
-      ready: readiness.store && readiness.leader !== null,
+      ready: database.readiness().store && leader !== null,
     });
     answers.json(response, subDocument(document, parameters.key), parameters.pretty);
   };
@@ -163,10 +164,10 @@ function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handl
  * If the request has the `redirect` parameter and this node is not the leader, redirects the client
  * to the leader. Sends an error if no leader is known. Returns true if it responded.
  */
-export function redirects(answers: Answers, exchange: Admitted): boolean {
+export async function redirects(answers: Answers, exchange: Admitted): Promise<boolean> {
   const { response, parameters, database } = exchange;
   if (!parameters.redirect) return false;
-  const leader = database.leader();
+  const leader = await findLeader(database, parameters.timeoutMs);
   if (leader?.id === database.status().nodeId) return false;
   if (leader === null) answers.error(response, NO_LEADER);
   else answers.redirect(response, locationOn(leader.clientAddress, exchange));

@@ -74,7 +74,7 @@ export function databaseRoutes(
 function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
   return async (exchange) => {
     const { response, parameters, target } = exchange;
-    const { to, past, force, timeoutMs, pretty } = parameters;
+    const { to, past, force, dryRun, timeoutMs, pretty } = parameters;
     const request = { at: past.at, isForced: force, caller: response };
     const [, name = '', action] = /^([^/]*)\/(\w+)$/.exec(nameIn(exchange)) ?? [];
     switch (action) {
@@ -88,6 +88,11 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
       case 'restore':
         answers.json(response, await databases.restore(name, request), pretty);
         return;
+      case 'move': {
+        const nodes = to.split(',').map((id) => id.trim());
+        answers.json(response, await databases.placement.move(name, nodes, { dryRun }), pretty);
+        return;
+      }
       case 'erase':
         await databases.erase(name, timeoutMs);
         answers.empty(response, 200);
@@ -117,7 +122,7 @@ function changeOf(databases: DatabaseRegistry, answers: Answers): Handler {
       default: {
         const text =
           'use POST /databases/NAME/rename?to=NEW, /fork?to=NEW, /restore?at=TIME, /create, ' +
-          '/settings, /token, /load or /erase';
+          '/settings, /move?to=NODES, /token, /load or /erase';
         throw new QuorliteError('invalid-request', `Unknown action ${target.path}: ${text}`);
       }
     }

@@ -5,6 +5,7 @@ import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
+import { findLeader } from '../common/find-leader.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 
@@ -76,14 +77,14 @@ async function checkParts(
   lines: string[],
   fails: (line: string) => void,
 ): Promise<void> {
+  const leader = await findLeader(database, parameters.timeoutMs);
   const readiness = database.readiness();
-  const leader = database.leader();
-  if (readiness.leader === null) {
+  if (readiness.leader === null || leader === null) {
     // No leader is known. As in rqlite, the line starts with "[+]" even though the check failed.
     fails('[+]leader does not exist');
     return;
   }
-  if (leader !== null && !leader.reachable) {
+  if (!leader.reachable) {
     fails(`[+]leader not contactable: ${leader.error}`);
     return;
   }

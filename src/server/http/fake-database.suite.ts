@@ -186,7 +186,7 @@ const STATUS: DatabaseStatus = {
   diskLow: false,
 };
 
-const ONLY_MAIN = [{ name: 'main', id: 1, settings: DEFAULT_SETTINGS }];
+const ONLY_MAIN = [{ name: 'main', id: 1, settings: DEFAULT_SETTINGS, nodes: ['n1', 'n2', 'n3'] }];
 const PAGE = { databases: ONLY_MAIN, next: undefined, total: 1, covers: () => true };
 
 /** Returns a fake `DatabaseRegistry` that contains only the database `main`. */
@@ -201,6 +201,7 @@ export function databasesOf(main: Database): DatabaseRegistry {
     knownAs: () => undefined,
     knownForSinks: () => [],
     tokens: { issue: refuse, find: refuse },
+    placement: { report: refuse, drain: refuse, move: refuse, rebalance: refuse },
     known: () => ONLY_MAIN,
     list: () => Promise.resolve(ONLY_MAIN),
     knownPage: () => PAGE,

@@ -52,8 +52,14 @@ export interface Parameters {
   readonly promise: Pick<WriteRequest, 'acknowledge'>;
   /** quorlite extension: the database name, or null if not specified. */
   readonly database: string | null;
-  /** quorlite extension: the new database name for a rename or fork. */
+  /** quorlite extension: the new database name for a rename or fork, or the nodes of a move. */
   readonly to: string;
+  /** quorlite extension: the node to drain, or empty. */
+  readonly node: string;
+  /** quorlite extension: ends a drain. */
+  readonly undo: boolean;
+  /** quorlite extension: only reports which databases would move. */
+  readonly dryRun: boolean;
   /** quorlite extension: the moment of a fork or a restore, or which commits to list. */
   readonly past: CommitsRequest;
   /** quorlite extension: which databases to list. */
@@ -259,6 +265,9 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
     promise: values.get('acknowledge') === 'head' ? { acknowledge: 'head' } : {},
     database: values.get('db') ?? null,
     to: values.get('to') ?? '',
+    node: values.get('node') ?? '',
+    undo: values.has('undo'),
+    dryRun: values.has('dry_run'),
     past: {
       at: values.get('at') ?? null,
       limit: Number(values.get('limit') ?? 100),
@@ -285,10 +294,11 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
   };
 }
 
-/** Resolves the level `auto` to `weak` on a voter and to `none` on a read replica. */
+/** Resolves the level `auto`: `none` on a read replica, `weak` on a voter or without a copy. */
 export function levelOf(level: ReadLevel | 'auto', database: Database): ReadLevel {
   if (level !== 'auto') return level;
-  return database.status().voter ? 'weak' : 'none';
+  const { voter, role } = database.status();
+  return voter || role === 'outside' ? 'weak' : 'none';
 }
 
 /** Parses a read level, ignoring case. Unknown values mean `weak`. */

@@ -6,6 +6,7 @@ import { withTimeout } from '../../base/system/waiting.ts';
 import type { NodeView, Reply } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { replyFailure } from '../../sqlite/result/failure.ts';
+import { findLeader } from '../common/find-leader.ts';
 import type { InFlight } from '../common/in-flight.ts';
 import { UNCOUNTED_BYTES } from '../http/body-budget.ts';
 import { refuse } from '../http/error.ts';
@@ -109,7 +110,9 @@ export class DataRoutes {
     const { noLeader, pretty, timeoutMs, wait } = parameters;
     if (key !== null)
       throw new QuorliteError('invalid-request', 'a queued write cannot have an Idempotency-Key');
-    if (!noLeader && database.leader() === null) throw new QuorliteError('no-leader', '');
+    // A leader that is known will do, because the queue finds its successor.
+    if (!noLeader && (database.leader() ?? (await findLeader(database, timeoutMs))) === null)
+      throw new QuorliteError('no-leader', '');
     const queue = queues.of(name, database, access);
     const { sequenceNumber, written } = await queue.add(statements, timeoutMs, response);
     const limit = { clock: SYSTEM_CLOCK, timeoutMs };
