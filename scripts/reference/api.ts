@@ -39,6 +39,8 @@ const OPTIONS: Readonly<Record<string, Types>> = {
 const FLAGS: Readonly<Record<string, string>> = {
   role: 'role',
   zone: 'zone',
+  copies: 'copies',
+  replaceAfterMs: 'replace-after',
   auth: 'auth',
   jwtKey: 'jwt-key',
   functions: 'functions',

@@ -2,6 +2,7 @@ import type { ServerTlsSettings } from '../base/net/tls-settings.ts';
 import { isLoopback, isWildcard } from '../base/pure/address.ts';
 import { QuorliteError } from '../base/pure/errors.ts';
 import type { Address } from '../base/pure/ids.ts';
+import { COPIES } from '../sqlite/request/database-settings.ts';
 import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings } from './server-settings.ts';
 
@@ -75,6 +76,14 @@ export function checkSettings(settings: NodeSettings, names: OptionNames, isTrus
         `set its idle time to at most ${TRANSACTION_IDLE_MS_MAX} ms`,
     );
   }
+}
+
+/** Checks the options of `open` on placement. @throws {QuorliteError} `configuration` */
+export function checkPlacement({ copies, replaceAfterMs }: NodeSettings): void {
+  if (copies !== undefined && !COPIES.includes(copies))
+    throw configurationError('Cannot use the option copies: it must be 3, 5, or 0 for all nodes');
+  if (replaceAfterMs !== undefined && !(Number.isFinite(replaceAfterMs) && replaceAfterMs > 0))
+    throw configurationError('Cannot use the option replaceAfterMs: it must be a positive number');
 }
 
 /** Whether peers must authenticate, with the cluster secret or a certificate from a given CA. */

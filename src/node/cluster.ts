@@ -1,9 +1,11 @@
+import type { PlacementControl } from '../base/pure/placement.ts';
 import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { Database } from '../database/requests/database.ts';
 import { type Cluster, memberOf } from '../sdk/api/cluster.ts';
 import { atText, type NodeOperations, piecesOf, reportWarnings } from '../sdk/api/databases.ts';
 import type { Users } from '../sdk/api/users.ts';
+import { findLeader } from '../server/common/find-leader.ts';
 
 /** Timeout for cluster management requests. */
 export const CLUSTER_MS = 30_000;
@@ -11,15 +13,18 @@ export const CLUSTER_MS = 30_000;
 const REACH_MS = 2_000;
 
 /** Returns the public `Cluster` API for the database that `find` returns. */
-export function clusterOf(find: () => Promise<Database>): Cluster {
+export function clusterOf(find: () => Promise<Database>, placement: PlacementControl): Cluster {
   return {
     members: async () => (await (await find()).nodes(REACH_MS)).map(memberOf),
     leader: async () => {
-      const leader = (await find()).leader();
+      const leader = await findLeader(await find(), CLUSTER_MS);
       return leader === null ? null : memberOf(leader);
     },
     remove: async (id) => (await find()).remove(id, CLUSTER_MS),
     transferLeadership: async (to) => (await find()).transferLeadership(to ?? null, CLUSTER_MS),
+    placement: () => placement.report(),
+    drain: (id, options) => placement.drain(id, options),
+    rebalance: (options) => placement.rebalance(options),
   };
 }
 
@@ -34,6 +39,7 @@ export function databasesOf(databases: NodeDatabases): NodeOperations {
       await databases.configure(name, change, CLUSTER_MS);
     },
     rename: (name, to) => databases.rename(name, to, CLUSTER_MS),
+    move: (name, nodes, options) => databases.placement.move(name, nodes, options),
     fork: async (name, to, { at } = {}) => {
       await databases.fork(name, to, { at: atText(at) });
     },

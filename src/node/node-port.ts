@@ -52,7 +52,7 @@ export class NodePort implements Port {
     this.#names = options.keys.of(options.name, () => this.#newestIndex());
     this.databases = databasesOf(databases);
     this.users = usersOf(options.users);
-    this.cluster = clusterOf(() => this.#find());
+    this.cluster = clusterOf(() => this.#find(), databases.placement);
   }
 
   database(name: string): NodePort {

@@ -25,7 +25,7 @@ import { Quorlite } from '../sdk/api/quorlite.ts';
 import { traced } from '../sdk/api/traced-port.ts';
 import { DEFAULT_WRITE_QUEUE } from '../sqlite/request/write-queue-options.ts';
 import { type AssembledNode, assembleNode } from './assemble.ts';
-import { checkSettings, type OptionNames } from './check.ts';
+import { checkPlacement, checkSettings, type OptionNames } from './check.ts';
 import { NODE_DEFAULTS } from './defaults.ts';
 import { portOf } from './node-port.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -72,6 +72,13 @@ export interface OpenOptions extends Partial<Defaults> {
    * it tries to spread the voters across zones.
    */
   readonly zone?: string;
+  /**
+   * On how many nodes the databases that are created through this node are kept: 3 or 5. Default:
+   * 0, which means all. See docs/placement.md.
+   */
+  readonly copies?: number;
+  /** Time before other nodes take over the copies of an absent node. Default: 10 minutes. */
+  readonly replaceAfterMs?: number;
   /** The secret shared by all nodes. Required when they are on different machines. */
   readonly secret?: string;
   /**
@@ -206,6 +213,8 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   discovery: { mode: true, key: true, config: true } satisfies NamesOf<OpenOptions['discovery']>,
   role: true,
   zone: true,
+  copies: true,
+  replaceAfterMs: true,
   secret: true,
   tls: { ...SERVER_TLS, verifyName: true, noVerify: true } satisfies NamesOf<OpenOptions['tls']>,
   transport: true,
@@ -286,6 +295,7 @@ export async function open(given: OpenOptions): Promise<Quorlite> {
   if (options.memoryBytes !== undefined) setMemoryBytes(options.memoryBytes);
   const settings = settingsOf(options);
   checkSettings(settings, NAMES);
+  checkPlacement(settings);
   const node = await (isTemporary(options.directory) ? assembleTemporary : assembleNode)(settings);
   const { forward = true, signal = null } = options;
   try {

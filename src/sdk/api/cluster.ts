@@ -1,3 +1,5 @@
+import type { MoveOptions, PlacementReport } from '../../base/pure/placement.ts';
+
 /** A node of the cluster. */
 export interface ClusterMember {
   readonly id: string;
@@ -7,6 +9,12 @@ export interface ClusterMember {
   readonly voter: boolean;
   readonly leader: boolean;
   readonly reachable: boolean;
+}
+
+/** Options of `Cluster.drain`. */
+export interface DrainOptions extends MoveOptions {
+  /** Ends the drain, so that the node may get databases again. */
+  readonly undo?: boolean | undefined;
 }
 
 /** Manages the nodes of the cluster. To add a node, start it with the `join` option. */
@@ -42,6 +50,30 @@ export interface Cluster {
    * await db.cluster.transferLeadership();
    */
   transferLeadership(to?: string): Promise<void>;
+  /**
+   * Reports where the databases with `copies` are. See docs/placement.md.
+   *
+   * @example
+   * const { remaining, problems } = await db.cluster.placement();
+   */
+  placement(): Promise<PlacementReport>;
+  /**
+   * Starts moving those databases off a node. They have arrived when `remaining` of `placement()`
+   * is 0.
+   *
+   * @throws {QuorliteError} `invalid-request` if the node is unknown, or no other can take them
+   *
+   * @example
+   * const { waiting } = await db.cluster.drain('n2', { dryRun: true });
+   */
+  drain(id: string, options?: DrainOptions): Promise<PlacementReport>;
+  /**
+   * Starts spreading them evenly. It counts databases, and not their bytes.
+   *
+   * @example
+   * const { remaining } = await db.cluster.rebalance();
+   */
+  rebalance(options?: MoveOptions): Promise<PlacementReport>;
 }
 
 /** Converts a node to its public form, in which `peerAddress` is called `address`. */

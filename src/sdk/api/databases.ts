@@ -2,6 +2,7 @@ import type { ChainView } from '../../base/pure/chain-policy.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';
+import type { MoveOptions, PlacementReport } from '../../base/pure/placement.ts';
 import type { TokenOptions } from '../../cluster/users/token-options.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
@@ -12,6 +13,10 @@ export interface DatabaseInfo {
   /** The id changes when the content of the database is replaced. */
   readonly id: number;
   readonly settings: DatabaseSettings;
+  /** The nodes that have a copy. A node of release 0.3 does not send them. */
+  readonly nodes?: readonly string[];
+  /** While the database moves, the nodes that will have a copy. */
+  readonly movingTo?: readonly string[];
   /** The nodes of the chain, if the database uses chain replication. */
   readonly chain?: ChainView;
   /** How far back the database can be restored. Absent if the node has no earlier state of it. */
@@ -94,6 +99,14 @@ export interface Databases {
    * await db.databases.rename('shop', 'shop-2026');
    */
   rename(name: string, to: string): Promise<void>;
+
+  /**
+   * Starts moving a database to these nodes. It needs the setting `copies`, and that many nodes.
+   * `cluster.placement()` shows the progress.
+   *
+   * @throws {QuorliteError} `unknown-database`; `invalid-request` if the nodes do not suit
+   */
+  move(name: string, nodes: readonly string[], options?: MoveOptions): Promise<PlacementReport>;
 
   /**
    * Creates an independent copy of a database. Later writes to one do not affect the other. With

@@ -2,7 +2,7 @@
 
 export type { BackupOptions } from './backup.ts';
 export type { ChangesOptions, RowChange, TransactionChanges } from './changes.ts';
-export type { Cluster, ClusterMember } from './cluster.ts';
+export type { Cluster, ClusterMember, DrainOptions } from './cluster.ts';
 export type {
   At,
   DatabaseInfo,
@@ -17,6 +17,13 @@ export type {
 } from './databases.ts';
 export type { Commit, DroppedDatabase, HistoryWindow, Restored } from '../../base/pure/history.ts';
 export type { PageOptions } from '../../base/pure/name-page.ts';
+export type {
+  MoveOptions,
+  Moves,
+  NodePlacement,
+  PlacementReport,
+  TeamPlacement,
+} from '../../base/pure/placement.ts';
 export type { Permission } from '../../cluster/users/permission.ts';
 export type { TokenOptions } from '../../cluster/users/token-options.ts';
 export type { DatabaseGrant } from '../../cluster/users/user.ts';

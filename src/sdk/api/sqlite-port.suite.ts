@@ -33,7 +33,15 @@ export class SqlitePort implements Port {
 
   constructor() {
     const none = (): Promise<never> => Promise.reject(new Error('This test has no cluster'));
-    this.cluster = { members: none, leader: none, remove: none, transferLeadership: none };
+    this.cluster = {
+      members: none,
+      leader: none,
+      remove: none,
+      transferLeadership: none,
+      placement: none,
+      drain: none,
+      rebalance: none,
+    };
     const changes = {
       create: none,
       configure: none,
@@ -42,7 +50,7 @@ export class SqlitePort implements Port {
       load: none,
       drop: none,
     };
-    this.databases = { list: none, token: none, ...changes };
+    this.databases = { list: none, token: none, move: none, ...changes };
     const tokens = { addToken: none, removeToken: none };
     this.users = { list: none, add: none, set: none, remove: none, ...tokens };
   }

@@ -12,6 +12,7 @@ import {
   reportWarnings,
   type RestoreOptions,
 } from '../api/databases.ts';
+import { placementOf } from './placement.ts';
 import type { Send, Task } from './sender.ts';
 
 const CHANGE_MS = 30_000;
@@ -69,6 +70,7 @@ export function databasesOf(send: Send): NodeOperations {
       change('POST', name, '/settings', { settings, copies: settings.protocol !== undefined }),
     rename: (name, to) =>
       change('POST', name, `/rename?to=${encodeURIComponent(to)}`, { copies: true }),
+    move: (name, nodes, options) => placementOf(send).move(name, nodes, options),
     fork: (name, to, { at } = {}) =>
       change('POST', name, `/fork?to=${encodeURIComponent(to)}${atOf('&', at)}`, { copies: true }),
     load: async (name, source, options = {}) => {

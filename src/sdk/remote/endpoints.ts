@@ -21,10 +21,15 @@ interface KnownEndpoint extends Endpoint {
 /** How long an unreachable node is skipped. */
 const DOWN_MS = 3_000;
 
-/** The nodes that a client knows, and the one that it currently uses. */
+/** For how many databases a client remembers a node. With long names, that is about 2 MB. */
+export const DATABASES_MAX = 10_000;
+
+/** The nodes that a client knows, the one that it currently uses, and one for each database. */
 export class Endpoints {
   readonly #list: KnownEndpoint[];
   #current = 0;
+  /** The node that last served each database. None of them is marked as down. */
+  readonly #servers = new Map<string, KnownEndpoint>();
 
   /**
    * `scheme` and `credentials` are defaults for URLs that do not specify their own.
@@ -54,8 +59,13 @@ export class Endpoints {
     return this.#list.map(({ url }) => baseOf(url));
   }
 
-  /** Returns the current node, or the next available one if the current node is marked as down. */
-  pick(nowMs: number): Endpoint {
+  /**
+   * Returns the node that last served `database`. Without one, returns the current node, or the
+   * next available one if the current node is marked as down.
+   */
+  pick(nowMs: number, database?: string): Endpoint {
+    const server = database === undefined ? undefined : this.#servers.get(database);
+    if (server !== undefined) return server;
     const count = this.#list.length;
     for (let step = 0; step < count; step++) {
       const at = (this.#current + step) % count;
@@ -78,20 +88,26 @@ export class Endpoints {
   /** Marks the node at `url` as down, so that it is skipped for a while. */
   markDown(url: URL, nowMs: number): void {
     const endpoint = this.#list.find((known) => known.url === url);
-    if (endpoint !== undefined) endpoint.downUntilMs = nowMs + DOWN_MS;
+    if (endpoint === undefined) return;
+    endpoint.downUntilMs = nowMs + DOWN_MS;
+    this.#forget(endpoint);
   }
 
   /** Moves on from `url` to the next node, without marking `url` as down. */
-  rotate(url: URL): void {
+  rotate(url: URL, database?: string): void {
+    if (database !== undefined && this.#servers.get(database)?.url === url)
+      this.#servers.delete(database);
     if (this.#list[this.#current]?.url !== url) return;
     this.#current = (this.#current + 1) % this.#list.length;
   }
 
-  /** Switches to the node at `address`, if it is known and not marked as down. */
-  prefer(address: string, nowMs: number): void {
+  /** Switches to the node at `address`, which served `database`, unless it is unknown or down. */
+  prefer(address: string, nowMs: number, database?: string): void {
     const at = this.#list.findIndex(({ url }) => url.host === address);
     const endpoint = this.#list[at];
-    if (endpoint !== undefined && endpoint.downUntilMs <= nowMs) this.#current = at;
+    if (endpoint === undefined || endpoint.downUntilMs > nowMs) return;
+    this.#current = at;
+    if (database !== undefined) this.#remember(database, endpoint);
   }
 
   /**
@@ -112,11 +128,24 @@ export class Endpoints {
       const authorization = sameScheme.find((one) => one.authorization !== '')?.authorization ?? '';
       kept.push({ url: withoutUser(url), authorization, given: false, downUntilMs: 0 });
     }
+    for (const endpoint of this.#list) if (!kept.includes(endpoint)) this.#forget(endpoint);
     this.#list.splice(0, this.#list.length, ...kept);
     this.#current = Math.max(
       0,
       kept.findIndex((endpoint) => endpoint === current),
     );
+  }
+
+  /** At the limit, the database that was added first gives way. */
+  #remember(database: string, server: KnownEndpoint): void {
+    this.#servers.set(database, server);
+    if (this.#servers.size <= DATABASES_MAX) return;
+    this.#servers.delete(must(this.#servers.keys().next().value, () => 'No database'));
+  }
+
+  #forget(endpoint: KnownEndpoint): void {
+    for (const [database, server] of this.#servers)
+      if (server === endpoint) this.#servers.delete(database);
   }
 }
 

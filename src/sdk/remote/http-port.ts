@@ -3,6 +3,7 @@ import { addAbortSignal, Readable } from 'node:stream';
 import { ByteReader } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { PlacementControl } from '../../base/pure/placement.ts';
 import { parsePosition, positionId } from '../../base/pure/stream-position.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { ChangesPart } from '../../database/changes/cursor.ts';
@@ -20,6 +21,7 @@ import { databasesOf, upload, type UploadOptions } from './databases.ts';
 import type { ExchangeOutcome } from './exchange.ts';
 import { CursorReader, readPipeline } from './hrana-answer.ts';
 import { closeOf, cursorOf, pipelineOf } from './hrana-request.ts';
+import { placementOf } from './placement.ts';
 import type { Send, Sender, Task } from './sender.ts';
 import { usersOf } from './users.ts';
 
@@ -69,11 +71,15 @@ export class HttpPort implements Port, AsyncDisposable {
     this.#names = keys.of(name, () => this.#newestIndex());
     this.#sender = sender;
     this.#close = close;
-    this.#send = name === null ? (task) => sender.send(task) : sendTo(name, sender);
+    this.#send =
+      name === null ? (task) => sender.send({ ...task, database: 'main' }) : sendTo(name, sender);
     this.databases = databasesOf((task) => sender.send(task));
     this.users = usersOf((task) => sender.send(task));
     this.administration = new Administration(this.#send);
-    this.cluster = clusterOf(this.administration);
+    this.cluster = clusterOf(
+      this.administration,
+      placementOf((task) => sender.send(task)),
+    );
   }
 
   database(name: string): HttpPort {
@@ -239,6 +245,7 @@ function sendTo(name: string, sender: Sender): Send {
     const { target } = task;
     return sender.send({
       ...task,
+      database: name,
       target: `${target}${target.includes('?') ? '&' : '?'}${database}`,
     });
   };
@@ -273,7 +280,7 @@ async function* backupChunks(pieces: AsyncIterable<Uint8Array> | []): AsyncGener
   }
 }
 
-function clusterOf(administration: Administration): Cluster {
+function clusterOf(administration: Administration, placement: PlacementControl): Cluster {
   const members = async (): Promise<readonly ClusterMember[]> =>
     (await administration.nodes()).map(memberOf);
   const leader = async (): Promise<ClusterMember | null> =>
@@ -287,5 +294,13 @@ function clusterOf(administration: Administration): Cluster {
       if (!isRefused || to === undefined || (await leader())?.id !== to) throw error;
     }
   };
-  return { members, leader, remove: (id) => administration.remove(id), transferLeadership };
+  return {
+    members,
+    leader,
+    remove: (id) => administration.remove(id),
+    transferLeadership,
+    placement: () => placement.report(),
+    drain: (id, options) => placement.drain(id, options),
+    rebalance: (options) => placement.rebalance(options),
+  };
 }

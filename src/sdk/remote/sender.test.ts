@@ -22,6 +22,21 @@ function clientOf(
 
 const WRITE = 'DELETE FROM a';
 
+test('the client returns to the node that served each database', async () => {
+  const servers = new Map<string, string>();
+  const script: Script = ({ target }) => ({
+    ...DONE,
+    headers: { 'X-RQLITE-SERVED-BY': servers.get(target.slice(-1)) ?? '' },
+  });
+  await using first = await FakeServer.start(script);
+  await using second = await FakeServer.start(script);
+  servers.set('x', first.address).set('y', second.address);
+  await using db = clientOf([first, second]);
+  for (const name of 'xyxyxy') await db.database(name).query('SELECT 1');
+  const names = ({ data }: FakeServer): string => data.map(({ target }) => target.at(-1)).join('');
+  assert.deepEqual([names(first), names(second)], ['xyxx', 'yy']);
+});
+
 test('the client skips an unreachable node and keeps using the next one', async () => {
   await using server = await FakeServer.start(() => DONE);
   await using db = clientOf([DEAD_ADDRESS, server]);

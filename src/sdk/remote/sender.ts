@@ -26,6 +26,8 @@ export interface SenderOptions extends Credentials {
 export interface Task {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly target: string;
+  /** The database that the request is for. It goes first to the node that last served that. */
+  readonly database?: string;
   /** A streamed body goes to the first node that accepts a connection and is never resent. */
   readonly body: Body;
   /** Time limit for the request, including all retries. */
@@ -128,7 +130,7 @@ export class Sender {
     for (let tries = 1; ; tries++) {
       task.signal?.throwIfAborted();
       if (this.#isClosed) throw doubt ?? new QuorliteError('stopping', 'The client is closed');
-      const endpoint = this.#endpoints.pick(performance.now());
+      const endpoint = this.#endpoints.pick(performance.now(), task.database);
       const outcome = await this.#exchange(endpoint, task, { deadline, tries });
       if (task.isOnce !== true) task.signal?.throwIfAborted();
       const error = this.#classify(outcome, endpoint.url, task);
@@ -188,7 +190,7 @@ export class Sender {
   #classify(
     outcome: ExchangeOutcome,
     url: URL,
-    { errorOf = refusalOf }: Task,
+    { errorOf = refusalOf, database }: Task,
   ): QuorliteError | null {
     const now = performance.now();
     if (outcome.kind !== 'answered') {
@@ -201,9 +203,9 @@ export class Sender {
     if (refusal === null) {
       // Send the next request directly to the node that executed this one, usually the leader. That
       // saves another node from having to forward it.
-      this.#endpoints.prefer(outcome.servedBy, now);
+      this.#endpoints.prefer(outcome.servedBy, now, database);
       this.#discoverSoon();
-    } else if (isWorthRetry(refusal, 'soon', 'elsewhere')) this.#endpoints.rotate(url);
+    } else if (isWorthRetry(refusal, 'soon', 'elsewhere')) this.#endpoints.rotate(url, database);
     return refusal;
   }
 
