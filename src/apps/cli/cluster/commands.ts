@@ -4,8 +4,9 @@ import { addCommand, addGroup, type CommandSpec, URL_ARGUMENT } from '../command
 import { dropOptions, jsonOption, shellOptions } from '../options.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, type OptionTable } from '../options/table.ts';
-import { duration } from '../options/value.ts';
+import { duration, flag } from '../options/value.ts';
 import type { Format } from '../output.ts';
+import { type MoveCommandOptions, moveNotes, moveOptions } from './move-options.ts';
 
 /** Options of `quorlite status` and `quorlite cluster list`. The timeout is in milliseconds. */
 export interface ViewOptions extends AccessOptions, Format {
@@ -61,8 +62,8 @@ const REMOVE: CommandSpec<RemoveOptions> = {
   name: 'remove',
   summary: 'Remove a node from the cluster for good.',
   notes:
-    'The node may be running or down. The command returns when no database needs the node any\n' +
-    'more, and can be repeated. Needs the permission "remove".\n',
+    'The node may be running or down, and is drained first. The command returns when no\n' +
+    'database needs the node any more, and can be repeated. Needs the permission "remove".\n',
   argument: { name: '<id>', about: 'the node' },
   options: {
     yes: dropOptions.yes,
@@ -88,11 +89,51 @@ const TRANSFER: CommandSpec<TransferOptions> = {
   run: async (options, id) => (await import('./transfer.ts')).transfer(options, id),
 };
 
+const PLACEMENT: CommandSpec<AccessOptions & Format> = {
+  name: 'placement',
+  summary: 'Show where the databases with "copies" are.',
+  notes: 'PLANNED counts the databases of a node after all moves. Needs the permission "status".\n',
+  argument: null,
+  options: { json: jsonOption, ...accessOptions },
+  envPrefix,
+  run: async (options) => (await import('./placement.ts')).placement(options),
+};
+
+const DRAIN: CommandSpec<MoveCommandOptions & { readonly undo: boolean }> = {
+  name: 'drain',
+  summary: 'Move the databases with "copies" off a node.',
+  notes: moveNotes('remove'),
+  argument: { name: '<id>', about: 'the node' },
+  options: {
+    undo: option(flag(), { about: 'let the node get databases again', default: 'false' }),
+    ...moveOptions,
+  },
+  envPrefix,
+  run: async (options, id) =>
+    (await import('./moves.ts')).runMoves(options, ({ cluster }) =>
+      cluster.drain(id ?? '', options),
+    ),
+};
+
+const REBALANCE: CommandSpec<MoveCommandOptions> = {
+  name: 'rebalance',
+  summary: 'Spread the databases with "copies" evenly.',
+  notes: moveNotes('databases'),
+  argument: null,
+  options: moveOptions,
+  envPrefix,
+  run: async (options) =>
+    (await import('./moves.ts')).runMoves(options, ({ cluster }) => cluster.rebalance(options)),
+};
+
 /** Adds `status`, and `cluster` with its subcommands. */
 export function addClusterCommands(program: Command, onExit: (code: number) => void): void {
   addCommand(program, STATUS, onExit);
-  const cluster = addGroup(program, 'cluster', 'List and remove nodes, and transfer leadership.');
+  const cluster = addGroup(program, 'cluster', 'Manage nodes, leaders and where databases are.');
   addCommand(cluster, LIST, onExit);
   addCommand(cluster, REMOVE, onExit);
   addCommand(cluster, TRANSFER, onExit);
+  addCommand(cluster, PLACEMENT, onExit);
+  addCommand(cluster, DRAIN, onExit);
+  addCommand(cluster, REBALANCE, onExit);
 }

@@ -10,7 +10,10 @@ import { confirm, unconfirmed } from '../confirm.ts';
 import { connectTo } from '../connect.ts';
 import { withRemedy } from '../failure.ts';
 import { columnLines, print } from '../output.ts';
+import { Progress } from '../progress.ts';
 import type { RemoveOptions, ViewOptions } from './commands.ts';
+import { glanceAt, watchMoves } from './moves.ts';
+import { hasPlacement } from './placement.ts';
 
 /** A proxy may fail at once, and must not be asked in a tight loop. */
 const RETRY_MS = 500;
@@ -39,11 +42,27 @@ export async function list(options: ViewOptions): Promise<number> {
 /** `quorlite cluster remove`: asks for confirmation unless `--yes` is given. */
 export async function remove(options: RemoveOptions, id: string): Promise<number> {
   await using port = await connectTo(options);
+  const report = await glanceAt(port);
+  const isPlaced = report !== null && hasPlacement(report);
+  if (isPlaced && report.nodes.some((node) => node.id === id))
+    console.error(`Warning: ${id} takes its part of the history of databases with "copies" along.`);
   if (!options.yes && !(await confirm(`Remove ${id} from the cluster for good?`)))
     throw unconfirmed(`remove ${id}`);
-  await removeWithin(port.cluster, id, options.wait);
+  if (isPlaced) await removeWatching(port, id, options.wait);
+  else await removeWithin(port.cluster, id, options.wait);
   process.stdout.write(`Removed ${id}.\n`);
   return 0;
+}
+
+/** Removes a node, and shows how its databases move away. */
+async function removeWatching(port: HttpPort, id: string, waitMs: number): Promise<void> {
+  const progress = new Progress(process.stderr, 0);
+  const ended = new AbortController();
+  const attempt = (): Promise<void> => port.cluster.remove(id).finally(() => progress.clear());
+  await Promise.all([
+    removeWithin({ remove: attempt }, id, waitMs).finally(() => ended.abort()),
+    watchMoves(port, progress, ended.signal),
+  ]);
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
 import { REPORTED_MAX } from '../../../database/requests/report.ts';
 import { withPassword } from '../connect.ts';
 import type { Finding } from '../doctor/finding.ts';
@@ -18,7 +19,7 @@ export async function status(options: ViewOptions): Promise<number> {
 
 /** Formats a summary. The number of lines follows the nodes, and not the databases. */
 export function statusLines(summary: Summary): readonly string[] {
-  const { leader, databases, partial, nodes, archive, problems } = summary;
+  const { leader, databases, partial, nodes, archive, placement, problems } = summary;
   const rows = nodes.map(({ id, url, version, voter, up, leads, lagEntries, diskFreeBytes }) => [
     id,
     up ? 'up' : 'DOWN',
@@ -36,6 +37,7 @@ export function statusLines(summary: Summary): readonly string[] {
     ...columnLines([HEAD, ...rows]),
     '',
     `Databases: ${countText(databases)}${covered}`,
+    ...(placement === undefined ? [] : [`Placement: ${placementText(placement)}`]),
     `Archive:   ${archiveText(archive)}`,
     ...problemLines(problems),
   ];
@@ -47,6 +49,11 @@ function headlineOf({ available, leader, nodes }: Summary): string {
   const state = available ? 'available' : 'UNAVAILABLE';
   const led = leader === null ? 'main has no leader' : `${leader} leads main`;
   return `The cluster is ${state}: ${up} of ${voters.length} voters are up, and ${led}.`;
+}
+
+function placementText({ databases, lacking, remaining }: PlacementCounts): string {
+  const state = `${countText(lacking)} lacking a copy, ${countText(remaining)} yet to move`;
+  return `${countText(databases)} with copies, ${state}`;
 }
 
 function archiveText(archive: ArchiveSummary | null): string {

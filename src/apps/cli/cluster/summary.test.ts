@@ -71,3 +71,16 @@ test('summaryOf() counts a node as up if only the other nodes reach it', () => {
   assert.deepEqual(judged(true), [true, 'This command cannot ask http://b: refused']);
   assert.deepEqual(judged(false), [false, 'The cluster cannot reach p: gone']);
 });
+
+test('status shows the placement as the best connected node sees it, if there is any', () => {
+  const lineOf = (...nodes: Surveyed[]): string | undefined =>
+    statusLines(summaryOf({ nodes, databases: 9 })).find((line) => line.startsWith('Placement'));
+  const cutOff = seen('a', ['members_connected 0', 'placement_databases 8', 'placement_lacking 8']);
+  const sound = seen('b', [
+    'placement_databases 8',
+    'placement_lacking 1',
+    'placement_remaining 2',
+  ]);
+  assert.equal(lineOf(cutOff, sound), 'Placement: 8 with copies, 1 lacking a copy, 2 yet to move');
+  assert.equal(lineOf(seen('a', ['placement_databases 0'])), undefined);
+});

@@ -1,9 +1,11 @@
 /** Condenses the answers of the nodes to the document that `quorlite status --json` prints. */
 
+import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
 import { REPORTED_MAX } from '../../../database/requests/report.ts';
 import { judgeArchive } from '../doctor/archive.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { type Observation, samplesOf } from '../doctor/observe.ts';
+import { placementSeen } from '../doctor/placement.ts';
 import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
 import type { Survey, Surveyed } from './survey.ts';
 
@@ -41,6 +43,8 @@ export interface Summary {
   readonly partial: boolean;
   readonly nodes: readonly NodeSummary[];
   readonly archive: ArchiveSummary | null;
+  /** Absent if no database has the setting `copies`. */
+  readonly placement?: PlacementCounts;
   readonly problems: readonly Finding[];
 }
 
@@ -51,6 +55,7 @@ export function summaryOf({ nodes: surveyed, databases }: Survey): Summary {
   const voters = nodes.filter(({ voter }) => voter);
   const hasMajority = 2 * voters.filter(({ up }) => up).length > voters.length;
   const leader = leaderOf(surveyed);
+  const placement = placementSeen(seen);
   return {
     available: hasMajority && leader !== null,
     leader,
@@ -58,6 +63,7 @@ export function summaryOf({ nodes: surveyed, databases }: Survey): Summary {
     partial: seen.some(({ metrics }) => samplesOf(metrics, 'raft_term').length >= REPORTED_MAX),
     nodes,
     archive: archiveOf(seen),
+    ...(placement === null ? {} : { placement }),
     problems: problemsOf(surveyed, seen),
   };
 }

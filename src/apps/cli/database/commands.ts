@@ -2,11 +2,12 @@ import type { Command } from 'commander';
 
 import { PAGE_MAX } from '../../../base/pure/name-page.ts';
 import type { NodeOperations } from '../../../sdk/api/databases.ts';
+import { type MoveCommandOptions, moveNotes, moveOptions } from '../cluster/move-options.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
 import { dropOptions, jsonOption, type ListOptions, setOptions } from '../options.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional } from '../options/table.ts';
-import { count, flag, text } from '../options/value.ts';
+import { count, flag, text, textList } from '../options/value.ts';
 import { addHistoryCommands } from './history-commands.ts';
 import { type ProtocolOptions, protocolOptions, protocolSettings } from './protocol-options.ts';
 import { addTenantCommands } from './tenant-commands.ts';
@@ -45,6 +46,21 @@ const RENAME: CommandSpec<AccessOptions> = {
   run: change((databases, name, to) => databases.rename(name, to)),
 };
 
+const MOVE: CommandSpec<MoveCommandOptions & { readonly to: readonly string[] }> = {
+  ...COMMON,
+  name: 'move',
+  summary: 'Move a database with "copies" to other nodes.',
+  notes: moveNotes('databases'),
+  options: {
+    to: option(textList('node'), { about: 'one node for each copy', default: '' }),
+    ...moveOptions,
+  },
+  run: async (options, name) =>
+    (await import('../cluster/moves.ts')).runMoves(options, ({ databases }) =>
+      databases.move(name ?? '', options.to, options),
+    ),
+};
+
 /** Adds `database` and its subcommands. */
 export function addDatabaseCommands(program: Command, onExit: (code: number) => void): void {
   const summary = 'List, create, change, restore and drop the databases of a cluster.';
@@ -66,6 +82,7 @@ export function addDatabaseCommands(program: Command, onExit: (code: number) => 
   );
   addCommand(database, LIST, onExit);
   addCommand(database, RENAME, onExit);
+  addCommand(database, MOVE, onExit);
   addHistoryCommands(database, onExit);
   addTenantCommands(database, onExit);
   addCommand(

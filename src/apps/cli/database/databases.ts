@@ -83,6 +83,8 @@ export function set(given: SetOptions, name: string): Promise<number> {
       ['changes-size', sizeText(settings.changesMaxBytes)],
       ['changes-age', durationText(settings.changesMaxAgeMs)],
       ['history', durationText(settings.historyMs)],
+      // A node of release 0.3 does not send this setting.
+      ['copies', String(settings.copies || 0)],
       ['protocol', settings.protocol],
       ...Object.entries(chain ?? {}).map(([key, value]) => [`chain-${key}`, String(value)]),
     ];

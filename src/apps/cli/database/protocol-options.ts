@@ -1,9 +1,11 @@
 import type { ChainPolicy, Protocol } from '../../../base/pure/chain-policy.ts';
+import { COPIES } from '../../../sqlite/request/database-settings.ts';
 import { optional, type OptionTable } from '../options/table.ts';
-import { count, oneOf, textList } from '../options/value.ts';
+import { count, oneOf, textList, type ValueType } from '../options/value.ts';
 
 /** Replication options of a database. An option that was not given is null. */
 export interface ProtocolOptions {
+  readonly copies: number | null;
   readonly protocol: Protocol | null;
   readonly chainOrder: readonly string[] | null;
   readonly chainLength: number | null;
@@ -13,10 +15,19 @@ export interface ProtocolOptions {
   readonly chainRestartEpoch: number | null;
 }
 
+const copyWords = oneOf(COPIES.map(String));
+
+/** The values of `--copies`. */
+export const copyCount: ValueType<number> = {
+  ...copyWords,
+  parse: (value) => Number(copyWords.parse(value)),
+};
+
 const number = count({ min: 0, max: 255 });
 
 /** Replication options shared by `database create` and `database set`. */
 export const protocolOptions: OptionTable<ProtocolOptions> = {
+  copies: optional(copyCount, { about: 'number of nodes that keep the database; 0 means all' }),
   protocol: optional(oneOf(['raft', 'chain']), {
     about: 'replication protocol; with "chain", every member can serve strong reads',
   }),
@@ -46,6 +57,7 @@ export const protocolOptions: OptionTable<ProtocolOptions> = {
 
 /** Builds database settings from the command-line options, omitting options that are not set. */
 export function protocolSettings(given: ProtocolOptions): {
+  readonly copies?: number;
   readonly protocol?: Protocol;
   readonly chain?: Partial<ChainPolicy>;
 } {
@@ -58,6 +70,7 @@ export function protocolSettings(given: ProtocolOptions): {
     restartEpoch: given.chainRestartEpoch,
   }).filter(([, value]) => value !== null);
   return {
+    ...(given.copies === null ? {} : { copies: given.copies }),
     ...(given.protocol === null ? {} : { protocol: given.protocol }),
     ...(policy.length === 0 ? {} : { chain: Object.fromEntries(policy) }),
   };

@@ -1,9 +1,12 @@
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
+import type { HttpPort } from '../../../sdk/remote/http-port.ts';
+import { glanceAt } from '../cluster/moves.ts';
 import { connectTo, type Destination, memberAt, withPassword } from '../connect.ts';
 import type { AccessOptions } from '../options/access.ts';
 import { judgeArchive } from './archive.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 import { type Observation, observe } from './observe.ts';
+import { judgePlacement, placementSeen } from './placement.ts';
 import { judgeMembers, judgeNode, judgeSettings, judgeSidecar } from './rules.ts';
 
 /** `quorlite doctor cluster`: gets the member list from one node, then checks each member. */
@@ -25,8 +28,24 @@ export async function checkCluster(options: AccessOptions): Promise<readonly Fin
         return findings.map((finding) => ({ ...finding, node: member.id }));
       });
     const findings = (await Promise.all(each)).flat();
-    return [...judgeMembers(members), ...judgeSettings(seen), ...judgeArchive(seen), ...findings];
+    return [
+      ...judgeMembers(members),
+      ...judgeSettings(seen),
+      ...judgeArchive(seen),
+      ...(await checkPlacement(port, seen)),
+      ...findings,
+    ];
   });
+}
+
+/** The report needs a leader. Without one, the metrics still count the lacking copies. */
+async function checkPlacement(
+  port: HttpPort,
+  seen: readonly Observation[],
+): Promise<readonly Finding[]> {
+  const counts = placementSeen(seen);
+  if (counts === null) return [];
+  return judgePlacement((await glanceAt(port)) ?? { ...counts, problems: [] });
 }
 
 function checkMember(

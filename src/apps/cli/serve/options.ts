@@ -1,10 +1,12 @@
 import type { Address } from '../../../base/pure/ids.ts';
 import { type Role, ROLES } from '../../../base/pure/role.ts';
 import { MEMORY_BYTES_MIN } from '../../../base/system/memory.ts';
+import { REPLACE_AFTER_MS } from '../../../cluster/catalog/node-options.ts';
 import { DISCOVERY_MODES, type DiscoveryMode } from '../../../cluster/discovery/discovery.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import { TRANSPORT_NAMES, type TransportName } from '../../../replication/peer/transports.ts';
 import { atOption } from '../database/history-commands.ts';
+import { copyCount } from '../database/protocol-options.ts';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, NODES_MAX } from '../options.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import {
@@ -56,6 +58,8 @@ export interface ServeOptions {
   readonly clusterSecret: string | null;
   readonly role: Role;
   readonly zone: string;
+  readonly copies: number;
+  readonly replaceAfter: number;
   readonly joinTimeout: number | null;
   readonly leaveOnStop: boolean;
   readonly reapAfter: number | null;
@@ -191,6 +195,16 @@ export const serveOptions: OptionTable<ServeOptions> = {
     group: CLUSTER,
     about: 'location of this node, such as a rack; used to spread voters across failure domains',
     default: NODE_DEFAULTS.zone,
+  }),
+  copies: option(copyCount, {
+    group: CLUSTER,
+    about: 'copies of each database created through this node; 0 means all nodes',
+    default: '0',
+  }),
+  replaceAfter: option(duration({ min: '1s', max: '8760h' }), {
+    group: CLUSTER,
+    about: 'time before other nodes take over the copies of an absent node',
+    default: durationText(REPLACE_AFTER_MS),
   }),
   joinTimeout: optional(duration({ min: '1s', max: '24h' }), {
     group: CLUSTER,

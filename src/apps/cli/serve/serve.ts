@@ -160,6 +160,8 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     clusterSecret: options.clusterSecret,
     role: options.role,
     zone: options.zone,
+    copies: options.copies,
+    replaceAfterMs: options.replaceAfter,
     joinAs: null,
     joinTimeoutMs: options.joinTimeout,
     leavesOnStop: options.leaveOnStop,

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { PlacementReport } from '../../../base/pure/placement.ts';
+import { judgePlacement } from '../doctor/placement.ts';
+import { Progress } from '../progress.ts';
+import { awaitMoves } from './moves.ts';
+import { moveLines } from './placement.ts';
+
+function reportOf(remaining: number, ...problems: string[]): PlacementReport {
+  return { nodes: [], teams: [], moving: [], waiting: [], remaining, lacking: 0, problems };
+}
+
+/** Returns how many databases remain when the wait for three of them ends. */
+async function remainingAfter(waitMs: number, ...reports: PlacementReport[]): Promise<number> {
+  const progress = new Progress({ isTTY: false, columns: 80, write: () => {} }, 3);
+  const next = (): Promise<PlacementReport> => Promise.resolve(reports.shift() ?? reportOf(0));
+  return (await awaitMoves(reportOf(3), { waitMs, stalledMs: 0, next, progress })).remaining;
+}
+
+test('awaitMoves() gives up only at its deadline, or at a problem without progress', async () => {
+  assert.equal(await remainingAfter(Infinity, reportOf(3), reportOf(4), reportOf(2, 'Absent')), 0);
+  assert.equal(await remainingAfter(Infinity, reportOf(2, 'Absent'), reportOf(2, 'Absent')), 2);
+  assert.equal(await remainingAfter(0), 3);
+});
+
+test('moveLines() counts the databases that it does not name', () => {
+  const waiting = [{ from: ['a', 'b'], to: ['a', 'c'], databases: 9, names: ['x', 'y'] }];
+  assert.deepEqual(moveLines({ ...reportOf(9), waiting }), [
+    'STATE    FROM  TO    DATABASES',
+    'waiting  a, b  a, c  x, y, 7 more',
+  ]);
+});
+
+test('judgePlacement() accepts moves, warns of lacking copies, and fails on problems', () => {
+  const levels = (report: PlacementReport): string[] =>
+    judgePlacement(report).map(({ level }) => level);
+  assert.deepEqual(levels(reportOf(3)), ['ok']);
+  assert.deepEqual(levels({ ...reportOf(3, 'Absent'), lacking: 1 }), ['warning', 'error']);
+});

@@ -1,0 +1,41 @@
+import type { PlacementReport } from '../../../base/pure/placement.ts';
+import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
+import { type Finding, judge } from './finding.ts';
+import { type Observation, samplesOf } from './observe.ts';
+import { runbook } from './rules.ts';
+
+/**
+ * Returns the counts of the node that reaches the most others, or null if no database has the
+ * setting `copies`. A node that is cut off misses every copy.
+ */
+export function placementSeen(seen: readonly Observation[]): PlacementCounts | null {
+  const numberOf = ({ metrics }: Observation, name: string): number =>
+    samplesOf(metrics, name)[0]?.value ?? 0;
+  const [best] = seen.toSorted(
+    (a, b) => numberOf(b, 'members_connected') - numberOf(a, 'members_connected'),
+  );
+  if (best === undefined || numberOf(best, 'placement_databases') === 0) return null;
+  return {
+    databases: numberOf(best, 'placement_databases'),
+    lacking: numberOf(best, 'placement_lacking'),
+    remaining: numberOf(best, 'placement_remaining'),
+  };
+}
+
+/** Checks that each database has its copies, and that the moves can end. */
+export function judgePlacement({
+  lacking,
+  remaining,
+  problems,
+}: Pick<PlacementReport, 'lacking' | 'remaining' | 'problems'>): readonly Finding[] {
+  return [
+    judge('placement', `${lacking} database(s) lack a copy, and ${remaining} have yet to move`, [
+      lacking > 0,
+      'warning',
+      `Stop no other node until they have it. ${runbook('TooFewCopies')}`,
+    ]),
+    ...problems.map((problem) =>
+      judge('placement', problem, [true, 'error', runbook('TooFewCopies')]),
+    ),
+  ];
+}
