@@ -34,7 +34,7 @@ export const PAGES: readonly [Page, Page, ...Page[]] = [
   { path: 'schema', title: 'Schema', needs: 'query', View: Schema },
   { path: 'databases', title: 'Databases', needs: null, View: Databases },
   { path: 'changes', title: 'Changes', needs: 'query', View: Changes },
-  { path: 'replication', title: 'Chains and shards', needs: 'status', View: Replication },
+  { path: 'replication', title: 'Replication', needs: 'status', View: Replication },
   { path: 'users', title: 'Users', needs: 'users', View: Users },
 ];
 

@@ -1,10 +1,13 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
+import { configure } from '../api/cluster.ts';
 import { ApiError, download, fetchJson, upload } from '../api/http.ts';
 import { Dialog, field, TypeToConfirm } from '../ui/dialog.tsx';
 import { formatBytes } from '../ui/format.ts';
+import { Await } from '../ui/parts.tsx';
 import { save } from '../ui/save.ts';
+import { useLoad } from '../ui/use-load.ts';
 
 /** The properties of a dialog that acts on the database `name`. */
 export interface ActionProps {
@@ -17,7 +20,12 @@ export interface ActionProps {
 export function Create({ onDone, onClose }: ActionProps): JSX.Element {
   const submit = async (form: FormData, signal: AbortSignal): Promise<void> => {
     const name = field(form, 'name');
-    const body = { protocol: field(form, 'protocol'), changes: form.has('changes') };
+    const copies = field(form, 'copies');
+    const body = {
+      protocol: field(form, 'protocol'),
+      changes: form.has('changes'),
+      ...(copies !== '' && { copies: Number(copies) }),
+    };
     await fetchJson(`/databases/${encodeURIComponent(name)}/create`, {
       method: 'POST',
       body,
@@ -38,12 +46,56 @@ export function Create({ onDone, onClose }: ActionProps): JSX.Element {
           <option value="chain">Chain: strong reads on every member</option>
         </select>
       </label>
+      <label>
+        Copies
+        <select name="copies">
+          <option value="">The default of this node</option>
+          {copyOptions(null)}
+        </select>
+      </label>
       <label class="row">
         <input type="checkbox" name="changes" />
         Record changes
       </label>
     </Dialog>
   );
+}
+
+/** Changes on how many nodes a database is kept. */
+export function Copies({ name, onDone, onClose }: ActionProps): JSX.Element {
+  const loaded = useLoad((signal) =>
+    fetchJson<{ databases: { settings: { copies: number } }[] }>('/databases', {
+      query: { match: name },
+      signal,
+    }),
+  );
+  const submit = async (form: FormData): Promise<void> => {
+    if (!form.has('copies')) throw new Error('The present setting is not known yet');
+    const copies = Number(field(form, 'copies'));
+    await configure(name, { copies });
+    onDone(`${name} will be on ${copies === 0 ? 'all' : copies} nodes.`);
+  };
+  return (
+    <Dialog title={`Copies of ${name}`} action="Save" onSubmit={submit} onClose={onClose}>
+      <p>The database stays in use while it moves. Every node answers for it.</p>
+      <Await loaded={loaded}>
+        {({ databases: [database] }) => (
+          <label>
+            Copies
+            <select name="copies">{copyOptions(database?.settings.copies ?? null)}</select>
+          </label>
+        )}
+      </Await>
+    </Dialog>
+  );
+}
+
+function copyOptions(selected: number | null): JSX.Element[] {
+  return [0, 3, 5].map((copies) => (
+    <option value={copies} selected={copies === selected}>
+      On {copies === 0 ? 'all' : copies} nodes
+    </option>
+  ));
 }
 
 /** Copies a database under a new name. */

@@ -9,9 +9,15 @@ import { Await, Empty, Table } from '../ui/parts.tsx';
 import { useLoad } from '../ui/use-load.ts';
 import type { ActionProps } from './database-actions.tsx';
 
-/** What `GET /databases` says about history. */
+/** What `GET /databases` says about history and placement. */
 export interface Windows {
-  readonly databases: readonly { readonly name: string; readonly history?: { from: string } }[];
+  readonly databases: readonly {
+    readonly name: string;
+    readonly history?: { from: string };
+    readonly settings: { readonly copies: number; readonly protocol: string };
+    readonly nodes: readonly string[];
+    readonly movingTo?: readonly string[];
+  }[];
   readonly dropped?: readonly DroppedDatabase[];
 }
 

@@ -8,7 +8,7 @@ import type { PageProps } from '../state.ts';
 import { formatBytes, formatCount, formatDate } from '../ui/format.ts';
 import { Card, Empty, Table } from '../ui/parts.tsx';
 import { useLoad } from '../ui/use-load.ts';
-import { type ActionProps, Backup, Create, Drop, Fork, Load } from './database-actions.tsx';
+import { type ActionProps, Backup, Copies, Create, Drop, Fork, Load } from './database-actions.tsx';
 import { BringBack, History, type Windows } from './database-history.tsx';
 
 type Action = (props: ActionProps) => JSX.Element;
@@ -18,6 +18,7 @@ const ACTIONS: readonly (readonly [string, Permission, Action])[] = [
   ['Load', 'load', Load],
   ['Fork', 'databases', Fork],
   ['History', 'databases', History],
+  ['Copies', 'databases', Copies],
   ['Drop', 'databases', Drop],
 ];
 
@@ -64,6 +65,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
   const rows = found.map(({ name, protocol, changes, permissions }) => [
     <a href={`#/data/${name}`}>{name}</a>,
     protocol === undefined ? '–' : <span class="badge">{protocol}</span>,
+    nodesOf(windows, name),
     cluster === null
       ? '–'
       : sizeOf(cluster.scrape.values.get(`quorlite_database_bytes{database="${name}"}`)),
@@ -72,7 +74,10 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
     <div class="row end">
       {ACTIONS.map(([label, needed, View]) => (
         <button
-          disabled={View === Drop && name === 'main'}
+          disabled={
+            (name === 'main' && (View === Drop || View === Copies)) ||
+            (View === Copies && protocol === 'chain')
+          }
           {...guard(needed, permissions)}
           onClick={() => open(View, name)}
         >
@@ -110,7 +115,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
           listed.value && <Empty title="No database to show" />
         ) : (
           <Table
-            head={['Name', 'Replication', 'Size', 'Changes', 'History from', '']}
+            head={['Name', 'Replication', 'Nodes', 'Size', 'Changes', 'History from', '']}
             rows={rows}
             ids={found.map(({ name }) => name)}
           />
@@ -179,6 +184,20 @@ function Dropped({
 function windowOf(windows: Windows | null, name: string): string {
   const from = windows?.databases.find((one) => one.name === name)?.history?.from;
   return from === undefined ? '–' : formatDate(from);
+}
+
+function nodesOf(windows: Windows | null, name: string): JSX.Element | string {
+  const database = windows?.databases.find((one) => one.name === name);
+  if (database === undefined) return '–';
+  const { nodes, movingTo, settings } = database;
+  const isEverywhere = settings.copies === 0 && settings.protocol !== 'chain';
+  if (isEverywhere && movingTo === undefined) return <span title={nodes.join(', ')}>All</span>;
+  return (
+    <span>
+      {nodes.join(', ')}{' '}
+      {movingTo !== undefined && <span class="badge accent">Moving to {movingTo.join(', ')}</span>}
+    </span>
+  );
 }
 
 function sizeOf(bytes: number | undefined): JSX.Element {

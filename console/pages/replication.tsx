@@ -7,10 +7,11 @@ import type { PageProps } from '../state.ts';
 import { formatCount, formatNumber } from '../ui/format.ts';
 import { Card, Empty, Notice, Table } from '../ui/parts.tsx';
 import { useLoad } from '../ui/use-load.ts';
+import { Placement } from './placement.tsx';
 
 /**
- * The page that shows the members of each replication chain. If the node was started with
- * `quorlite sidecar`, the page also shows the node's shards.
+ * The page that shows the teams, and the members of each replication chain.
+ * If the node was started with `quorlite sidecar`, the page also shows the node's shards.
  */
 export function Replication({ cluster }: PageProps): JSX.Element | null {
   const placed = useLoad(
@@ -25,6 +26,7 @@ export function Replication({ cluster }: PageProps): JSX.Element | null {
   );
   return (
     <>
+      <Placement />
       <Card title="Chains" aside="Writes enter at the head and commit at the tail">
         {chains.length > 0 ? (
           chains
