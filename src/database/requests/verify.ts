@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { decodeError, encodeError } from '../../base/pure/error-table.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { isWitness } from '../../replication/host/node-ports.ts';
@@ -20,6 +20,9 @@ const RECONNECT_MS = 2000;
 
 /** Retry interval while waiting for a disconnected node. */
 const RETRY_MS = 50;
+
+/** After these errors, the next leader can append the entry of a comparison. */
+const LEADER_CHANGED: ReadonlySet<ErrorCode> = new Set(['not-leader', 'superseded']);
 
 /** The checksums of all nodes at one log index. */
 export interface Verified {
@@ -111,6 +114,11 @@ export class Verification {
   #hold(deadline: number, settle: Settle<number>): void {
     const { replica, machine, rpc, clock } = this.#options;
     const { leader } = replica.leadership;
+    const fail = (error: QuorliteError): void => {
+      if (LEADER_CHANGED.has(error.code) && clock.now() < deadline && !replica.isClosed)
+        tryAgain(this.#options, () => this.#hold(deadline, settle));
+      else settle.reject(error);
+    };
     if (replica.isLeader) {
       const run = (): Executed => {
         machine.holdNext();
@@ -118,7 +126,7 @@ export class Verification {
       };
       const done = (outcome: CommandOutcome): void => {
         if (outcome.kind === 'applied') settle.resolve(outcome.index);
-        else settle.reject(errorOf(outcome));
+        else fail(errorOf(outcome));
       };
       replica.propose({ run, deadline, done });
     } else if (leader === null) {
@@ -132,7 +140,7 @@ export class Verification {
       rpc.ask({ to: leader, topic: TOPIC.hold, body, timeoutMs }, (answer) => {
         const index = answer.kind === 'answered' ? new ByteReader(answer.body).u53() : 0;
         if (answer.kind !== 'answered') settle.reject(new QuorliteError('timeout', answer.reason));
-        else if (answer.error !== null) settle.reject(decodeError(answer.error, 'not-ready'));
+        else if (answer.error !== null) fail(decodeError(answer.error, 'not-ready'));
         else settle.resolve(index);
       });
     }
