@@ -73,6 +73,8 @@ const BEYOND_CI: ReadonlySet<string> = new Set([
   'test/fault/sinks.test.ts',
   'test/fault/sleep.test.ts',
   'test/library/examples.test.ts',
+  'test/relay/features.long.test.ts',
+  'test/relay/suites.long.test.ts',
   'test/releases/0.1/crash.test.ts',
   'test/releases/0.2/data.long.test.ts',
   'test/releases/0.3/archive.long.test.ts',

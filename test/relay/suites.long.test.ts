@@ -1,0 +1,48 @@
+/** Runs other suites, unchanged, through a node without a copy. `preload.ts` says how. */
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+
+import { skip as lacksClients } from '../compat/clients.ts';
+import { RELAYED } from './redirect.ts';
+
+/** The suites. Each has the beginnings of the tests that cannot run this way, with the reason. */
+const SUITES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'cluster/http': {},
+  'cluster/idempotency': {},
+  'cluster/load': { 'a script reaches the change stream': 'it makes n1 the leader' },
+  'cluster/replicas': {},
+  'cluster/transactions': {},
+  'grpc/cluster': {},
+  'library/client': {},
+  'library/foreign-keys': {},
+  'library/hrana-clients': {},
+  'library/hrana-stream': {},
+  'library/live': {},
+  'library/lost-transactions': {},
+  'library/same-as-connections': {},
+  'library/transactions': {},
+};
+
+const PRELOAD = new URL('preload.ts', import.meta.url).href;
+
+for (const [suite, exceptions] of Object.entries(SUITES)) {
+  const skip = suite.startsWith('compat/') && lacksClients;
+  test(`${suite} passes through a node without a copy`, { skip }, async (t) => {
+    const file = join(import.meta.dirname, '..', `${suite}.test.ts`);
+    const flags = Object.keys(exceptions).map((name) => `--test-skip-pattern=^${name}`);
+    const args = [`--import=${PRELOAD}`, '--test-reporter=tap', ...flags, file];
+    // Without this variable, the child reports in text.
+    const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+    const { stdout } = await promisify(execFile)(process.execPath, args, { env, signal: t.signal });
+    assert(stdout.includes(RELAYED), 'The suite has not used n1');
+    const passed = Number(/^# pass (\d+)$/m.exec(stdout)?.[1]);
+    assert(passed > 0, stdout);
+    t.diagnostic(`${passed} passed`);
+    for (const [name, reason] of Object.entries(exceptions))
+      t.diagnostic(`left out "${name}": ${reason}`);
+  });
+}
