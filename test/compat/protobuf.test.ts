@@ -33,7 +33,7 @@ test('every request has the same outcome in protobuf as in JSON', { skip }, asyn
   const { WAYS, useEveryRequest } = (await importClient('hrana')) as Hrana;
   let expected: unknown;
   for (const [way, open] of Object.entries(WAYS)) {
-    const seen = await useEveryRequest(open(cluster.urls.join()), VALUES);
+    const seen = await useEveryRequest(open(cluster.urls[0] ?? ''), VALUES);
     assert.equal(seen['version'], 3, way);
     assert.deepEqual((seen['stored'] as { rows: unknown[][] }).rows.flat(), VALUES, way);
     expected ??= seen;

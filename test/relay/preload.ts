@@ -16,7 +16,7 @@ const PREFIX = ['env', `NODE_OPTIONS=--import=${new URL('preload-node.ts', impor
 
 const said = new EventEmitter();
 redirectNodes((line) => said.emit(line));
-said.once(RELAYED, () => console.log(RELAYED));
+said.once(RELAYED, () => process.stdout.write(`${RELAYED}\n`));
 
 const startLibrary = LibraryCluster.start.bind(LibraryCluster);
 LibraryCluster.start = async (_count, options) => {
@@ -35,7 +35,7 @@ TestCluster.start = async (_count, options) => {
 };
 
 const startProcesses = FaultCluster.start.bind(FaultCluster);
-FaultCluster.start = async (makeSpecs = stableSpecs) => {
+FaultCluster.start = async (...[makeSpecs = stableSpecs]: Parameters<typeof startProcesses>) => {
   const cluster = await startProcesses(async (directory) => withFourth(await makeSpecs(directory)));
   await until('the stand-in', () => cluster.output(0).includes(READY) || null);
   await cluster.ready();

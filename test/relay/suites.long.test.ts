@@ -16,6 +16,8 @@ const SUITES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'cluster/load': { 'a script reaches the change stream': 'it makes n1 the leader' },
   'cluster/replicas': {},
   'cluster/transactions': {},
+  'compat/protobuf': {},
+  'compat/replicas': {},
   'grpc/cluster': {},
   'library/client': {},
   'library/foreign-keys': {},
