@@ -38,6 +38,6 @@ export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['cluster/application/files.ts', 'if (mayLack || ', 'if (true || '],
   ],
   'application: a replica asks for the leadership': [
-    [TERM, '!node.host.config.voters.includes(node.id)', 'false'],
+    [TERM, 'held.inside?.isVoter === true', 'held.inside !== null'],
   ],
 };

@@ -17,6 +17,7 @@ import { Machine, type Running } from './machine.ts';
 import { recover } from './recover.ts';
 import { append } from './rows.ts';
 import type { States } from './states.ts';
+import { dropMissing, namesElsewhere } from './teams/recovered.ts';
 
 /** The archive may need this long after the faults, also to give up a request that hangs. */
 const CATCH_UP_MS = 90_000;
@@ -55,7 +56,9 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   }
   if (draw.percent(40) && !world.plan.hasChains) {
     await end(true);
+    const missing = world.plan.teams === undefined ? null : namesElsewhere(machine);
     await recover(cluster, machine);
+    if (missing !== null) await dropMissing(cluster, machine, missing);
     await check();
   }
   if (draw.percent(50)) return;
@@ -121,7 +124,7 @@ async function restoreAll(cluster: Cluster, states: States): Promise<Machine> {
   const { world, machines, bucket } = cluster;
   for (const one of machines) one.retire();
   const alone = {
-    number: 9,
+    number: Math.max(9, machines.length + 1),
     role: 'voter',
     join: [],
     bootstrapExpect: 0,

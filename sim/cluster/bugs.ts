@@ -4,6 +4,7 @@ import { APPLICATION_BUGS } from './application-bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
+import { TEAM_BUGS } from './teams/bugs.ts';
 
 /** A replacement of text that occurs once in a file under `src`. */
 export type Edit = readonly [file: string, right: string, wrong: string];
@@ -38,6 +39,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ...HISTORY_BUGS,
   ...ERA_BUGS,
   ...SPACE_BUGS,
+  ...TEAM_BUGS,
   ...APPLICATION_BUGS,
   'reconciler: every node judges the maker': [
     [
@@ -77,7 +79,9 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'this.#awake.delete(hosted);',
     ],
   ],
-  'agent: lets others wake a copy that it still writes': [[AGENT, ', awaitsCopy }', ' }']],
+  'agent: lets others wake a copy that it still writes': [
+    [AGENT, ' awaitsCopy, team }', ' team }'],
+  ],
   'header: ignores the seal': [[MACHINE, ' && !this.isSealed;', ';']],
   'header: ignores the epoch': [[MACHINE, 'epoch === own && ', '']],
   'header: a forwarded write has no epoch': [

@@ -67,7 +67,7 @@ export async function run(
     delayCatalogs(cluster),
     states.watch(world),
     giveUpAtRandom(world),
-    ...(plan.teams === undefined ? [] : [watchMoves(cluster)]),
+    ...(plan.teams === undefined ? [] : [watchMoves(cluster, states)]),
   ];
   try {
     const tell = hasEras ? tellEras : plan.tight === null ? story : tellSpace;

@@ -75,6 +75,11 @@ export class States {
   readonly #past = new Map<string, States>();
   readonly #parts = new WeakMap<object, ClusterParts>();
 
+  /** How many clusters have ended. */
+  get era(): number {
+    return this.#past.size;
+  }
+
   /** Returns the states of a group, oldest first. */
   of(group: number): Seen[] {
     const all = [...(this.#groups.get(group)?.values() ?? [])];

@@ -20,6 +20,12 @@ const jumpsBack: Trigger = ({ faults }) =>
   faults.some((one) => one.kind === 'all-clocks' && jumpOf(one) < 0);
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
+  'teams: a lost node is not replaced': ({ faults, roles }) =>
+    roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
+  'teams: zones are ignored': ({ teams }) => (teams?.zones ?? 1) > 1,
+  'teams: all nodes vote in the catalog': ({ roles }) => roles.length > 5,
+  'teams: the archive misses writes on other nodes': ({ hasArchive }) => hasArchive,
+  'teams: recover makes an empty database of one elsewhere': ({ hasArchive }) => hasArchive,
   'eras: a node trusts its own clock': (plan) =>
     plan.roles.length > 1 && lasting(plan, ['clock']) > 0,
   'eras: the time never steps back': hasJump,

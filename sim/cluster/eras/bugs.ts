@@ -90,7 +90,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['database/history/replay.ts', 'this.#replies.add(index, entry.replies);', ''],
   ],
   'eras: a load forgets the replies': [
-    ['cluster/catalog/loads.ts', 'node.machines.get(record.id)?.replies', 'undefined'],
+    ['cluster/catalog/loads.ts', 'database.pragmas, replies }', 'database.pragmas }'],
   ],
   'eras: a replaced group forgets its lost indexes': [
     ['cluster/catalog/recovery.ts', 'SET jumps = d.jumps', "SET jumps = '[]'"],

@@ -9,6 +9,7 @@ import { isJoint } from '../../../src/replication/raft/quorum.ts';
 import type { RaftStatus } from '../../../src/replication/raft/status.ts';
 import { Replica } from '../../../src/replication/replica/replica.ts';
 import type { Cluster } from '../cluster.ts';
+import type { States } from '../states.ts';
 
 /** A configuration that a node has known to be committed. */
 interface Committed {
@@ -18,7 +19,7 @@ interface Committed {
 }
 
 /** Starts the watch. Returns a function that ends it. */
-export function watchMoves(cluster: Cluster): () => void {
+export function watchMoves(cluster: Cluster, states: States): () => void {
   const { world } = cluster;
   const drain = Reflect.get(Replica.prototype, 'drain');
   const vacate = Reflect.get(DatabaseNode.prototype, 'vacate');
@@ -26,12 +27,25 @@ export function watchMoves(cluster: Cluster): () => void {
   const committed = new Map<GroupId, Committed>();
   const leaders = new Map<string, { readonly id: NodeId; readonly hasHappened: () => boolean }>();
   const seen = new WeakMap<Replica, { config: Config; isCommitted: boolean; term: number }>();
+  const terms = new Map<GroupId, number>();
+  const opened = new WeakSet<Replica>();
+  /** The term of the last entry of each deleted copy, by node and group. */
+  const vacated = new Map<string, number>();
+  let { era } = states;
   const enter = (phase: string, at?: NodeId): void => {
     world.count(`moves: ${phase}`);
     world.movePhases.set(`move ${phase}`, world.now);
     world.onPhase(`move ${phase}`, at);
   };
 
+  // A node that forgot its term could follow a deposed leader, or found the group again.
+  const onOpened = ({ id, group, term }: RaftStatus): void => {
+    const left = vacated.get(`${id} ${group}`);
+    if (left === undefined || era !== states.era) return;
+    world.count('copies that came back');
+    if (term < left)
+      world.violate('placement', `${id} has forgotten term ${left} of group ${group}`);
+  };
   const onLeader = ({ id, group, term, last }: RaftStatus): void => {
     const [other, known] = [leaders.get(`${group} ${term}`), committed.get(group)];
     if (other !== undefined && other.id !== id && other.hasHappened())
@@ -41,11 +55,16 @@ export function watchMoves(cluster: Cluster): () => void {
     leaders.set(`${group} ${term}`, { id, hasHappened: world.events.survival() });
     terms.set(group, Math.max(term, terms.get(group) ?? 0));
   };
-  const terms = new Map<GroupId, number>();
 
   Replica.prototype.drain = function (this: Replica): void {
     drain.call(this);
-    if (this.group === CLUSTER_GROUP || this.isClosed || !this.isLeader) return;
+    if (this.group === CLUSTER_GROUP || this.isClosed || this.isChain) return;
+    if (!opened.has(this)) onOpened(this.raft.status());
+    opened.add(this);
+    if (!this.isLeader) return;
+    // The next cluster uses the same ids and terms.
+    if (era !== states.era) for (const map of [committed, leaders, terms, vacated]) map.clear();
+    era = states.era;
     const status = this.raft.status();
     const { id, group, config, configIndex: index, commit, term } = status;
     const before = seen.get(this);
@@ -72,7 +91,12 @@ export function watchMoves(cluster: Cluster): () => void {
         'placement',
         `${this.id} deletes its copy of group ${group}, in which it votes`,
       );
-    vacate.call(this, group, done);
+    const core = this.host.groups.replica(group)?.raft;
+    const term = core?.term(core.status().durable) ?? 0;
+    vacate.call(this, group, () => {
+      vacated.set(`${this.id} ${group}`, term);
+      done();
+    });
     enter('deleting', this.id);
   };
   const teams = new WeakMap<Membership, string>();

@@ -1,0 +1,88 @@
+/** The deliberate bugs in moves, and in the way to a database on other nodes. */
+
+import type { Edit } from '../bugs.ts';
+
+const MOVER = 'cluster/placement/mover.ts';
+const STEPS = 'replication/host/membership/team-steps.ts';
+const TEAMS = 'cluster/placement/teams.ts';
+const TOMBSTONE = 'replication/host/groups/tombstone.ts';
+
+/** The edits of each bug, by its name. */
+export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
+  'teams: a deleted copy leaves no tombstone': [
+    ['replication/host/groups/groups.ts', '      this.#tombstones.set(group, tombstone);\n', ''],
+    [
+      'replication/host/groups/groups.ts',
+      '(this.#tombstones.get(group) ?? this.#port.restored(group))',
+      '(this.#endsElsewhere.has(group) ? null : this.#port.restored(group))',
+    ],
+  ],
+  'teams: a tombstone forgets the term': [
+    [TOMBSTONE, 'log?.hardState ?? { term: 0, vote: null }', '{ term: 0, vote: null }'],
+  ],
+  'teams: a move removes before it adds': [
+    [
+      STEPS,
+      'if (learners.includes(id) && !team',
+      'if (id !== view.leader && members.length > 2 && !team',
+    ],
+  ],
+  'teams: a copy is deleted when its move begins': [
+    [MOVER, 'placement?.goal !== null ||', 'placement === null ||'],
+    [MOVER, '!node.host.groups.hasReturned(id, placement.settled)', 'true'],
+    [
+      'cluster/catalog/agent.ts',
+      '!mayHave(placement).includes(node.incarnation))',
+      '!team?.includes(node.incarnation))',
+    ],
+  ],
+  'teams: a move ends before the new nodes vote': [
+    [MOVER, 'configIndex <= commit && isAtTeam(config, placement?.goal ?? [])', 'true'],
+    [MOVER, '!node.host.groups.hasReturned(id, placement.settled)', 'true'],
+  ],
+  'teams: no copy is ever deleted': [[MOVER, 'agent.vacate(id)', 'void 0']],
+  'teams: a lost node is not replaced': [[TEAMS, ' && !isLost(node)', '']],
+  'teams: a drained node keeps its copies': [[TEAMS, '!catalog.drains.has(incarnation) &&', '']],
+  'teams: zones are ignored': [
+    [TEAMS, "members.find(({ incarnation }) => incarnation === node)?.zone ?? ''", 'node'],
+  ],
+  'teams: all nodes vote in the catalog': [
+    ['cluster/catalog/agent.ts', 'catalog.teams.size > 0 ? FEW_VOTERS : Infinity', 'Infinity'],
+  ],
+  'teams: a former node keeps no history': [
+    [
+      'cluster/catalog/database-node.ts',
+      'opened().history.retire(group, directory);',
+      'if (!hasMoved) opened().history.retire(group, directory);',
+    ],
+  ],
+  'teams: a database that returns leaves its old file behind': [
+    ['cluster/catalog/database-node.ts', 'opened().history.reinstate(group, place.directory);', ''],
+  ],
+  'teams: a former node keeps no changed rows': [
+    [
+      'cluster/catalog/database-node.ts',
+      'if (hasMoved) opened().formerChanges.keep(group, directory);',
+      '',
+    ],
+  ],
+  'teams: a relayed write loses its session': [
+    ['database/relay/errands.ts', 'session && sessionText(session)', 'undefined'],
+  ],
+  'teams: a relayed read is never linearizable': [
+    [
+      'database/relay/errands.ts',
+      'const request = { ...given, timeoutMs, forward: true, caller };',
+      "const request = { ...given, level: 'none', timeoutMs, forward: true, caller };",
+    ],
+  ],
+  'teams: relayed pages are out of order': [
+    ['database/relay/errands.ts', 'pages?.[from + at] ?? from + at + 1', 'from + at + 1'],
+  ],
+  'teams: the archive misses writes on other nodes': [
+    ['replication/host/groups/groups.ts', '    this.onWoken(group);\n', ''],
+  ],
+  'teams: recover makes an empty database of one elsewhere': [
+    ['replication/host/recover.ts', 'nodes === null ||', 'true ||'],
+  ],
+};
