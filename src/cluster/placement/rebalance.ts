@@ -5,7 +5,7 @@ import type { Catalog } from '../catalog/records.ts';
 import { cohortsIn } from './cohorts.ts';
 import type { PlacementAction } from './next-moves.ts';
 import type { Presence, Team } from './placement.ts';
-import { type Landscape, landscapeOf, loadOf, newTeam, soundTeams } from './teams.ts';
+import { type Landscape, landscapeOf, newTeam, soundTeams } from './teams.ts';
 
 /** Databases that get another team. */
 export type Assignment = Extract<PlacementAction, { kind: 'assign' }>;
@@ -22,8 +22,8 @@ export function planRebalance(catalog: Catalog, presence: Presence): Assignment[
       teams.push(team);
     const sound = soundTeams(landscape, copies);
     for (let pair = bestPair(landscape, sound); pair !== null; pair = bestPair(landscape, sound)) {
-      counts.set(pair.from.id, (counts.get(pair.from.id) ?? 0) - 1);
-      counts.set(pair.to.id, (counts.get(pair.to.id) ?? 0) + 1);
+      counts.set(pair.from.id, (counts.get(pair.from.id) ?? 0) - pair.count);
+      counts.set(pair.to.id, (counts.get(pair.to.id) ?? 0) + pair.count);
     }
     const gainOf = ({ id }: Team): number => (counts.get(id) ?? 0) - (before.counts.get(id) ?? 0);
     const places = sound.flatMap((team) => Array<Team>(Math.max(0, gainOf(team))).fill(team));
@@ -37,22 +37,31 @@ export function planRebalance(catalog: Catalog, presence: Presence): Assignment[
   return assignments;
 }
 
-/** Returns the move of one database that most lowers the sum of the squares of the nodes' loads. */
-function bestPair(landscape: Landscape, teams: readonly Team[]): { from: Team; to: Team } | null {
-  const loads = new Map(
-    landscape.members.map(({ incarnation: one }) => [one, loadOf(landscape, one)]),
-  );
-  let best: { from: Team; to: Team; gain: number } | null = null;
-  for (const from of teams.filter(({ id }) => (landscape.counts.get(id) ?? 0) > 0))
-    for (const to of teams) {
-      let gain = 0;
-      for (const node of from.nodes)
-        if (!to.nodes.includes(node)) gain += 2 * (loads.get(node) ?? 0) - 1;
-      for (const node of to.nodes)
-        if (!from.nodes.includes(node)) gain -= 2 * (loads.get(node) ?? 0) + 1;
-      if (gain > (best?.gain ?? 0)) best = { from, to, gain };
-    }
-  return best;
+/**
+ * Returns a move from the team with the most loaded nodes to that with the least, if it lowers the
+ * sum of the squares of the nodes' loads. It goes half of the way, so few such moves are needed.
+ */
+function bestPair(
+  landscape: Landscape,
+  teams: readonly Team[],
+): { readonly from: Team; readonly to: Team; readonly count: number } | null {
+  const loads = new Map<string, number>();
+  for (const { id, nodes } of landscape.teams)
+    for (const node of nodes) loads.set(node, (loads.get(node) ?? 0) + countOf(landscape, id));
+  const sumOf = ({ nodes }: Team): number => nodes.reduce((sum, one) => sum + (loads.get(one) ?? 0), 0);
+  const ranked = teams.map((team) => ({ team, sum: sumOf(team) })).sort((a, b) => a.sum - b.sum);
+  const from = ranked.findLast(({ team }) => countOf(landscape, team.id) > 0);
+  const [to] = ranked;
+  if (from === undefined || to === undefined) return null;
+  const changed = new Set(from.team.nodes).symmetricDifference(new Set(to.team.nodes)).size;
+  const difference = from.sum - to.sum;
+  if (2 * difference <= changed) return null;
+  const half = Math.max(1, Math.floor(difference / changed / 2));
+  return { from: from.team, to: to.team, count: Math.min(half, countOf(landscape, from.team.id)) };
+}
+
+function countOf({ counts }: Landscape, team: number): number {
+  return counts.get(team) ?? 0;
 }
 
 function databasesOf(catalog: Catalog, team: Team): GroupId[] {

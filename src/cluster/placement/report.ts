@@ -49,7 +49,7 @@ export function reportOn(given: Catalog, presence: Presence): PlacementReport {
     waiting: due.filter(({ isMoving }) => !isMoving).map(movesOf),
     remaining: countOf(due),
     lacking: countOf(journeys.filter(lacks)),
-    problems: problemsOf(landscape, journeys),
+    problems: [...pauseOf(landscapeOf(given, presence)), ...problemsOf(landscape, journeys)],
   };
 }
 
@@ -104,14 +104,15 @@ function nodeOf(
   return { id, zone, state, databases: countOf(journeys.filter(has)), planned };
 }
 
+function pauseOf(landscape: Landscape): string[] {
+  const absent = idsIn(manyAbsent(landscape), landscape.members).join(', ');
+  const remedy = 'Start them, or drain those that are lost';
+  return absent === '' ? [] : [`No move begins while ${absent} are absent. ${remedy}`];
+}
+
 function problemsOf(landscape: Landscape, journeys: readonly Journey[]): string[] {
   const { members, presence, eligible, teams, counts } = landscape;
   const problems: string[] = [];
-  const absent = idsIn(manyAbsent(landscape), members).join(', ');
-  if (absent !== '')
-    problems.push(
-      `No move begins while ${absent} are absent. Start them, or drain those that are lost`,
-    );
   for (const {
     sample: { placement },
     records,

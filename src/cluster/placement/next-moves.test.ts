@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { RELEASE_FORMAT } from '../../database/state/entry.ts';
+import { catalogOf } from '../catalog/contents.ts';
+import { MOVES_MAX, placementActions } from './next-moves.ts';
+import { firstPlacement } from './placement.ts';
+import { planRebalance } from './rebalance.ts';
+import { reportOn } from './report.ts';
+import { landscapeOf, teamFor } from './teams.ts';
+
+const NINE = 'abcdefghi';
+
+/** `absent` maps nodes to how long they have been away. They are replaced after 10 ms. */
+function presenceOf(ids, { absent = {}, leaving = '', zones = 1 } = {}) {
+  const members = [...ids].map((id, at) => {
+    const role = leaving.includes(id) ? 'leaving' : 'voter';
+    return { id, incarnation: id, peerAddress: '', clientAddress: '', role, zone: `z${Math.floor((at * zones) / ids.length)}` };
+  });
+  return { members, replaceAfterMs: 10, isPresent: (id) => !(id in absent), absentMs: (id) => absent[id] ?? 0 };
+}
+
+/** Each team is its nodes, its number of databases, and where those are if not on these nodes. */
+function catalogWith(teams, drains = '') {
+  const databases = teams.flatMap(([nodes, count, at = nodes], team) =>
+    Array.from({ length: count }, () => ({ team: team + 1, placement: JSON.stringify(firstPlacement([...at])) })),
+  );
+  return catalogOf({
+    databases: databases.map((row, at) => ({ ...row, id: at + 2, name: `d${at}`, settings: '{"copies":3}' })),
+    teams: teams.map(([nodes], at) => ({ id: at + 1, copies: 3, nodes: JSON.stringify([...nodes]) })),
+    drains: [...drains].map((incarnation) => ({ incarnation })),
+    operations: [],
+    upgrades: [{ format: RELEASE_FORMAT }],
+  });
+}
+
+/** Creates databases one by one, and returns the teams. */
+function teamsAfter(count, presence) {
+  const teams = [];
+  for (let made = 0; made < count; made++) {
+    const { id, nodes } = teamFor(landscapeOf(catalogWith(teams), presence), 3);
+    teams[id - 1] = [nodes.join(''), (teams[id - 1]?.[1] ?? 0) + 1];
+  }
+  return teams;
+}
+
+const THREE = [['abc', 5], ['def', 5], ['ghi', 5]];
+const staffed = (catalog, presence) =>
+  placementActions(catalog, presence).map(({ kind, nodes }) => `${kind} ${nodes?.join('')}`);
+
+test('teamFor() gives nine nodes three teams, each over all zones', () => {
+  assert.deepEqual(teamsAfter(15, presenceOf(NINE)), THREE);
+  assert.deepEqual(teamsAfter(3, presenceOf(NINE, { zones: 3 })), [['adg', 1], ['beh', 1], ['cfi', 1]]);
+});
+
+test('teamFor() loads nodes about equally when three does not divide their number', () => {
+  for (const ids of ['abcd', 'abcde', 'abcdefg']) {
+    const { nodes } = reportOn(catalogWith(teamsAfter(4 * ids.length, presenceOf(ids))), presenceOf(ids));
+    for (const { databases } of nodes) assert.ok(Math.abs(databases - 12) <= 1, `${ids}: ${databases}`);
+  }
+});
+
+test('placementActions() replaces a node only after its time, and not while many are absent', () => {
+  const catalog = catalogWith(THREE);
+  assert.deepEqual(staffed(catalog, presenceOf(NINE, { absent: { c: 9 } })), []);
+  assert.deepEqual(staffed(catalog, presenceOf(NINE, { absent: { c: 10 } })), ['staff abd']);
+  const many = presenceOf(NINE, { absent: { c: 10, f: 10, i: 0 } });
+  assert.deepEqual(staffed(catalog, many), []);
+  assert.match(reportOn(catalog, many).problems.join(), /No move begins while c, f, i are absent/);
+  assert.deepEqual(staffed(catalogWith(THREE, 'c'), many), ['staff abd']);
+});
+
+test('placementActions() lowers the copies only for a removal without another node', () => {
+  const catalog = catalogWith([['abc', 1]]);
+  assert.deepEqual(staffed(catalog, presenceOf('abc', { absent: { c: 10 } })), []);
+  assert.deepEqual(staffed(catalogWith([['abc', 1]], 'c'), presenceOf('abc')), []);
+  assert.deepEqual(staffed(catalog, presenceOf('abcd', { leaving: 'c', absent: { d: 0 } })), []);
+  assert.deepEqual(staffed(catalog, presenceOf('abc', { leaving: 'c' })), ['staff ab']);
+  assert.deepEqual(staffed(catalogWith([['ab', 1]]), presenceOf('abd')), ['staff abd']);
+});
+
+test('placementActions() begins few moves on a node, repairs first, and none without a majority', () => {
+  const catalog = catalogWith([['abd', 9, 'abe'], ['abd', 9, 'abc']]);
+  const moved = (absent) => placementActions(catalog, presenceOf(NINE, { absent })).map(({ id }) => id);
+  assert.equal(moved({}).length, MOVES_MAX);
+  assert.deepEqual(moved({ c: 0 }), [11, 12]);
+  const stuck = catalogWith([['def', 1, 'abc']]);
+  assert.deepEqual(placementActions(stuck, presenceOf(NINE, { absent: { a: 0, b: 0 } })), []);
+});
+
+test('planRebalance() spreads 300 databases over six more nodes, and then has nothing to do', () => {
+  const plan = planRebalance(catalogWith([['abc', 300]]), presenceOf(NINE));
+  assert.deepEqual(plan.map(({ team, ids }) => [team.nodes.join(''), ids.length]), [['def', 100], ['ghi', 100]]);
+  assert.equal(new Set(plan.flatMap(({ ids }) => ids)).size, 200);
+  assert.deepEqual(planRebalance(catalogWith(THREE), presenceOf(NINE)), []);
+});
