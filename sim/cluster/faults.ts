@@ -174,7 +174,7 @@ export class Faults {
     const { world, machines } = this.#cluster;
     const [, victim] = machines;
     const voters = machines.slice(0, 3).filter((one) => one.role === 'voter' && !one.isDismissed);
-    if (victim === undefined || voters.length < 3) return;
+    if (victim === undefined || voters.length < 3 || machines.some(({ isLost }) => isLost)) return;
     const hit =
       kind === 'bad-page'
         ? victim.disk.damage('bit-flip', (path) => path.endsWith('/main.db'))

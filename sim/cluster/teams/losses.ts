@@ -12,7 +12,7 @@ export async function loseMachine(cluster: Cluster, machine: Machine): Promise<v
   const { world, machines } = cluster;
   const hasOthers = (): boolean =>
     cluster.members.filter(({ role }) => role === 'voter').length > 4 &&
-    machines.every(({ isDismissed }) => !isDismissed);
+    machines.every(({ isDismissed, isCorrupt }) => !isDismissed && !isCorrupt);
   const isRepaired = async (): Promise<string | null> => {
     if (world.faults.count > 0 || world.now - world.faults.endedMs < CALM_MS) return 'not calm';
     const answer = await (machines[0] as Machine).ask(({ node }) =>

@@ -5,24 +5,26 @@
  */
 
 import { isExpired } from '../../base/pure/clock.ts';
+import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import { ChangeFiles, type HistoryPart, type HistoryPlace } from './history-files.ts';
 
 /** The pause between two searches for expired files, and how many folders each visits. */
-const SWEEP_MS = 1000;
+const SWEEP_MS = 5000;
 const SWEPT_MAX = 20;
 
 /** The folders of all such databases. Files that cannot be read count as not kept. */
 export class FormerChanges {
-  readonly #place: HistoryPlace;
+  readonly #place: HistoryPlace & { readonly logger: Logger };
   /** The folders of each group. A sweep moves the groups that it visits to the end. */
   readonly #folders = new Map<GroupId, Set<string>>();
   #sweepAt = 0;
 
   /** The folder `place.path` is created with the first file. @throws {QuorliteError} `disk` */
-  constructor(place: HistoryPlace) {
+  constructor(place: HistoryPlace & { readonly logger: Logger }) {
     const { disk, path } = place;
     this.#place = place;
     for (const name of disk.exists(path) ? disk.list(path) : [])
@@ -33,17 +35,26 @@ export class FormerChanges {
     return this.#folders.size === 0;
   }
 
-  /** Takes the files of a database from its `directory`. @throws {QuorliteError} `disk` */
+  /** Takes the files of a database from its `directory`. A full disk must not stop the move. */
   keep(group: GroupId, directory: string): void {
+    try {
+      this.#take(group, directory);
+    } catch (error) {
+      const text = 'This node has given up the changes of a database that has moved away';
+      this.#place.logger.warn?.(text, { group, reason: messageOf(error) });
+    }
+  }
+
+  #take(group: GroupId, directory: string): void {
     const { disk, path } = this.#place;
     if (!disk.exists(directory)) return;
     const files = this.#open(directory);
     if (files === null || files.through === null) return;
     const folder = `${path}/${group}-${files.through}`;
     disk.makeDirectory(folder);
+    this.#add(group, folder);
     files.moveTo(folder);
     for (const one of [folder, path, path.slice(0, path.lastIndexOf('/'))]) disk.syncDirectory(one);
-    this.#add(group, folder);
   }
 
   /** Returns no records, and the index after which the oldest changes begin. Null without any. */
