@@ -1,6 +1,6 @@
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
-import { moveLogEnds, optionsOf, readNames } from '../../src/cluster/catalog/survivor.ts';
+import { listedIn, moveLogEnds, optionsOf, readRecords } from '../../src/cluster/catalog/survivor.ts';
 import { openDatabase } from '../../src/database/open.ts';
 import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';
@@ -55,20 +55,19 @@ async function command(machine: Machine, lifetime: Lifetime): Promise<void> {
   const open = (group: number) =>
     openDatabase({ ...options, directory: directory.databasePath(group) });
   const catalog = await open(CLUSTER_GROUP);
-  const groups = [
-    { ...examineGroup(CLUSTER_GROUP, catalog.applied, stored), name: null as string | null },
-  ];
+  const groups = [examineGroup(CLUSTER_GROUP, catalog.applied, stored)];
   await applyLog(catalog, stored, CLUSTER_GROUP);
-  const names = await readNames(catalog);
+  const records = await readRecords(catalog);
+  const listed = listedIn(records);
   await catalog.close();
   const withState = new Set(directory.groups);
-  for (const group of new Set([...names.keys(), ...withState])) {
+  for (const group of new Set([...records.keys(), ...withState])) {
     if (group === CLUSTER_GROUP) continue;
     const database = withState.has(group) ? await open(group) : null;
     await database?.close();
     const applied = database?.applied ?? 0;
-    groups.push(examineListed({ group, applied, listed: names.get(group) }, stored));
+    groups.push(examineListed({ group, applied, listed: listed.get(group) }, stored));
   }
-  await makeClusterAlone(storage, random, () => moveLogEnds(ports, stored, groups));
+  await makeClusterAlone(storage, random, () => moveLogEnds(ports, stored, { groups, records }));
   storage.journal.close();
 }

@@ -81,7 +81,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ],
   ],
   'eras: a recovered log reuses its indexes': [
-    ['cluster/catalog/recovery.ts', 'farAbove(end, random)', 'end + 1'],
+    ['cluster/catalog/recovery.ts', 'farAbove(used, random)', 'used + 1'],
   ],
   'eras: a lost position is accepted': [
     ['database/requests/database-gate.ts', 'from < after && after < to', 'false'],

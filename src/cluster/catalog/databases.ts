@@ -45,7 +45,7 @@ import { Operations } from './operations.ts';
 import type { Parts } from './parts.ts';
 import { Reconciler } from './reconciler.ts';
 import { type Catalog, type DatabaseRecord, recordOf, settingsOf } from './records.ts';
-import { loadJumps, noteJumps } from './recovery.ts';
+import { loadRecovery, noteRecovery } from './recovery.ts';
 import type {
   CommitsRequest,
   DatabaseInfo,
@@ -168,9 +168,9 @@ export class NodeDatabases implements DatabaseRegistry {
     const mover = new Mover(parts);
     this.#member = { ...parts, reconciler, upkeep, mover, operations, past, undos };
     node.host.groups.knowsGroupsOf = (id) => reconciler.knowsGroupsOf(id);
-    const jumps = loadJumps(node.opened.disk, node.opened.storage.directory.path);
-    if (jumps !== null)
-      void noteJumps(parts, jumps).then(this.hold('the recovery has not ended yet'));
+    const recovery = loadRecovery(node.opened.disk, node.opened.storage.directory.path);
+    if (recovery !== null)
+      void noteRecovery(this.#member, recovery).then(this.hold('the recovery has not ended yet'));
     publishReadings(parts);
     agent.start(catalog);
     return { ...parts, operations, undos, reconciler, catalog };

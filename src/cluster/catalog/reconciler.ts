@@ -43,6 +43,7 @@ export class Reconciler {
   #timer: Timer | null = null;
   /** The retired group at which the last search for expired ones ended. */
   #examined = 0;
+  #isPaused = false;
   #isStopped = false;
   #hasWarned = false;
 
@@ -68,7 +69,7 @@ export class Reconciler {
   /** Starts the steps that are due. Call it after each change of the catalog. */
   look(): void {
     const { node, agent, clock } = this.#parts;
-    if (this.#isStopped || !agent.isCurrent) return;
+    if (this.#isPaused || this.#isStopped || !agent.isCurrent) return;
     const formatOf = ({ incarnation }: Member): number => node.host.formatOf(incarnation) ?? 0;
     const situation: Situation = {
       ...this.presence,
@@ -103,6 +104,15 @@ export class Reconciler {
       if (placement !== null) return !mayHave(placement).includes(incarnation);
       return settings.protocol === 'chain' || !node.host.groups.isJoining(group);
     });
+  }
+
+  /** Starts no step until the returned function is called. */
+  pause(): () => void {
+    this.#isPaused = true;
+    return () => {
+      this.#isPaused = false;
+      this.look();
+    };
   }
 
   stop(): void {

@@ -28,7 +28,8 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { mayHave } from '../placement/placement.ts';
 import { CatalogReader } from './reader.ts';
-import { planJumps } from './recovery.ts';
+import type { Catalog } from './records.ts';
+import { planRecovery, type SurvivingLog } from './recovery.ts';
 import { READ_MS } from './table.ts';
 
 export type { KeptDatabase, Survivor } from '../../replication/host/survivor.ts';
@@ -45,6 +46,12 @@ export interface RecoveryPorts {
   readonly sql: SqlPort;
 }
 
+/** The groups on a stopped node, and what its catalog says about them. */
+export interface Surviving {
+  readonly groups: readonly KeptGroup[];
+  readonly records: Catalog['databases'];
+}
+
 /**
  * Opens the data directory of a stopped node whose cluster has lost its majority.
  * @throws {QuorliteError} `configuration` if the directory holds no cluster data. Other possible
@@ -59,30 +66,36 @@ export function openSurvivor(directory: string, logger: Logger): Promise<Survivo
     sql: THREADED_SQL,
   };
   const options = optionsOf(ports);
+  let records: Catalog['databases'] | null = null;
   return openOver({
     directory,
     version: VERSION,
     logger,
     openMachine: (place) => openDatabase({ ...options, ...place }),
-    readNames,
-    prepare: (stored, databases) => moveLogEnds(ports, stored, databases),
+    readNames: async (catalog) => {
+      records = await readRecords(catalog);
+      return listedIn(records);
+    },
+    prepare: (stored, groups) =>
+      moveLogEnds(ports, stored, { groups, records: must(records, () => 'No catalog was read') }),
   });
 }
 
-/** Returns what the catalog says of each group. */
-export async function readNames(catalog: DatabaseMachine): Promise<ReadonlyMap<GroupId, Listed>> {
+/** Returns the databases in a catalog, with those that are still being made. */
+export async function readRecords(catalog: DatabaseMachine): Promise<Catalog['databases']> {
   const reader = new CatalogReader(
     (work) =>
       new Promise((resolve, reject: (error: QuorliteError) => void) => {
         catalog.query({ work, statementTimeoutMs: 0, timeoutMs: READ_MS }, { resolve, reject });
       }),
   );
-  const { databases } = await reader.read();
+  return (await reader.read()).databases;
+}
+
+/** Returns the name and the nodes of each group. */
+export function listedIn(records: Catalog['databases']): ReadonlyMap<GroupId, Listed> {
   return new Map(
-    [...databases.values()].map(({ id, name, placement }) => [
-      id,
-      { name, nodes: placement && mayHave(placement) },
-    ]),
+    records.values().map(({ id, name, placement }) => [id, { name, nodes: placement && mayHave(placement) }]),
   );
 }
 
@@ -109,17 +122,11 @@ export function optionsOf(ports: RecoveryPorts): Omit<OpenDatabaseOptions, 'dire
 export async function moveLogEnds(
   ports: RecoveryPorts,
   stored: StoredNode,
-  groups: readonly (KeptGroup & { readonly name: string | null })[],
+  surviving: Surviving,
 ): Promise<KeptGroup[]> {
   const { disk, clock, logger } = ports;
   const { directory } = stored.storage;
-  // A new database that the node never received must stay recognizable as empty.
-  const used = groups.filter(
-    ({ group, name, last, isUnusable }) =>
-      group !== CLUSTER_GROUP && !isUnusable && (name !== null || last.index > 0),
-  );
-  const ends = new Map(used.map(({ group, last }) => [group, last.index]));
-  const jumps = planJumps(ports, directory.path, ends);
+  const jumps = planRecovery(ports, directory.path, sortOut(surviving));
   const history = new HistoryStore({
     disk,
     clock,
@@ -148,7 +155,25 @@ export async function moveLogEnds(
       await machine.close();
     }
   }
-  return groups.map((kept) => moved.get(kept.group) ?? kept);
+  return surviving.groups.map((kept) => moved.get(kept.group) ?? kept);
+}
+
+/** Returns the logs that go on, and the copies of decided operations that the node lacks. */
+function sortOut({ groups, records }: Surviving): { logs: SurvivingLog[]; lostCopies: GroupId[] } {
+  const logs: SurvivingLog[] = [];
+  const lostCopies: GroupId[] = [];
+  for (const { group, last, isUnusable } of groups) {
+    if (group === CLUSTER_GROUP) continue;
+    const record = records.get(group);
+    const isNamed = (record?.name ?? null) !== null;
+    const begins = record?.begins ?? 0;
+    // An earlier recovery gives even an empty log an entry, so only `begins` shows what it lacks.
+    const hasCopy = !isUnusable && last.index >= begins;
+    if (!isNamed && begins > 0 && !hasCopy) lostCopies.push(group);
+    else if (!isUnusable && (isNamed || last.index > 0))
+      logs.push({ group, end: last.index, begins });
+  }
+  return { logs, lostCopies };
 }
 
 async function continueAt(machine: DatabaseMachine, index: Index): Promise<void> {
