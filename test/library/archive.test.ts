@@ -118,6 +118,29 @@ test('an encrypted archive restores files and a cluster, and its key can change'
   assert.deepEqual(await restored(path, { key }), [3, 4]);
 });
 
+test('a database that is created in a restored cluster refuses the ids of a lost one', async () => {
+  const path = await folder();
+  {
+    await using db = await start({ archive: url(path) });
+    await write(db, 'main', 'CREATE TABLE t AS SELECT 1 a', [path]);
+  }
+  const ids: string[] = [];
+  // The archive knows nothing of the first of these clusters.
+  for (let left = 2; left > 0; left--) {
+    await using db = await start({ restoreFrom: url(path) });
+    await db.databases.create('shop', { changes: true });
+    const shop = db.database('shop');
+    await shop.execute('CREATE TABLE t (a)');
+    await shop.execute('INSERT INTO t VALUES (2)');
+    for (const since of ids)
+      await assert.rejects(shop.changes({ since }).next(), { reason: 'replaced' });
+    for await (const { id } of shop.changes({ since: '0' })) {
+      ids.push(String(id));
+      break;
+    }
+  }
+});
+
 test('a missing, truncated or altered object never gives a wrong state', async () => {
   const path = await folder();
   {

@@ -6,6 +6,7 @@
 
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { below, type Random } from '../../base/pure/prng.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { LATEST, type Moment, momentText } from '../../database/history/moment.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
@@ -34,6 +35,13 @@ const LOOK_MS = 50;
 
 /** A node says why it waits after this long. */
 const PATIENCE_MS = 10_000;
+
+/**
+ * The id of a change has the id of its group, so a restored cluster must not reuse those of the
+ * clusters before it. The archive may not know all of these, and a fixed step at each restore would
+ * use up the 32 bits. So the ids begin at a random point in this range, far above the usual.
+ */
+const RESTORED_GROUPS = { from: 100_000_000, count: 900_000_000 };
 
 /** Where a cluster is restored from. */
 export interface RestoreSource {
@@ -136,7 +144,7 @@ export class ClusterRestore {
   }
 
   async #plan(notes: Notes): Promise<void> {
-    const { agent, table, operations, logger } = this.#parts;
+    const { agent, table, operations, logger, random } = this.#parts;
     await operations.upgrade();
     const { reader, databases, warnings } = await this.#find(notes);
     // Release 0.3 kept no plan, so a name that exists may have been restored or taken by a client.
@@ -155,6 +163,7 @@ export class ClusterRestore {
       USERS_TABLE,
       isBegun ? CONTINUE : BEGIN,
       ...(isBegun ? noted({ at }) : [...added, ...noted({ ...origin, at })]),
+      ...(reader === null ? [] : [skipGroups(random)]),
       ...plan(names.filter((name) => !isTaken(name))),
     ];
     await table.change(changes, STEP_MS).catch((error: unknown) => {
@@ -273,6 +282,11 @@ const BEGIN: Change = [
 const CONTINUE: Change = [
   "UPDATE archive SET value = iif(value = 'begun', 'planned', NULL) WHERE key = 'restore'",
 ];
+
+function skipGroups(random: Random): Change {
+  const newest = RESTORED_GROUPS.from + below(random, RESTORED_GROUPS.count);
+  return ["UPDATE sqlite_sequence SET seq = max(seq, ?) WHERE name = 'databases'", BigInt(newest)];
+}
 
 function refusalOf(name: string, reason: string): QuorliteError {
   const remedy = 'To go on without it, start without --restore-from, and run';
