@@ -81,7 +81,7 @@ export class Faults {
         if (!this.#repairs.delete(repair)) return;
         end();
         world.faults.count--;
-        world.faults.endedMs = world.now;
+        world.faults.endedMs = Math.max(world.faults.endedMs, world.now);
       };
       world.faults.count++;
       this.#repairs.add(repair);
@@ -108,6 +108,8 @@ export class Faults {
         return nothing;
       case 'pause':
         machine.lifetime?.stall(world.now + fault.forMs);
+        // No repair ends a pause early.
+        world.faults.endedMs = Math.max(world.faults.endedMs, world.now + fault.forMs);
         return nothing;
       case 'cut':
         return this.#cut([machine], [other], fault.other % 3 > 0);
