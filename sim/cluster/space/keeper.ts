@@ -1,5 +1,6 @@
 /** A client whose undos fill the nodes' history. Whatever it is promised must hold. */
 
+import { must } from '../../../src/base/pure/assert.ts';
 import { WaitingCaller } from '../../../src/base/pure/caller.ts';
 import type { Restored } from '../../../src/base/pure/history.ts';
 import type { Draw } from '../../common/random.ts';
@@ -106,14 +107,19 @@ export class Keeper {
   }
 
   async #load(): Promise<boolean> {
-    const [name, before, warnings] = [this.#name, this.#last, [] as string[]];
-    const answer = await this.#send('load', ({ db }) =>
-      db.databases.load(name, upload(fileWith(-1)), { onWarning: (text) => warnings.push(text) }),
-    );
+    const [name, before, warnings] = [this.#name, this.#last as State, [] as string[]];
+    const answer = await this.#send('load', async (running) => {
+      const onWarning = (text: string): void => void warnings.push(text);
+      await running.db.databases.load(name, upload(fileWith(-1)), { onWarning });
+      const { named } = this.#tenant.setting.states.partsOf(running).agent;
+      return must(named.get(name), () => `${name} is gone after its load`).record.begins;
+    });
     if (answer.kind === 'refused') return true;
     if (warnings.length > 0) this.#tenant.world.count('loads with a warning about their undo');
     // Even with a warning, one node may have replaced the earlier reservation.
-    this.#beforeLoad = answer.kind === 'done' && warnings.length === 0 ? before : null;
+    const isPromised = answer.kind === 'done' && warnings.length === 0;
+    // The undo is the index before the load. That of the last write may have given way.
+    this.#beforeLoad = isPromised ? { ...before, index: answer.value - 1 } : null;
     return answer.kind === 'done';
   }
 
@@ -132,7 +138,9 @@ export class Keeper {
     await world.sleep(this.#draw.pick([0, SWEEP_MS]));
     await this.#checkListed(isPromised, group);
     const beganMs = world.now;
-    const back = await this.#send('bring back', ({ db }) => db.databases.restore(name));
+    const back = await tenant.sendWithRoom(`bring back ${name}`, ({ db }) =>
+      db.databases.restore(name),
+    );
     if (back.kind === 'done') await tenant.expectRows(name, before.ids);
     else if (isPromised && !tenant.isExcused(back, beganMs))
       world.violate('undo', `${name} was promised, but: ${JSON.stringify(back)}`);

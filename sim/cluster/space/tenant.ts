@@ -6,6 +6,9 @@ import type { Running } from '../machine.ts';
 import { idsIn } from '../rows.ts';
 import type { Invariant, World } from '../world.ts';
 
+/** A restore needs three more copies of its database, and none is larger than this. */
+const DATABASE_BYTES_MAX = 350_000;
+
 /** The rows of a database at a log index. */
 export interface State {
   readonly index: number;
@@ -34,6 +37,23 @@ export class Tenant {
     return cluster.ask(cluster.any(this.draw), { client: this.#client, what, run });
   }
 
+  /**
+   * Sends a request that uses an undo. A reservation keeps the data, but promises no room for the
+   * copies that a restore makes. So at rest, a request that lacks room is repeated with just that.
+   */
+  async sendWithRoom<T>(what: string, run: (running: Running) => Promise<T>): Promise<Answer<T>> {
+    const answer = await this.send(what, run);
+    if (answer.kind !== 'refused' || answer.code !== 'disk-full' || this.world.isWorking)
+      return answer;
+    this.world.count('undos that needed more room');
+    const enlarge = (bytes: number): void => {
+      for (const { disk } of this.setting.cluster.machines)
+        disk.capacity &&= { ...disk.capacity, bytes: disk.capacity.bytes + bytes };
+    };
+    enlarge(3 * DATABASE_BYTES_MAX);
+    return this.send(what, run).finally(() => enlarge(-3 * DATABASE_BYTES_MAX));
+  }
+
   /** Whether a fault, or an upload that fills the disk, explains a failure. */
   isExcused(answer: Answer<unknown>, beganMs: number): boolean {
     if (answer.kind === 'refused' && answer.code === 'disk-full') return this.world.isWorking;
@@ -51,7 +71,10 @@ export class Tenant {
     const { world } = this;
     const [to, beganMs] = [`look-${this.#client}-${++this.#looks}`, world.now];
     const what = `fork ${name} at ${at}`;
-    const made = await this.send(what, ({ db }) => db.databases.fork(name, to, { at }));
+    const fork = ({ db }: Running): Promise<unknown> => db.databases.fork(name, to, { at });
+    const made = await (invariant === 'undo'
+      ? this.sendWithRoom(what, fork)
+      : this.send(what, fork));
     world.count(`${invariant} on a tight disk: ${made.kind}`);
     if (made.kind === 'done') await this.expectRows(to, ids);
     else if (!this.isExcused(made, beganMs))
