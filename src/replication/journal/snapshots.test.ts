@@ -242,7 +242,7 @@ test('discardPartials() and discardForeignPartials() remove abandoned transfers'
   receiver.write(`${DIRECTORY}/${'f'.repeat(64)}.part`, STATE);
   assert.equal(receiver.disk.list(DIRECTORY).length, 2);
   store.discardForeignPartials();
-  assert.deepEqual(receiver.disk.list(DIRECTORY), [`${offer.id}.part`]);
+  assert.deepEqual(receiver.disk.list(DIRECTORY), [`${offer.group}-${offer.id}.part`]);
   store.discardPartials(1, 7);
   assert.equal(receiver.disk.list(DIRECTORY).length, 1);
   store.discardPartials(1, 8);
@@ -314,7 +314,7 @@ test('receive() deletes the partial files of older transfers', () => {
     const { term } = offer.position;
     receive(store, { ...offer, id, position: { index, term } }).append(chunkAt(STATE, 0, 10));
     const partials = fixture.disk.list(DIRECTORY).filter((name) => name.endsWith('.part'));
-    assert.deepEqual(partials, [`${id}.part`]);
+    assert.deepEqual(partials, [`${offer.group}-${id}.part`]);
     // Reopen the store on every third iteration.
     if (index % 3 > 0) continue;
     store.close();

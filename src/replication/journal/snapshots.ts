@@ -152,22 +152,20 @@ export class SnapshotStore {
     }
     const have = this.#snapshots.get(snapshotName(offer)) ?? null;
     if (have !== null && have.id === offer.id) return { have };
-    const known = this.#partials.get(offer.id);
+    const known = this.#partials.get(partNameOf(offer));
     if (known !== undefined) {
-      // Partial files are named by content hash, so two databases with identical snapshots share
-      // one file. The completed snapshot is stored for the database named in the latest offer.
       known.offer = offer;
       if (known.failure === null) return { have: null, partial: known };
       // An earlier sync of the partly received file failed. Delete the file and throw that error.
       // The sender's next attempt then starts from the beginning.
       known.discard();
-      this.#partials.delete(offer.id);
+      this.#partials.delete(partNameOf(offer));
       throw known.failure;
     }
-    const path = `${this.#directory}/${offer.id}.part`;
+    const path = `${this.#directory}/${partNameOf(offer)}.part`;
     if (!this.#disk.exists(path)) checkFreeSpace(this.#disk, this.#directory, offer.size);
     const partial = new PartialSnapshot({ disk: this.#disk, path, offer });
-    this.#partials.set(offer.id, partial);
+    this.#partials.set(partNameOf(offer), partial);
     // Delete obsolete partial files now, because each may be as large as the database.
     this.discardPartials(offer.group, offer.position.index);
     this.discardForeignPartials();
@@ -181,7 +179,7 @@ export class SnapshotStore {
   accept(partial: PartialSnapshot, done: SnapshotDone): void {
     const { offer, path } = partial;
     partial.close();
-    this.#partials.delete(offer.id);
+    this.#partials.delete(partNameOf(offer));
     this.#unfinished.set(path, offer.group);
     const end: SnapshotDone = (error, snapshot) => {
       this.#unfinished.delete(path);
@@ -422,4 +420,9 @@ export class SnapshotStore {
       if (this.#disk.exists(path)) this.#disk.remove(path);
     }
   }
+}
+
+/** Two groups may receive the same bytes at the same time, and each needs a file of its own. */
+function partNameOf({ group, id }: SnapshotOffer): string {
+  return `${group}-${id}`;
 }
