@@ -225,7 +225,9 @@ function drawTeams(seed: number, draw: Draw): Plan {
   const plan = drawEras(seed, draw);
   const roles = Array<Role>(draw.pick([4, 4, 5, 5, 6, 6, 9])).fill('voter');
   if (draw.percent(20)) roles.push(draw.pick(['replica', 'standby', 'witness'] as const));
-  const some = draw.shuffle([...FAULT_KINDS.filter((kind) => kind !== 'clock'), 'lose', 'lose', 'lose'] as const).slice(0, 4);
+  const some = draw
+    .shuffle([...FAULT_KINDS.filter((kind) => kind !== 'clock'), 'lose', 'lose', 'lose'] as const)
+    .slice(0, 4);
   const kinds = [...some, 'power', 'isolate', 'deaf-catalog', 'slow-catalog'] as const;
   const faultsUntil = (count: number, untilMs: number): Fault[] =>
     Array.from({ length: count }, () => drawFault(draw, kinds, untilMs));

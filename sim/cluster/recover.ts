@@ -1,6 +1,11 @@
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
-import { listedIn, moveLogEnds, optionsOf, readRecords } from '../../src/cluster/catalog/survivor.ts';
+import {
+  listedIn,
+  moveLogEnds,
+  optionsOf,
+  readRecords,
+} from '../../src/cluster/catalog/survivor.ts';
 import { openDatabase } from '../../src/database/open.ts';
 import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';

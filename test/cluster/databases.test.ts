@@ -25,8 +25,14 @@ test('databases: each is usable on all nodes and isolated from the others', asyn
   await using cluster = await TestCluster.start(3);
   const { databases } = cluster.node(0);
   const settings = { ...DEFAULT_SETTINGS, historyMs: 86_400_000 };
-  assert.deepEqual(await databases.list(TIMEOUT_MS), [{ name: 'main', id: 1, settings }]);
-  assert.deepEqual(await databases.create('shop', TIMEOUT_MS), { name: 'shop', id: 2, settings });
+  const nodes = ['n1', 'n2', 'n3'];
+  assert.deepEqual(await databases.list(TIMEOUT_MS), [{ name: 'main', id: 1, settings, nodes }]);
+  assert.deepEqual(await databases.create('shop', TIMEOUT_MS), {
+    name: 'shop',
+    id: 2,
+    settings,
+    nodes,
+  });
   await execute(databases.main, ['CREATE TABLE t(x)', "INSERT INTO t VALUES('main')"]);
   for (const at of [0, 1, 2]) {
     const shop = await cluster.node(at).databases.find('shop');

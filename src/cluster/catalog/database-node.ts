@@ -105,7 +105,10 @@ export class DatabaseNode {
     const { logger, historyBytesMax: bytesMax = 0 } = options;
     const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
     this.history = new HistoryStore({ disk, clock, logger, bytesMax, ...paths });
-    this.formerChanges = new FormerChanges({ disk, clock, logger,
+    this.formerChanges = new FormerChanges({
+      disk,
+      clock,
+      logger,
       path: `${storage.directory.path}/moved`,
     });
     const logs = storage.groups.filter((group) => endOf(storage.restored(group)).index > 0);

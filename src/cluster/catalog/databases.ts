@@ -11,7 +11,6 @@ import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import { foundersIn } from '../../replication/host/membership/founding.ts';
 import {
   checkSettings,
   type DatabaseSettings,
@@ -25,8 +24,7 @@ import { TimeTravel } from '../history/time-travel.ts';
 import { Undos } from '../history/undos.ts';
 import { Placements } from '../placement/commands.ts';
 import { Mover } from '../placement/mover.ts';
-import { foundersOn } from '../placement/placement.ts';
-import { checkCopies, copiesOfNew, preparePlacement, siteOfNew } from '../placement/sites.ts';
+import { checkCopies, copiesOfNew, preparePlacement } from '../placement/sites.ts';
 import { CatalogUsers } from '../users/catalog-users.ts';
 import type { Users } from '../users/users.ts';
 import { Agent, type Named } from './agent.ts';
@@ -34,6 +32,7 @@ import { storeForeignKeys } from './ask.ts';
 import { checkMinimum, checkNames } from './chains.ts';
 import type { ClusterParts } from './cluster-parts.ts';
 import { copying } from './copying.ts';
+import { createDatabase } from './create.ts';
 import type { DatabaseNode } from './database-node.ts';
 import { DatabaseTokens, type RecordNames } from './database-tokens.ts';
 import { dropDatabase, dropPlanned, eraseDropped } from './drops.ts';
@@ -58,7 +57,7 @@ import type {
   Where,
 } from './registry.ts';
 import { CatalogTable } from './table.ts';
-import { configure, create, saveSinkPosition } from './transitions.ts';
+import { configure, saveSinkPosition } from './transitions.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** Timeout for catching up with the leader, for example to look up an unknown database. */
@@ -272,9 +271,13 @@ export class NodeDatabases implements DatabaseRegistry {
     checkName(name);
     const all = { ...NEW_SETTINGS, ...copiesOfNew(this.#entered.node, settings), ...settings };
     checkCopies(name, settingsOf(all), null);
-    const created = await this.#create(name, null, all, timeoutMs);
+    const created = await createDatabase(this.#entered, name, {
+      like: null,
+      settings: all,
+      timeoutMs,
+    });
     await this.#storeKeys(name, foreignKeys, timeoutMs);
-    return created;
+    return this.#describe(name, created);
   }
 
   async configure(name: string, change: unknown, timeoutMs: number): Promise<DatabaseInfo> {
@@ -370,8 +373,14 @@ export class NodeDatabases implements DatabaseRegistry {
     operations.keepFree(to);
     const { write, isEmpty } = await copying(this.#entered, source, 0);
     const { protocol, copies } = settings;
-    if (isEmpty)
-      return this.#create(to, like, { protocol, ...(copies > 0 && { copies }) }, FIND_MS);
+    if (isEmpty) {
+      const empty = {
+        like,
+        settings: { protocol, ...(copies > 0 && { copies }) },
+        timeoutMs: FIND_MS,
+      };
+      return this.#describe(to, await createDatabase(this.#entered, to, empty));
+    }
     this.#entered.node.checkMayFound(settings.protocol === 'chain');
     const copy = { like, patch: {}, write };
     const request = { kind: 'fork', old: null, name: to, isForced: false, copy } as const;
@@ -398,37 +407,6 @@ export class NodeDatabases implements DatabaseRegistry {
       return { script: null, warnings: (await load.replace().catch(asFailure)).warnings };
     const script = await load.add(this.#gateOf(name), options.timeoutMs);
     return { script, warnings: 'warnings' in script ? script.warnings : [] };
-  }
-
-  async #create(
-    name: string,
-    like: GroupId | null,
-    settings: Partial<DatabaseSettings>,
-    timeoutMs: number,
-  ): Promise<DatabaseInfo> {
-    const { node, table, agent, operations, reconciler } = this.#entered;
-    mergeSettings({}, settings);
-    operations.checkRoom();
-    for (let isFirst = true; ; isFirst = false) {
-      if (!isFirst || !agent.catalog.isUpgraded) {
-        await operations.settle([name], timeoutMs);
-        operations.keepFree(name);
-        await operations.upgrade();
-      }
-      const site = await siteOfNew(
-        { ...this.#entered, presence: reconciler.presence },
-        settings.copies ?? 0,
-      );
-      // A chain gets its members later.
-      const voters = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
-      const founders = site === null ? voters : foundersOn(site.nodes, node.members);
-      const change = create(name, founders, { like, settings, site });
-      const [row] = (await table.change(change, timeoutMs)).rows;
-      if (row === undefined) continue;
-      // The change is committed, so it has succeeded even if this node cannot apply it yet.
-      await agent.catchUp(timeoutMs).catch(() => {});
-      return this.#describe(name, recordOf(row, true));
-    }
   }
 
   /** A group cannot switch between Raft and chain replication, so a copy replaces it. */

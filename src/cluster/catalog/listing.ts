@@ -20,7 +20,8 @@ export function describe(parts: Parts | null, name: string, record: DatabaseReco
     return { name, id, settings, nodes: chain.order, chain };
   }
   const withData = members.filter(({ role }) => role !== 'witness');
-  if (placement === null) return { name, id, settings, nodes: withData.map((one) => one.id) };
+  if (placement === null)
+    return { name, id, settings, nodes: withData.map((one) => one.id).sort() };
   const info = { name, id, settings, nodes: idsIn(placement.nodes, withData) };
   return placement.goal === null ? info : { ...info, movingTo: idsIn(placement.goal, members) };
 }

@@ -95,7 +95,9 @@ export async function readRecords(catalog: DatabaseMachine): Promise<Catalog['da
 /** Returns the name and the nodes of each group. */
 export function listedIn(records: Catalog['databases']): ReadonlyMap<GroupId, Listed> {
   return new Map(
-    records.values().map(({ id, name, placement }) => [id, { name, nodes: placement && mayHave(placement) }]),
+    records
+      .values()
+      .map(({ id, name, placement }) => [id, { name, nodes: placement && mayHave(placement) }]),
   );
 }
 

@@ -15,19 +15,43 @@ const NINE = 'abcdefghi';
 function presenceOf(ids, { absent = {}, leaving = '', zones = 1 } = {}) {
   const members = [...ids].map((id, at) => {
     const role = leaving.includes(id) ? 'leaving' : 'voter';
-    return { id, incarnation: id, peerAddress: '', clientAddress: '', role, zone: `z${Math.floor((at * zones) / ids.length)}` };
+    return {
+      id,
+      incarnation: id,
+      peerAddress: '',
+      clientAddress: '',
+      role,
+      zone: `z${Math.floor((at * zones) / ids.length)}`,
+    };
   });
-  return { members, replaceAfterMs: 10, isPresent: (id) => !(id in absent), absentMs: (id) => absent[id] ?? 0 };
+  return {
+    members,
+    replaceAfterMs: 10,
+    isPresent: (id) => !(id in absent),
+    absentMs: (id) => absent[id] ?? 0,
+  };
 }
 
 /** Each team is its nodes, its number of databases, and where those are if not on these nodes. */
 function catalogWith(teams, drains = '') {
   const databases = teams.flatMap(([nodes, count, at = nodes], team) =>
-    Array.from({ length: count }, () => ({ team: team + 1, placement: JSON.stringify(firstPlacement([...at])) })),
+    Array.from({ length: count }, () => ({
+      team: team + 1,
+      placement: JSON.stringify(firstPlacement([...at])),
+    })),
   );
   return catalogOf({
-    databases: databases.map((row, at) => ({ ...row, id: at + 2, name: `d${at}`, settings: '{"copies":3}' })),
-    teams: teams.map(([nodes], at) => ({ id: at + 1, copies: 3, nodes: JSON.stringify([...nodes]) })),
+    databases: databases.map((row, at) => ({
+      ...row,
+      id: at + 2,
+      name: `d${at}`,
+      settings: '{"copies":3}',
+    })),
+    teams: teams.map(([nodes], at) => ({
+      id: at + 1,
+      copies: 3,
+      nodes: JSON.stringify([...nodes]),
+    })),
     drains: [...drains].map((incarnation) => ({ incarnation })),
     operations: [],
     upgrades: [{ format: RELEASE_FORMAT }],
@@ -44,19 +68,31 @@ function teamsAfter(count, presence) {
   return teams;
 }
 
-const THREE = [['abc', 5], ['def', 5], ['ghi', 5]];
+const THREE = [
+  ['abc', 5],
+  ['def', 5],
+  ['ghi', 5],
+];
 const staffed = (catalog, presence) =>
   placementActions(catalog, presence).map(({ kind, nodes }) => `${kind} ${nodes?.join('')}`);
 
 test('teamFor() gives nine nodes three teams, each over all zones', () => {
   assert.deepEqual(teamsAfter(15, presenceOf(NINE)), THREE);
-  assert.deepEqual(teamsAfter(3, presenceOf(NINE, { zones: 3 })), [['adg', 1], ['beh', 1], ['cfi', 1]]);
+  assert.deepEqual(teamsAfter(3, presenceOf(NINE, { zones: 3 })), [
+    ['adg', 1],
+    ['beh', 1],
+    ['cfi', 1],
+  ]);
 });
 
 test('teamFor() loads nodes about equally when three does not divide their number', () => {
   for (const ids of ['abcd', 'abcde', 'abcdefg']) {
-    const { nodes } = reportOn(catalogWith(teamsAfter(4 * ids.length, presenceOf(ids))), presenceOf(ids));
-    for (const { databases } of nodes) assert.ok(Math.abs(databases - 12) <= 1, `${ids}: ${databases}`);
+    const { nodes } = reportOn(
+      catalogWith(teamsAfter(4 * ids.length, presenceOf(ids))),
+      presenceOf(ids),
+    );
+    for (const { databases } of nodes)
+      assert.ok(Math.abs(databases - 12) <= 1, `${ids}: ${databases}`);
   }
 });
 
@@ -80,8 +116,12 @@ test('placementActions() lowers the copies only for a removal without another no
 });
 
 test('placementActions() begins few moves on a node, repairs first, and none without a majority', () => {
-  const catalog = catalogWith([['abd', 9, 'abe'], ['abd', 9, 'abc']]);
-  const moved = (absent) => placementActions(catalog, presenceOf(NINE, { absent })).map(({ id }) => id);
+  const catalog = catalogWith([
+    ['abd', 9, 'abe'],
+    ['abd', 9, 'abc'],
+  ]);
+  const moved = (absent) =>
+    placementActions(catalog, presenceOf(NINE, { absent })).map(({ id }) => id);
   assert.equal(moved({}).length, MOVES_MAX);
   assert.deepEqual(moved({ c: 0 }), [11, 12]);
   const stuck = catalogWith([['def', 1, 'abc']]);
@@ -90,7 +130,13 @@ test('placementActions() begins few moves on a node, repairs first, and none wit
 
 test('planRebalance() spreads 300 databases over six more nodes, and then has nothing to do', () => {
   const plan = planRebalance(catalogWith([['abc', 300]]), presenceOf(NINE));
-  assert.deepEqual(plan.map(({ team, ids }) => [team.nodes.join(''), ids.length]), [['def', 100], ['ghi', 100]]);
+  assert.deepEqual(
+    plan.map(({ team, ids }) => [team.nodes.join(''), ids.length]),
+    [
+      ['def', 100],
+      ['ghi', 100],
+    ],
+  );
   assert.equal(new Set(plan.flatMap(({ ids }) => ids)).size, 200);
   assert.deepEqual(planRebalance(catalogWith(THREE), presenceOf(NINE)), []);
 });

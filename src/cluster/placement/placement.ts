@@ -84,9 +84,12 @@ export function servesAlone({ nodes, goal, others }: Placement, node: Incarnatio
   return nodes.includes(node) && goal?.includes(node) !== false && others.length === 0;
 }
 
-/** Returns the ids of those `nodes` that are members of the cluster. */
+/** Returns the sorted ids of those `nodes` that are members of the cluster. */
 export function idsIn(nodes: readonly Incarnation[], members: readonly Member[]): NodeId[] {
-  return members.filter(({ incarnation }) => nodes.includes(incarnation)).map(({ id }) => id);
+  return members
+    .filter(({ incarnation }) => nodes.includes(incarnation))
+    .map(({ id }) => id)
+    .sort();
 }
 
 /** Returns the first members of a group on `nodes`. */

@@ -48,7 +48,8 @@ function bestPair(
   const loads = new Map<string, number>();
   for (const { id, nodes } of landscape.teams)
     for (const node of nodes) loads.set(node, (loads.get(node) ?? 0) + countOf(landscape, id));
-  const sumOf = ({ nodes }: Team): number => nodes.reduce((sum, one) => sum + (loads.get(one) ?? 0), 0);
+  const sumOf = ({ nodes }: Team): number =>
+    nodes.reduce((sum, one) => sum + (loads.get(one) ?? 0), 0);
   const ranked = teams.map((team) => ({ team, sum: sumOf(team) })).sort((a, b) => a.sum - b.sum);
   const from = ranked.findLast(({ team }) => countOf(landscape, team.id) > 0);
   const [to] = ranked;

@@ -6,9 +6,20 @@ import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import { fewVotersSteps } from './few-voters.ts';
 import { isAtTeam, nextTeamStep } from './team-steps.ts';
 
-const member = (id, zone = '') => ({ id, incarnation: id, peerAddress: id, clientAddress: id, role: 'voter', zone });
+const member = (id, zone = '') => ({
+  id,
+  incarnation: id,
+  peerAddress: id,
+  clientAddress: id,
+  role: 'voter',
+  zone,
+});
 const CLUSTER = [...'abcdefghi'].map((id) => member(id));
-const configOf = (ids) => ({ ...EMPTY_CONFIG, voters: [...ids], members: [...ids].map((id) => member(id)) });
+const configOf = (ids) => ({
+  ...EMPTY_CONFIG,
+  voters: [...ids],
+  members: [...ids].map((id) => member(id)),
+});
 
 function after(config, steps) {
   const outcome = changeConfig(config, { steps });
@@ -26,7 +37,8 @@ function votersOnTheWay(from, to, absent = '') {
     if (step.kind === 'transfer') view.leader = step.to;
     else config = after(config, step.steps);
     assert.ok(config.voters.includes(view.leader), 'the leader keeps its vote');
-    if (config.voters.toSorted().join('') !== seen.at(-1)) seen.push(config.voters.toSorted().join(''));
+    if (config.voters.toSorted().join('') !== seen.at(-1))
+      seen.push(config.voters.toSorted().join(''));
   }
   return isAtTeam(config, view.team) ? seen : [...seen, 'waits'];
 }
@@ -50,15 +62,28 @@ test('fewVotersSteps() keeps five voters over the zones while nodes are lost in 
   const members = CLUSTER.map(({ id }, at) => member(id, `z${Math.floor(at / 3)}`));
   const lost = new Set();
   const isPresent = (id) => !lost.has(id);
-  const view = { leader: 'a', votersMax: 5, isPresent, isCurrent: isPresent, isLost: (id) => lost.has(id) };
+  const view = {
+    leader: 'a',
+    votersMax: 5,
+    isPresent,
+    isCurrent: isPresent,
+    isLost: (id) => lost.has(id),
+  };
   let config = { ...configOf('abcdefghi'), members };
   const settle = () => {
-    for (let steps = fewVotersSteps(config, view); steps.length > 0; steps = fewVotersSteps(config, view))
+    for (
+      let steps = fewVotersSteps(config, view);
+      steps.length > 0;
+      steps = fewVotersSteps(config, view)
+    )
       config = after(config, steps);
   };
   settle();
   const zones = Map.groupBy(config.voters, (id) => members.find((one) => one.id === id).zone);
-  assert.deepEqual([...zones.values()].map(({ length }) => length).sort((a, b) => a - b), [1, 2, 2]);
+  assert.deepEqual(
+    [...zones.values()].map(({ length }) => length).sort((a, b) => a - b),
+    [1, 2, 2],
+  );
   for (let count = 0; count < 4; count++) {
     lost.add(config.voters.find((id) => id !== 'a'));
     settle();
