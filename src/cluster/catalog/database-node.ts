@@ -79,7 +79,7 @@ export class DatabaseNode {
   readonly #held = new Map<GroupId, HeldDatabase>();
   readonly #awake = new Map<GroupId, HeldDatabase>();
   readonly #limits = new Map<GroupId, DatabaseLimits>();
-  /** The groups of which the previous process has left entries or files, and that are still here. */
+  /** The groups of which the previous process has left entries or files that are still here. */
   readonly #inherited: Set<GroupId>;
   readonly #vacating = new Set<GroupId>();
 
@@ -125,8 +125,7 @@ export class DatabaseNode {
    *   `wrong-incarnation`, `corrupt`, `disk`, `disk-full`; the message says what to do
    */
   static async open(options: NodeOptions, events: DatabaseNodeEvents): Promise<DatabaseNode> {
-    const { logger, readWorkers, writeTimeoutMs } = options;
-    const { functions: url } = options;
+    const { logger, readWorkers, writeTimeoutMs, functions: url, initialFile } = options;
     const sql = options.ports?.sql ?? THREADED_SQL;
     const sqlite = new SharedSqlite({
       random: sql.random,
@@ -139,7 +138,6 @@ export class DatabaseNode {
     const machines = new Map<GroupId, DatabaseMachine>();
     const late: { node: DatabaseNode | null } = { node: null };
     const opened = (): DatabaseNode => must(late.node, () => 'The node is not open yet');
-    const { initialFile } = options;
     const node = await openHost({
       ...options,
       initialData: initialFile && {

@@ -55,7 +55,7 @@ export class Reconciler {
     );
   }
 
-  /** Which nodes this node reaches. Only the catalog's leader measures absences without a break. */
+  /** Which nodes this one reaches. Only the leader measures absences without a break. */
   get presence(): Presence {
     const { members, replaceAfterMs } = this.#parts.node;
     return {

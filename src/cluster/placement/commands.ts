@@ -7,15 +7,13 @@ import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Reconciler } from '../catalog/reconciler.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { cohortsAfter, cohortsIn } from './cohorts.ts';
+import { ASSIGNED_MAX } from './next-moves.ts';
 import { areSameNodes } from './placement.ts';
 import { type Assignment, planRebalance } from './rebalance.ts';
 import { lackingIn, reportOn } from './report.ts';
 import { preparePlacement } from './sites.ts';
-import { landscapeOf, nextId, overMoreZones } from './teams.ts';
+import { landscapeOf, overMoreZones, teamOn } from './teams.ts';
 import { changesFor, setDrain } from './transitions.ts';
-
-/** One change of the catalog assigns this many databases. Nodes follow that without a full read. */
-const ASSIGNED_MAX = 250;
 
 type CommandParts = Parts & { readonly operations: Operations; readonly reconciler: Reconciler };
 
@@ -99,10 +97,7 @@ export class Placements implements PlacementControl {
       if (!landscape.presence.isPresent(member.incarnation)) refuse(`${member.id} is absent`);
     }
     const nodes = members.map(({ incarnation }) => incarnation);
-    const known = landscape.teams.find(
-      (one) => one.copies === copies && areSameNodes(one.nodes, nodes),
-    );
-    const team = known ?? { id: nextId(landscape.teams), copies, nodes };
+    const team = teamOn(landscape, { copies, nodes });
     if (!areSameNodes(overMoreZones(landscape, team), nodes))
       refuse('these nodes share a zone, although another zone has a node. Choose one from each');
     return this.#assign(catalog, [{ kind: 'assign', ids: [id], from, team }], options);

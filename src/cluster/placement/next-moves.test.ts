@@ -96,7 +96,7 @@ test('teamFor() loads nodes about equally when three does not divide their numbe
   }
 });
 
-test('placementActions() replaces a node only after its time, and not while many are absent', () => {
+test('placementActions() replaces a node after its time, unless many are absent', () => {
   const catalog = catalogWith(THREE);
   assert.deepEqual(staffed(catalog, presenceOf(NINE, { absent: { c: 9 } })), []);
   assert.deepEqual(staffed(catalog, presenceOf(NINE, { absent: { c: 10 } })), ['staff abd']);
@@ -115,7 +115,7 @@ test('placementActions() lowers the copies only for a removal without another no
   assert.deepEqual(staffed(catalogWith([['ab', 1]]), presenceOf('abd')), ['staff abd']);
 });
 
-test('placementActions() begins few moves on a node, repairs first, and none without a majority', () => {
+test('placementActions() begins few moves, repairs first, and needs a majority', () => {
   const catalog = catalogWith([
     ['abd', 9, 'abe'],
     ['abd', 9, 'abc'],
@@ -128,7 +128,7 @@ test('placementActions() begins few moves on a node, repairs first, and none wit
   assert.deepEqual(placementActions(stuck, presenceOf(NINE, { absent: { a: 0, b: 0 } })), []);
 });
 
-test('planRebalance() spreads 300 databases over six more nodes, and then has nothing to do', () => {
+test('planRebalance() spreads 300 databases over six more nodes, and then rests', () => {
   const plan = planRebalance(catalogWith([['abc', 300]]), presenceOf(NINE));
   assert.deepEqual(
     plan.map(({ team, ids }) => [team.nodes.join(''), ids.length]),
@@ -139,4 +139,16 @@ test('planRebalance() spreads 300 databases over six more nodes, and then has no
   );
   assert.equal(new Set(plan.flatMap(({ ids }) => ids)).size, 200);
   assert.deepEqual(planRebalance(catalogWith(THREE), presenceOf(NINE)), []);
+});
+
+test('placementActions() merges equal teams, so that an emptied node gets a new one', () => {
+  const twins = catalogWith([
+    ['abc', 1],
+    ['cab', 2],
+    ['abc', 1],
+    ['bca', 1],
+  ]);
+  const [{ kind, ids, from, team }] = placementActions(twins, presenceOf('abcd'));
+  assert.deepEqual([kind, ids, from, team.id], ['assign', [3, 4], 2, 1]);
+  assert.ok(planRebalance(twins, presenceOf('abcd')).some((one) => one.team.nodes.includes('d')));
 });

@@ -13,10 +13,13 @@ import {
   type Presence,
   type Team,
 } from './placement.ts';
-import { type Landscape, landscapeOf, repaired, teamFor } from './teams.ts';
+import { type Landscape, landscapeOf, repaired, teamFor, teamOn } from './teams.ts';
 
 /** A node takes part in this many moves at a time, so that copying leaves time for its clients. */
 export const MOVES_MAX = 2;
+
+/** One change of the catalog assigns this many databases. Nodes follow that without a full read. */
+export const ASSIGNED_MAX = 250;
 
 /** An idempotent step. `transitions.ts` has the effect of each. */
 export type PlacementAction =
@@ -92,10 +95,18 @@ function nextTeamAction(catalog: Catalog, landscape: Landscape): PlacementAction
     const nodes = repaired(landscape, team);
     if (!areSameNodes(nodes, team.nodes)) return { kind: 'staff', team, nodes };
   }
-  for (const { sample } of cohortsIn(catalog)) {
-    if (destinationOf(catalog, sample) !== undefined) continue;
-    const team = teamFor(landscape, sample.settings.copies);
-    if (team !== null) return { kind: 'assign', ids: [sample.id], from: sample.team, team };
+  for (const { sample, records } of cohortsIn(catalog)) {
+    const { settings, team: from } = sample;
+    const nodes = destinationOf(catalog, sample);
+    if (nodes === null) continue;
+    const team =
+      nodes === undefined
+        ? teamFor(landscape, settings.copies)
+        : teamOn(landscape, { copies: settings.copies, nodes });
+    // Repairs can give two teams the same nodes. The first then takes the other's databases.
+    const ids = [...records.keys().take(nodes === undefined ? 1 : ASSIGNED_MAX)];
+    if (team !== null && (team.id !== from || nodes === undefined))
+      return { kind: 'assign', ids, from, team };
   }
   return null;
 }
@@ -151,7 +162,7 @@ function byUrgency(cohorts: readonly Cohort[], presence: Presence): Cohort[] {
   return cohorts.toSorted((a, b) => lacking(b) - lacking(a));
 }
 
-/** A database that is being made needs its maker as leader, and one that is ending needs no move. */
+/** A database that is being made needs its maker as leader. One that ends needs no move. */
 function isIdle({ operations }: Catalog, { id, name }: DatabaseRecord): boolean {
   return name !== null && operations.every(({ old }) => old !== id);
 }

@@ -4,7 +4,11 @@ import { type Parts, STEP_MS } from '../catalog/parts.ts';
 /** It fails, and changes nothing, if that was done before. */
 const SCHEMA: readonly Change[] = [
   [
-    'CREATE TABLE teams (id INTEGER PRIMARY KEY, copies INTEGER NOT NULL, nodes TEXT NOT NULL) STRICT',
+    `CREATE TABLE teams (
+     id INTEGER PRIMARY KEY,
+     copies INTEGER NOT NULL,
+     nodes TEXT NOT NULL
+   ) STRICT`,
   ],
   ['CREATE TABLE drains (incarnation TEXT PRIMARY KEY) STRICT'],
   ['ALTER TABLE databases ADD COLUMN team INTEGER'],

@@ -46,7 +46,7 @@ export function loadOf({ teams, counts }: Landscape, node: Incarnation): number 
  * nodes, or else the one whose nodes have the fewest databases. Null if no node may get copies.
  */
 export function teamFor(landscape: Landscape, copies: number): Team | null {
-  const { teams, eligible } = landscape;
+  const { eligible } = landscape;
   const added = newTeam(landscape, copies);
   if (added !== null) return added;
   const lightest = (some: readonly Team[]): Team | undefined =>
@@ -54,8 +54,13 @@ export function teamFor(landscape: Landscape, copies: number): Team | null {
   const nodes = completed(landscape, { nodes: [], copies }, eligible);
   if (nodes.length === 0) return null;
   // Where every team lacks a node, it may have to begin on some that are absent.
+  return lightest(soundTeams(landscape, copies)) ?? teamOn(landscape, { copies, nodes });
+}
+
+/** Returns the first team with these nodes, or else a new one. */
+export function teamOn({ teams }: Landscape, { copies, nodes }: Omit<Team, 'id'>): Team {
   const same = teams.find((one) => one.copies === copies && areSameNodes(one.nodes, nodes));
-  return lightest(soundTeams(landscape, copies)) ?? same ?? { id: nextId(teams), copies, nodes };
+  return same ?? { id: nextId(teams), copies, nodes };
 }
 
 /** Returns the teams of a size whose nodes are all present, and may all get copies. */
@@ -72,11 +77,11 @@ export function soundTeams(landscape: Landscape, copies: number): Team[] {
 
 /**
  * Returns a further team if some nodes are in fewer teams than others. Nine nodes get three teams
- * of three. Where the number does not divide, teams overlap, but there is at most one for each node.
+ * of three. Where the number does not divide, teams overlap, up to one for each node.
  */
 export function newTeam(landscape: Landscape, copies: number): Team | null {
   const present = presentIn(landscape);
-  const sound = soundTeams(landscape, copies);
+  const sound = soundTeams(landscape, copies).filter((team) => teamOn(landscape, team) === team);
   const own = landscape.teams.filter((team) => team.copies === copies);
   const shares = present.map(({ incarnation }) => teamCountOf(own, incarnation));
   const isEven = own.length > 0 && Math.min(...shares) === Math.max(...shares);
@@ -171,7 +176,6 @@ function meanLoadOf(landscape: Landscape, { nodes }: Team): number {
   return nodes.reduce((sum, node) => sum + loadOf(landscape, node), 0) / nodes.length;
 }
 
-/** Returns an id that no team has. */
-export function nextId(teams: readonly Team[]): number {
+function nextId(teams: readonly Team[]): number {
   return Math.max(0, ...teams.map(({ id }) => id)) + 1;
 }

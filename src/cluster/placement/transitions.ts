@@ -49,8 +49,8 @@ export function changesFor(action: PlacementAction): Change[] {
     }
     case 'place': {
       const { id, placed, placement } = action;
-      const sql = `UPDATE databases SET placement = ?3, placed = ?2 + 1, team = iif(?3 IS NULL, NULL, team)
-        WHERE id = ?1 AND placed = ?2`;
+      const sql = `UPDATE databases SET placement = ?3, placed = ?2 + 1,
+        team = iif(?3 IS NULL, NULL, team) WHERE id = ?1 AND placed = ?2`;
       return [[sql, BigInt(id), BigInt(placed), placement && JSON.stringify(placement)]];
     }
   }

@@ -27,8 +27,8 @@ export interface PageUpdate {
   /** The page numbers in ascending order, or null for all. Unless empty, it begins with 1. */
   readonly pages: readonly number[] | null;
   /**
-   * Set if the pages come from another node. Makes those at the positions `from` to `to`, exclusive,
-   * readable, beside page 1. It must be called in ascending order. @throws {QuorliteError}
+   * Set if the pages come from another node. Makes page 1 readable, and those from position `from`
+   * to before `to`. It must be called in ascending order. @throws {QuorliteError}
    */
   readonly fetch?: (from: number, to: number) => Promise<void>;
   /** Copies a page, as a SQLite file in WAL mode has it. @throws {QuorliteError} */

@@ -206,12 +206,6 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   undo.defer(() => transport.close());
   const calls = new Calls({ transport, ...time });
   undo.defer(() => calls.close());
-  // The directory goes last, because an interrupted removal is repeated as long as it exists.
-  const removeFiles = (group: GroupId, hasMoved: boolean): void => {
-    snapshots.forget(group);
-    options.beforeRemoval?.(group, `${directory.path}/databases/${group}`, hasMoved);
-    directory.removeDatabase(group);
-  };
   const ports: NodePorts = {
     ...time,
     ...machines,
@@ -220,15 +214,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     calls,
     journal,
     restored: (group) => storage.restored(group),
-    removeGroup: (group) => {
-      journal.forget(group, () => removeFiles(group, false));
-      journal.flush();
-    },
-    vacateGroup: (group, tombstone, done) =>
-      writeTombstone(journal, { group, tombstone }, () => {
-        removeFiles(group, true);
-        done();
-      }),
+    ...removalOf(storage, snapshots, options),
     snapshots,
     rememberCluster: (joined) => rememberCluster(storage, joined),
   };
@@ -360,6 +346,30 @@ function ownAddress({ peerAdvertise, peerAddress }: HostOptions): Address {
 function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId): void {
   directory.setCluster(cluster);
   journal.setCluster(cluster);
+}
+
+/** A directory goes last, because an interrupted removal is repeated while it exists. */
+function removalOf(
+  { directory, journal }: NodeStorage,
+  snapshots: SnapshotStore,
+  { beforeRemoval }: HostOptions,
+): Pick<NodePorts, 'removeGroup' | 'vacateGroup'> {
+  const removeFiles = (group: GroupId, hasMoved: boolean): void => {
+    snapshots.forget(group);
+    beforeRemoval?.(group, `${directory.path}/databases/${group}`, hasMoved);
+    directory.removeDatabase(group);
+  };
+  return {
+    removeGroup: (group) => {
+      journal.forget(group, () => removeFiles(group, false));
+      journal.flush();
+    },
+    vacateGroup: (group, tombstone, done) =>
+      writeTombstone(journal, { group, tombstone }, () => {
+        removeFiles(group, true);
+        done();
+      }),
+  };
 }
 
 function openDisk(syncDelayMs: number): Disk {

@@ -225,7 +225,7 @@ export class Groups {
     return hosted !== undefined && hasReturned(hosted, this.#port.incarnation, left);
   }
 
-  /** Deletes this node's copy of a group that lives on elsewhere. After `done`, `add` may follow. */
+  /** Deletes this node's copy of a group that lives on elsewhere. `add` may follow `done`. */
   vacate(group: GroupId, done: () => void): void {
     must(this.#groups.get(group), () => `Group ${group} is not here`).onVacated = done;
     this.remove(group);
