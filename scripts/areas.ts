@@ -10,7 +10,8 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
   database: 'state changes history replicas machine requests+pages relay session load workers .',
-  cluster: 'discovery objects catalog+placement+history+clock+users+sinks+backups+archive application',
+  cluster:
+    'discovery objects catalog+placement+history+clock+users+sinks+backups+archive application',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade . deprecated',

@@ -92,8 +92,8 @@ export class Reconciler {
 
   /**
    * Whether this node knows every database that may need the leaving node `id`. No database that
-   * is created after the node's departure needs it, and this node must be a member of the others. The
-   * catalog itself tells of those that are on some nodes only.
+   * is created after the node's departure needs it. The catalog has the nodes of those with a
+   * placement, and this node must be a member of the others.
    */
   knowsGroupsOf(id: NodeId): boolean {
     const { node, agent } = this.#parts;

@@ -118,7 +118,7 @@ test('placementActions() lowers the copies only for a removal without another no
 test('placementActions() begins few moves, repairs first, and needs a majority', () => {
   const catalog = catalogWith([
     ['abd', 9, 'abe'],
-    ['abd', 9, 'abc'],
+    ['abf', 9, 'abc'],
   ]);
   const moved = (absent) =>
     placementActions(catalog, presenceOf(NINE, { absent })).map(({ id }) => id);
