@@ -9,8 +9,9 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   base: 'pure disk+system net',
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
-  database: 'state changes history replicas machine requests+pages session load workers .',
-  cluster: 'discovery objects catalog+history+clock+users+sinks+backups+archive application',
+  database: 'state changes history replicas machine requests+pages relay session load workers .',
+  cluster:
+    'discovery objects catalog+placement+history+clock+users+sinks+backups+archive application',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade . deprecated',

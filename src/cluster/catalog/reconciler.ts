@@ -43,6 +43,7 @@ export class Reconciler {
   #timer: Timer | null = null;
   /** The retired group at which the last search for expired ones ended. */
   #examined = 0;
+  #isPaused = false;
   #isStopped = false;
   #hasWarned = false;
 
@@ -54,7 +55,7 @@ export class Reconciler {
     );
   }
 
-  /** Which nodes this node reaches. Only the catalog's leader measures absences without a break. */
+  /** Which nodes this one reaches. Only the leader measures absences without a break. */
   get presence(): Presence {
     const { members, replaceAfterMs } = this.#parts.node;
     return {
@@ -68,7 +69,7 @@ export class Reconciler {
   /** Starts the steps that are due. Call it after each change of the catalog. */
   look(): void {
     const { node, agent, clock } = this.#parts;
-    if (this.#isStopped || !agent.isCurrent) return;
+    if (this.#isPaused || this.#isStopped || !agent.isCurrent) return;
     const formatOf = ({ incarnation }: Member): number => node.host.formatOf(incarnation) ?? 0;
     const situation: Situation = {
       ...this.presence,
@@ -91,8 +92,8 @@ export class Reconciler {
 
   /**
    * Whether this node knows every database that may need the leaving node `id`. No database that
-   * is created after the node's departure needs it, and this node must be a member of the others. The
-   * catalog itself tells of those that are on some nodes only.
+   * is created after the node's departure needs it. The catalog has the nodes of those with a
+   * placement, and this node must be a member of the others.
    */
   knowsGroupsOf(id: NodeId): boolean {
     const { node, agent } = this.#parts;
@@ -103,6 +104,15 @@ export class Reconciler {
       if (placement !== null) return !mayHave(placement).includes(incarnation);
       return settings.protocol === 'chain' || !node.host.groups.isJoining(group);
     });
+  }
+
+  /** Starts no step until the returned function is called. */
+  pause(): () => void {
+    this.#isPaused = true;
+    return () => {
+      this.#isPaused = false;
+      this.look();
+    };
   }
 
   stop(): void {
