@@ -50,9 +50,12 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   if (bucket.settings.archiveRetentionMs !== undefined)
     world.violate('archive', await world.eventually(EXPIRY_MS, () => leftOver(cluster)));
   else {
-    const before = bucket.uploads;
+    const { uploads, summaries } = bucket;
     await world.sleep(5000);
-    if (bucket.uploads > before) world.violate('archive', 'an idle cluster uploads objects');
+    // The summary that follows the last log object may still have been on its way.
+    const owed = Math.min(1, bucket.summaries - summaries);
+    if (bucket.uploads > uploads + owed)
+      world.violate('archive', 'an idle cluster uploads objects');
   }
   if (draw.percent(40) && !world.plan.hasChains) {
     await end(true);

@@ -39,6 +39,8 @@ export class Bucket {
   readonly settings: ArchiveSettings;
   /** How many objects the nodes have uploaded. */
   uploads = 0;
+  /** How many of the uploads were summaries. */
+  summaries = 0;
   /** How many gaps they have reported. */
   gaps = 0;
   /** When each object was lost that ever was. */
@@ -185,6 +187,7 @@ export class Bucket {
     if (old !== undefined && !equalBytes(old, bytes) && !name.startsWith('index/'))
       this.#world.violate('archive', `${name} was overwritten`);
     this.uploads++;
+    if (name.startsWith('index/')) this.summaries++;
     this.#objects.set(name, new Uint8Array(bytes));
   }
 

@@ -52,7 +52,7 @@ function catalogWith(teams, drains = '') {
       copies: 3,
       nodes: JSON.stringify([...nodes]),
     })),
-    drains: [...drains].map((incarnation) => ({ incarnation })),
+    drains: drains.split('').map((incarnation) => ({ incarnation })),
     operations: [],
     upgrades: [{ format: RELEASE_FORMAT }],
   });

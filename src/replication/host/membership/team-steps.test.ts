@@ -14,7 +14,7 @@ const member = (id, zone = '') => ({
   role: 'voter',
   zone,
 });
-const CLUSTER = [...'abcdefghi'].map((id) => member(id));
+const CLUSTER = 'abcdefghi'.split('').map((id) => member(id));
 const configOf = (ids) => ({
   ...EMPTY_CONFIG,
   voters: [...ids],
@@ -37,8 +37,8 @@ function votersOnTheWay(from, to, absent = '') {
     if (step.kind === 'transfer') view.leader = step.to;
     else config = after(config, step.steps);
     assert.ok(config.voters.includes(view.leader), 'the leader keeps its vote');
-    if (config.voters.toSorted().join('') !== seen.at(-1))
-      seen.push(config.voters.toSorted().join(''));
+    if (config.voters.toSorted((a, b) => a.localeCompare(b)).join('') !== seen.at(-1))
+      seen.push(config.voters.toSorted((a, b) => a.localeCompare(b)).join(''));
   }
   return isAtTeam(config, view.team) ? seen : [...seen, 'waits'];
 }
@@ -53,7 +53,7 @@ for (const [from, to, absent, expected] of [
   ['abcde', 'abc', 'c', ['abcde', 'waits']],
   ['abc', 'abcde', '', ['abc', 'abcd', 'abcde']],
   ['a', 'b', '', ['a', 'ab', 'b']],
-])
+] as const)
   test(`nextTeamStep() takes ${from} to ${to} while "${absent}" is absent`, () => {
     assert.deepEqual(votersOnTheWay(from, to, absent), expected);
   });
