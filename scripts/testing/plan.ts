@@ -53,6 +53,7 @@ const CI = '--ci';
 /** CI leaves these to `LONG`, so that it ends within 25 minutes on a slow machine. */
 const BEYOND_CI: ReadonlySet<string> = new Set([
   'test/cluster/cost.long.test.ts',
+  'test/cluster/relay.long.test.ts',
   'test/cluster/resqlite.test.ts',
   'test/cluster/run/same-as-sqlite.test.ts',
   'test/cluster/shell.test.ts',

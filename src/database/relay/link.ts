@@ -87,7 +87,8 @@ export class RelayLink {
     try {
       if (to !== this.#self()) {
         const timeoutMs = onPiece === null ? head.timeoutMs + waitMs + LATE_MS : STREAM_MS;
-        return await this.#call(to, encodeMessage(question), { timeoutMs, caller });
+        const isLong = onPiece !== null || waitMs > 0;
+        return await this.#call(to, encodeMessage(question), { timeoutMs, isLong, caller });
       }
       const send: TakePiece = (piece, value) =>
         this.#onPiece({ head: { ticket, value }, bytes: piece }).then(() => {});
@@ -101,10 +102,13 @@ export class RelayLink {
   #call(
     to: NodeId,
     body: Uint8Array,
-    { timeoutMs, caller }: { readonly timeoutMs: number; readonly caller: Caller },
+    {
+      caller,
+      ...limits
+    }: { readonly timeoutMs: number; readonly isLong: boolean; readonly caller: Caller },
   ): Promise<Delivery> {
     return new Promise((resolve) => {
-      const cancel = this.#rpc.ask({ to, topic: TOPIC.relay, body, timeoutMs }, (outcome) => {
+      const cancel = this.#rpc.ask({ to, topic: TOPIC.relay, body, ...limits }, (outcome) => {
         if (outcome.kind !== 'answered') resolve(outcome);
         // A node that is starting or stopping refuses the call without looking at it.
         else if (outcome.error !== null) resolve({ kind: 'not-sent', reason: outcome.error });
@@ -128,7 +132,8 @@ export class RelayLink {
   #send(to: NodeId, head: Piece, bytes: Uint8Array): Promise<void> {
     const body = encodeMessage({ head, bytes });
     return new Promise((resolve, reject) => {
-      this.#rpc.ask({ to, topic: TOPIC.relayPiece, body, timeoutMs: STREAM_MS }, (outcome) =>
+      const piece = { to, topic: TOPIC.relayPiece, body, timeoutMs: STREAM_MS, isLong: true };
+      this.#rpc.ask(piece, (outcome) =>
         outcome.kind === 'answered' && outcome.error === null ? resolve() : reject(gone()),
       );
     });

@@ -30,6 +30,8 @@ export interface Rpc {
       readonly topic: number;
       readonly body: Uint8Array;
       readonly timeoutMs: number;
+      /** See `CallRequest.isLong`. */
+      readonly isLong?: boolean;
     },
     done: (answer: RpcOutcome) => void,
   ): () => void;
@@ -39,8 +41,10 @@ export interface Rpc {
 /** Adapts the node's RPC layer so that it sends and handles the requests of a single group. */
 export function rpcOver(calls: Calls, group: GroupId): Rpc {
   return {
-    ask: ({ to, topic, body, timeoutMs }, done) =>
-      calls.call(to, { group, topic, body, timeoutMs }, (result) => done(outcomeOf(result))),
+    ask: ({ to, topic, body, timeoutMs, isLong = false }, done) =>
+      calls.call(to, { group, topic, body, timeoutMs, isLong }, (result) =>
+        done(outcomeOf(result)),
+      ),
     handle: (topic, handler) => {
       calls.handle(group, topic, handler);
     },

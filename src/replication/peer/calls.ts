@@ -13,6 +13,8 @@ export interface CallRequest {
   readonly topic: number;
   readonly body: Uint8Array;
   readonly timeoutMs: number;
+  /** Whether it waits for news or for a client. Such calls have a limit of their own. */
+  readonly isLong?: boolean;
 }
 
 /** The result of a call: the response body or a failure. */
@@ -67,6 +69,9 @@ export interface CallsOptions {
 
 const OUTSTANDING_MAX = 1024;
 
+/** The same for long calls. Each subscriber and replica of a database on other nodes holds one. */
+const LONG_MAX = 65_536;
+
 /**
  * A timer that fires later than this shows that the process has stalled. Responses may then wait
  * unread, so calls get as much more time as it is late, once, and at most `STALL_GRACE_MS_MAX`.
@@ -78,6 +83,8 @@ interface Outstanding {
   readonly to: NodeId;
   readonly channel: Channel;
   readonly deadlineMs: number;
+  /** The counts per peer that include this call. */
+  readonly counts: Map<NodeId, number>;
   done: ((result: CallResult) => void) | null;
 }
 
@@ -93,6 +100,7 @@ export class Calls {
   readonly #handlers = new Map<GroupId, Map<number, CallHandler>>();
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #countOf = new Map<NodeId, number>();
+  readonly #longCountOf = new Map<NodeId, number>();
   /**
    * The number of times that each peer has disconnected. Used to detect that a peer disconnected
    * while this node was handling its request. The response is then dropped.
@@ -135,7 +143,7 @@ export class Calls {
    * asks the peer to stop working on the request; the peer still responds.
    */
   call(to: NodeId, question: CallRequest, done: (result: CallResult) => void): () => void {
-    const { group, topic, body, timeoutMs } = question;
+    const { group, topic, body, timeoutMs, isLong = false } = question;
     const fail = (code: Exclude<CallFailure, 'refused'>, message: string): (() => void) => {
       this.#clock.defer(() => {
         done({ ok: false, code, message });
@@ -144,8 +152,9 @@ export class Calls {
     };
     if (this.#closed)
       return fail('stopping', `Cannot send a request to ${to}: this node is shutting down`);
-    const count = this.#countOf.get(to) ?? 0;
-    if (count >= this.#outstandingMax) {
+    const counts = isLong ? this.#longCountOf : this.#countOf;
+    const count = counts.get(to) ?? 0;
+    if (count >= (isLong ? LONG_MAX : this.#outstandingMax)) {
       return fail(
         'overloaded',
         `Cannot send a request to ${to}: ${count} requests are already pending`,
@@ -163,8 +172,8 @@ export class Calls {
     // No other call to this peer is pending, so waiting to batch calls would only add latency.
     if (count === 0) this.#flushSoon();
     const deadlineMs = this.#clock.now() + timeoutMs;
-    this.#outstanding.set(callId, { to, channel: channelOf(packet), deadlineMs, done });
-    this.#countOf.set(to, count + 1);
+    this.#outstanding.set(callId, { to, channel: channelOf(packet), deadlineMs, counts, done });
+    counts.set(to, count + 1);
     this.#wakeAt(deadlineMs);
     return () => {
       this.#cancel(callId);
@@ -302,9 +311,9 @@ export class Calls {
 
   #end(callId: number, call: Outstanding, result: CallResult): void {
     this.#outstanding.delete(callId);
-    const count = (this.#countOf.get(call.to) ?? 1) - 1;
-    if (count === 0) this.#countOf.delete(call.to);
-    else this.#countOf.set(call.to, count);
+    const count = (call.counts.get(call.to) ?? 1) - 1;
+    if (count === 0) call.counts.delete(call.to);
+    else call.counts.set(call.to, count);
     const { done } = call;
     // A table that the map has outgrown still refers to `call`, until a full garbage collection.
     call.done = null;

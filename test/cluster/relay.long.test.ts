@@ -1,0 +1,48 @@
+/** Requests through a node that has no copy of their database, or is getting one. */
+
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+
+import { WaitingCaller } from '../../src/base/pure/caller.ts';
+import type { Database } from '../../src/database/requests/database.ts';
+import { TestCluster, until } from './nodes.ts';
+import { execute, rows } from './sql.ts';
+
+const MS = 30_000;
+const IDS = ['n1', 'n2', 'n3', 'n4'];
+
+const cluster = await TestCluster.start(4);
+after(() => cluster[Symbol.asyncDispose]());
+
+/** Creates a database with one row, and returns it as the node without a copy sees it. */
+async function create(
+  name: string,
+  settings: object,
+): Promise<{ database: Database; nodes: readonly string[]; outside: number }> {
+  const { databases } = cluster.node(0);
+  const { nodes } = await databases.create(name, MS, { copies: 3, ...settings });
+  const outside = IDS.findIndex((id) => !nodes.includes(id));
+  const database = await cluster.node(outside).databases.find(name);
+  await execute(database, ['CREATE TABLE t (a)', 'INSERT INTO t VALUES (7)']);
+  return { database, nodes, outside };
+}
+
+test('thousands of waiting subscribers leave room for other requests', async () => {
+  const { database, nodes, outside } = await create('polled', { changes: true });
+  const { databases } = cluster.node(outside);
+  await create('other', {});
+  await databases.placement.move('other', nodes);
+  await until('the move', async () => (await databases.placement.report()).remaining === 0 || null);
+  const other = await databases.find('other');
+  const { through } = await database.changes({ after: null, timeoutMs: 0 });
+  const callers = Array.from({ length: 3200 }, () => new WaitingCaller());
+  const polls = callers.map((caller) =>
+    database.changes({ after: through, timeoutMs: MS, caller }),
+  );
+  try {
+    assert.deepEqual(await rows(other, 'SELECT a FROM t'), [[7]]);
+  } finally {
+    for (const caller of callers) caller.leave();
+    await Promise.all(polls);
+  }
+});
