@@ -46,3 +46,12 @@ test('thousands of waiting subscribers leave room for other requests', async () 
     await Promise.all(polls);
   }
 });
+
+test('a node that is still getting its copy does not read from an empty database', async () => {
+  const { database, outside } = await create('spread', {});
+  await cluster.node(outside).databases.configure('spread', { copies: 0 }, MS);
+  await until('the copy', async () => {
+    assert.deepEqual(await rows(database, 'SELECT a FROM t', 'none'), [[7]]);
+    return database.status().role === 'follower' || null;
+  });
+});

@@ -113,6 +113,7 @@ export class ReplicatedDatabase implements GroupDatabase {
   readonly #parts: DatabaseParts;
   /** The bytes of requests that stay in memory while a transaction or a long write blocks them. */
   #bytes = 0;
+  #hasCopy = false;
 
   constructor(parts: DatabaseParts) {
     this.#parts = parts;
@@ -180,7 +181,9 @@ export class ReplicatedDatabase implements GroupDatabase {
 
   query(request: ReadRequest, epoch = 0): Promise<Reply> {
     return this.#answer(request.work, (settle) => {
-      this.#parts.reads.read(request, settle, epoch);
+      const mustWait = request.level === 'none' && this.#awaitsCopy();
+      const read: ReadRequest = mustWait ? { ...request, level: 'linearizable' } : request;
+      this.#parts.reads.read(read, settle, epoch);
     });
   }
 
@@ -302,6 +305,16 @@ export class ReplicatedDatabase implements GroupDatabase {
     return new Promise((resolve) => {
       replica.compact(trailingBytes, resolve);
     });
+  }
+
+  /** Whether the database is moving to this node, whose own data is empty or of an earlier stay. */
+  #awaitsCopy(): boolean {
+    const { replica, self, isPlaced } = this.#parts;
+    if (this.#hasCopy || replica.isChain) return false;
+    const { config, configIndex, commit, recovering } = replica.raft.status();
+    const isMember = config.members.some(({ id }) => id === self().id);
+    this.#hasCopy = isMember && !recovering && replica.applied >= Math.min(configIndex, commit);
+    return !this.#hasCopy && isPlaced();
   }
 
   #checkHasData(): void {
