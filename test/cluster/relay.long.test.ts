@@ -1,6 +1,8 @@
 /** Requests through a node that has no copy of their database, or is getting one. */
 
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
 
 import { WaitingCaller } from '../../src/base/pure/caller.ts';
@@ -54,4 +56,25 @@ test('a node that is still getting its copy does not read from an empty database
     assert.deepEqual(await rows(database, 'SELECT a FROM t', 'none'), [[7]]);
     return database.status().role === 'follower' || null;
   });
+});
+
+test('the oldest changes lead to the newest, although a former node has older ones', async () => {
+  const settings = { changes: true, changesMaxBytes: 65_536 };
+  const { database, nodes, outside } = await create('pruned', settings);
+  const { placement } = cluster.node(0).databases;
+  await placement.move('pruned', [`n${outside + 1}`, ...nodes.slice(1)]);
+  const moved = join(cluster.directory(IDS.findIndex((id) => id === nodes[0])), 'moved');
+  await until('the end of the move', () => existsSync(moved) || null);
+  const members = cluster.nodes.flatMap((node) => (node?.id === nodes[0] ? [] : (node ?? [])));
+  let last = 0;
+  for (let round = 0; round < 8; round++) {
+    last = (await execute(database, ['INSERT INTO t VALUES (randomblob(40000))'])).index;
+    for (const { databases } of members) {
+      const own = await databases.find('pruned');
+      await own.caughtUp(MS);
+      await own.compact();
+    }
+  }
+  for (let index = 0; index < last;)
+    index = (await database.changes({ after: index, timeoutMs: 100 })).through;
 });

@@ -166,7 +166,9 @@ export class Remotes {
     const group = reader.u53();
     const index = reader.varint() - 1;
     const part =
-      index === OLDEST ? formerChanges.beginning(group) : formerChanges.read(group, index);
+      index === OLDEST
+        ? formerChanges.beginning(group, reader.varint())
+        : formerChanges.read(group, index);
     if (part === null) answer('not-kept: This node does not have the requested changes', NO_BYTES);
     else answer(null, encodePart(part));
   }

@@ -57,9 +57,14 @@ export class FormerChanges {
     for (const one of [folder, path, path.slice(0, path.lastIndexOf('/'))]) disk.syncDirectory(one);
   }
 
-  /** Returns no records, and the index after which the oldest changes begin. Null without any. */
-  beginning(group: GroupId): HistoryPart | null {
-    const starts = this.#filesOf(group).flatMap(({ after }) => after ?? []);
+  /**
+   * Returns no records, and the index after which the oldest changes begin that reach up to entry
+   * `reach`. Null without any.
+   */
+  beginning(group: GroupId, reach: Index): HistoryPart | null {
+    const starts = this.#filesOf(group)
+      .filter(({ through }) => (through ?? 0) >= reach)
+      .flatMap(({ after }) => after ?? []);
     return starts.length === 0 ? null : { records: [], through: Math.min(...starts) };
   }
 

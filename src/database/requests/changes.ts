@@ -163,14 +163,27 @@ export class Changes {
   async #oldest(): Promise<Index> {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
-    const others = await Promise.all(
-      this.#keepers.map(({ to, via }) => this.#ask(to, OLDEST, via)),
-    );
-    const oldest = Math.min(
-      own,
-      ...others.flatMap((part) => (typeof part === 'string' ? [] : part.through)),
-    );
-    return Number.isFinite(oldest) ? oldest : 0;
+    const others = await Promise.all(this.#others.map((to) => this.#ask(to, OLDEST)));
+    const oldest = Math.min(own, ...startsIn(others));
+    return Number.isFinite(oldest) ? this.#oldestBefore(oldest) : 0;
+  }
+
+  /**
+   * Goes back from `reach` through the changes on former nodes, as long as they leave no gap. Those
+   * nodes may keep older changes than the members have since deleted for their size.
+   */
+  async #oldestBefore(reach: Index): Promise<Index> {
+    const former = this.#options.former?.() ?? null;
+    if (former === null) return reach;
+    const via: Pick<Rpc, 'ask'> = {
+      ask: (question, done) => {
+        const body = new ByteWriter(16).raw(question.body).varint(reach).view();
+        return former.ask({ ...question, body }, done);
+      },
+    };
+    const parts = await Promise.all(former.ids.map((to) => this.#ask(to, OLDEST, via)));
+    const oldest = Math.min(reach, ...startsIn(parts));
+    return oldest < reach ? this.#oldestBefore(oldest) : reach;
   }
 
   /**
@@ -294,6 +307,10 @@ export class Changes {
     else if (Math.max(part.through, replica.applied) < index) answer(BEHIND, NO_BYTES);
     else answer(null, encodePart(part));
   }
+}
+
+function startsIn(answers: readonly (HistoryPart | string)[]): Index[] {
+  return answers.flatMap((part) => (typeof part === 'string' ? [] : part.through));
 }
 
 function notReachable(index: Index, silent: readonly NodeId[]): QuorliteError {
