@@ -7,8 +7,13 @@ import { after, test } from 'node:test';
 
 import { WaitingCaller } from '../../src/base/pure/caller.ts';
 import type { Database } from '../../src/database/requests/database.ts';
+import { queryInPieces } from '../../src/database/requests/pieces.ts';
+import { NO_BOUNDS } from '../../src/database/requests/request.ts';
+import { Calls } from '../../src/replication/peer/calls.ts';
+import { TOPIC } from '../../src/replication/replica/topics.ts';
+import { formatToNumber, PLAIN_FORMAT } from '../../src/sqlite/result/format.ts';
 import { TestCluster, until } from './nodes.ts';
-import { execute, rows } from './sql.ts';
+import { execute, rows, workOf } from './sql.ts';
 
 const MS = 30_000;
 const IDS = ['n1', 'n2', 'n3', 'n4'];
@@ -77,4 +82,33 @@ test('the oldest changes lead to the newest, although a former node has older on
   }
   for (let index = 0; index < last;)
     index = (await database.changes({ after: index, timeoutMs: 100 })).through;
+});
+
+test('a stream whose piece cannot be sent frees its worker', async (t) => {
+  const { database } = await create('streamed', {});
+  const stream = async (): Promise<void> => {
+    const sql = `WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 2000)
+      SELECT hex(zeroblob(1000)) FROM c`;
+    const format = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
+    const work = { ...workOf([sql], { rows: true }), format };
+    const read = {
+      ...NO_BOUNDS,
+      level: 'linearizable',
+      timeoutMs: 20 * MS,
+      forward: true,
+    } as const;
+    await Array.fromAsync(queryInPieces(database, { ...read, work }));
+  };
+  const call = Reflect.get(Calls.prototype, 'call');
+  const full = t.mock.method(
+    Calls.prototype,
+    'call',
+    function (this: Calls, ...[to, question, done]: Parameters<Calls['call']>) {
+      return call.call(this, question.topic === TOPIC.relayPiece ? 'nobody' : to, question, done);
+    },
+  );
+  // A node runs eight streams at a time.
+  for (let count = 0; count < 8; count++) await assert.rejects(stream(), { code: 'unavailable' });
+  full.mock.restore();
+  await stream();
 });

@@ -123,7 +123,12 @@ export class RelayLink {
     settle(respond, async () => {
       const question = decodeMessage<Question>(body);
       const { ticket } = question.head;
-      const send: TakePiece = (bytes, value) => this.#send(from, { ticket, value }, bytes);
+      const send: TakePiece = (bytes, value) =>
+        this.#send(from, { ticket, value }, bytes).catch((error: unknown) => {
+          // No cancellation follows a piece that could not be sent.
+          caller.leave();
+          throw error;
+        });
       return encodeMessage(await this.#answer(question, { caller, send }));
     });
     return () => caller.leave();
