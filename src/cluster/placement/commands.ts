@@ -1,5 +1,5 @@
 import { must } from '../../base/pure/assert.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { MoveOptions, PlacementControl, PlacementReport } from '../../base/pure/placement.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Operations } from '../catalog/operations.ts';
@@ -120,16 +120,24 @@ export class Placements implements PlacementControl {
     const planned = this.#reportOn(all.reduce(assigned, catalog));
     if (dryRun === true || all.length === 0) return planned;
     await preparePlacement(this.#parts());
+    let count = 0;
     for (const assignment of all)
       for (let at = 0; at < assignment.ids.length; at += ASSIGNED_MAX) {
-        const ids = assignment.ids.slice(at, at + ASSIGNED_MAX);
-        const changed = await this.#parts().table.change(
-          changesFor({ ...assignment, ids }),
-          STEP_MS,
-        );
-        if (changed.rowsAffected === 0)
-          throw new QuorliteError('moved', 'the databases or teams have just changed: try again');
+        const changes = changesFor({
+          ...assignment,
+          ids: assignment.ids.slice(at, at + ASSIGNED_MAX),
+        });
+        const changed = await this.#parts()
+          .table.change(changes, STEP_MS)
+          .catch((cause: unknown) => {
+            if (count === 0) throw cause;
+            const text = `Only ${count} databases got their new team (${messageOf(cause)})`;
+            throw new QuorliteError('unknown-outcome', `${text}. Repeat the command`, { cause });
+          });
+        count += changed.rowsAffected;
       }
+    if (count === 0)
+      throw new QuorliteError('moved', 'the databases or teams have just changed: try again');
     return this.#afterChange(planned);
   }
 

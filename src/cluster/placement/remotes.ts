@@ -61,6 +61,10 @@ export class Remotes {
       disk: node.uploads.disk,
       searchMs: 3 * node.electionTimeoutMs,
       nodesOf: (group) => this.#nodesOf(group),
+      ownLeaderOf: (group) => {
+        const own = node.held.get(group)?.inside;
+        return own?.isVoter === true ? (own.leader()?.id ?? null) : null;
+      },
       viewOf: (id) => this.#viewOf(id),
       statusOf: (group) => {
         const appliedIndex = groups.endElsewhere(group).index;

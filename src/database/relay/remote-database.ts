@@ -44,6 +44,8 @@ const ERRAND_MS = 30_000;
 /** What all remote databases of a node share. */
 export interface RemoteParts extends RouteParts, Pick<Database, 'remove'> {
   readonly disk: Disk;
+  /** Returns the leader that this node follows, if it votes in a group that is moving. */
+  ownLeaderOf(group: GroupId): NodeId | null;
   /** Describes a member of the cluster that this node is connected to. Otherwise returns null. */
   viewOf(id: NodeId): NodeView | null;
   /** The status of this node, with the end of a group's log as far as it is known. */
@@ -142,7 +144,7 @@ export class RemoteDatabase implements GroupDatabase, GroupAccess {
   }
 
   leader(): NodeView | null {
-    const { leader } = this.#route;
+    const leader = this.#parts.ownLeaderOf(this.#group) ?? this.#route.leader;
     const view = leader === null ? null : this.#parts.viewOf(leader);
     return view && { ...view, voter: true, leader: true };
   }

@@ -29,7 +29,7 @@ import { IdleGroups } from './idle-groups.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
 import { Repairs } from './repairs.ts';
 import { endOf, logOf } from './sleep.ts';
-import { tombstoneOf } from './tombstone.ts';
+import { isTombstone, tombstoneOf } from './tombstone.ts';
 import { Usage } from './usage.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
@@ -154,6 +154,7 @@ export class Groups {
       staysAwake: plan.staysAwake,
       isPinned: false,
       team,
+      hadTombstone: isTombstone(log),
       awaitsCopy,
       stage: 'asleep',
       log,

@@ -38,6 +38,8 @@ export interface HostedGroup {
   isPinned: boolean;
   /** The nodes that the group should have. Null for all. */
   team: TeamNodes | null;
+  /** Whether this node had given up its copy before the group was registered. */
+  readonly hadTombstone: boolean;
   /** See `GroupPlan.awaitsCopy`. False once the copy is in place. */
   awaitsCopy: boolean;
   stage: 'asleep' | 'waking' | 'awake' | 'leaving';
@@ -165,10 +167,12 @@ export function settledMembersOf(hosted: HostedGroup): readonly Member[] {
  * Whether this node, `self`, is still waiting for the log entry that adds it to a Raft group.
  *
  * Returns false if this node has lost the group's log, because the wait might never end. After
- * `quorlite recover` has reduced the cluster to this node, no other node can resend the log.
+ * `quorlite recover` has reduced the cluster to this node, no other node can resend the log. A copy
+ * that it has given up is no such loss.
  */
 export function isJoining(hosted: HostedGroup, self: Incarnation): boolean {
-  if (hosted.open?.group.replica.core.status().recovering === true) return false;
+  const isRecovering = hosted.open?.group.replica.core.status().recovering === true;
+  if (isRecovering && !hosted.hadTombstone) return false;
   return settledMembersOf(hosted).every(({ incarnation }) => incarnation !== self);
 }
 

@@ -20,6 +20,11 @@ export function tombstoneOf(log: RestoredGroup | null): RestoredGroup {
   return { hardState, mark: null, entries: [], commit: 0, recovering: MOVED };
 }
 
+/** Whether `log` is a tombstone, or has begun to replace one. */
+export function isTombstone(log: RestoredGroup | null): boolean {
+  return log?.recovering === MOVED;
+}
+
 /** Replaces the log of a group. Calls `done` when that is durable. */
 export function writeTombstone(
   journal: NodeJournal,
