@@ -61,7 +61,7 @@ async function stopWithoutCopy(
   const table = spy.mock.calls[0]?.this as CatalogTable;
   spy.mock.mockImplementation(() => Promise.reject(new Error('the reconciler must wait')));
   const old = recordOf({ id: 1, name: 'main' }, true);
-  const copy = { maker: 'lost', like: old.id, patch: {} };
+  const copy = { maker: 'lost', like: old.id, patch: {}, site: null };
   const begun = begin({ token: TOKEN, kind: 'load', old, name: 'main', isForced: false, copy });
   await change.call(table, [...UPGRADE, ...begun, ...decide(TOKEN, BEGINS), ...steps], MS);
   await cluster.stop(0);
