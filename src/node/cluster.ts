@@ -2,10 +2,10 @@ import type { PlacementControl } from '../base/pure/placement.ts';
 import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { Database } from '../database/requests/database.ts';
+import { findLeader } from '../database/requests/find-leader.ts';
 import { type Cluster, memberOf } from '../sdk/api/cluster.ts';
 import { atText, type NodeOperations, piecesOf, reportWarnings } from '../sdk/api/databases.ts';
 import type { Users } from '../sdk/api/users.ts';
-import { findLeader } from '../server/common/find-leader.ts';
 
 /** Timeout for cluster management requests. */
 export const CLUSTER_MS = 30_000;

@@ -2,7 +2,7 @@ import { clientUrl } from '../../base/pure/address.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Database } from '../../database/requests/database.ts';
-import { findLeader } from '../common/find-leader.ts';
+import { findLeader } from '../../database/requests/find-leader.ts';
 import { parseRemove, parseStepdown } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';

@@ -3,9 +3,9 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { findLeader } from '../../database/requests/find-leader.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
-import { findLeader } from '../common/find-leader.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 

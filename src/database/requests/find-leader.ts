@@ -1,6 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { Database } from '../../database/requests/database.ts';
-import type { DatabaseStatus, NodeView } from '../../database/requests/request.ts';
+import type { Database } from './database.ts';
+import type { DatabaseStatus, NodeView } from './request.ts';
 
 /** Time to wake a database and elect its leader. A probe of a load balancer waits little longer. */
 const FIND_MS_MAX = 3_000;

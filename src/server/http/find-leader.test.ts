@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { FakeDatabase, nodeOf } from '../http/fake-database.suite.ts';
-import { levelOf } from '../http/parameters.ts';
-import { findLeader } from './find-leader.ts';
+import { findLeader } from '../../database/requests/find-leader.ts';
+import { FakeDatabase, nodeOf } from './fake-database.suite.ts';
+import { levelOf } from './parameters.ts';
 
 function databaseAs(role: string): FakeDatabase {
   const database = new FakeDatabase();
