@@ -3,7 +3,6 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 
 import type { Permission } from '../src/cluster/users/permission.ts';
 import { Changes } from './pages/changes.tsx';
-import { Databases } from './pages/databases.tsx';
 import { Overview } from './pages/overview.tsx';
 import { Replication } from './pages/replication.tsx';
 import { Schema } from './pages/schema.tsx';
@@ -32,7 +31,12 @@ export const PAGES: readonly [Page, Page, ...Page[]] = [
     View: lazy(() => import('./pages/data.tsx').then(({ Data }) => Data)),
   },
   { path: 'schema', title: 'Schema', needs: 'query', View: Schema },
-  { path: 'databases', title: 'Databases', needs: null, View: Databases },
+  {
+    path: 'databases',
+    title: 'Databases',
+    needs: null,
+    View: lazy(() => import('./pages/databases.tsx').then(({ Databases }) => Databases)),
+  },
   { path: 'changes', title: 'Changes', needs: 'query', View: Changes },
   { path: 'replication', title: 'Replication', needs: 'status', View: Replication },
   { path: 'users', title: 'Users', needs: 'users', View: Users },
