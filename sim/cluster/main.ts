@@ -6,8 +6,9 @@ import { parseArgs } from 'node:util';
 import { BUGS } from './bugs.ts';
 import { findBug } from './find-bug.ts';
 import { drawPlan, MOVE_PHASES, PHASES, type Plan } from './plan.ts';
-import { type Report, run } from './run.ts';
+import { run } from './run.ts';
 import { mayShow } from './triggers.ts';
+import type { Violation } from './world.ts';
 
 const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
@@ -15,7 +16,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --eras          run only the seeds in which one cluster follows another
   --space         run only the seeds in which the disks are tight
   --teams         run only the seeds in which databases move between nodes
-  --until-failure stop at the first seed that fails
+  --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
   --seed N        run one seed twice, compare the traces, and print its plan
@@ -73,7 +74,7 @@ async function findBugs(text: string): Promise<void> {
 async function runTwice(plan: Plan): Promise<void> {
   console.log(JSON.stringify(plan));
   const report = await run(plan, values.verbose ? console.log : null);
-  show(plan, report);
+  show(plan, report.violations);
   if ((await run(plan)).hash === report.hash) return;
   console.error('The run is not deterministic: a second one had another trace');
   process.exitCode = 1;
@@ -86,8 +87,7 @@ async function soak(): Promise<void> {
   let [seeds, ranMs] = [0, 0];
   const end = performance.now() + seconds * 1000;
   const isOver = (): boolean =>
-    (values['until-failure'] && process.exitCode === 1) ||
-    (values.seeds === undefined ? performance.now() >= end : seeds >= Number(values.seeds));
+    values.seeds === undefined ? performance.now() >= end : seeds >= Number(values.seeds);
   for (let next = from; !isOver(); next++) {
     const plan = drawPlan(next);
     if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
@@ -95,8 +95,13 @@ async function soak(): Promise<void> {
     if (values.space && plan.tight === null) continue;
     if (values.teams && plan.teams === undefined) continue;
     seeds++;
-    const report = await run(plan);
-    show(plan, report);
+    const report = await run(plan, null, (violation) => {
+      if (!values['until-failure']) return;
+      // A broken cluster can take many minutes to reach the end of its run.
+      show(plan, [violation]);
+      process.exit();
+    });
+    show(plan, report.violations);
     ranMs += report.ranMs;
     for (const [name, count] of Object.entries(report.counts)) add(name, count);
     for (const name of new Set(report.violations.map(({ invariant }) => invariant)))
@@ -108,7 +113,7 @@ async function soak(): Promise<void> {
 }
 
 /** Prints the first violation of each invariant. */
-function show({ seed }: Plan, { violations }: Report): void {
+function show({ seed }: Plan, violations: readonly Violation[]): void {
   for (const [invariant, [first]] of Map.groupBy(violations, (one) => one.invariant)) {
     console.log(
       `seed ${seed}, ${((first?.atMs ?? 0) / 1000).toFixed(3)} s, ${invariant}: ${first?.message}`,

@@ -52,8 +52,10 @@ export interface Report {
 export async function run(
   plan: Plan,
   print: ((line: string) => void) | null = null,
+  onViolation: (violation: Violation) => void = () => {},
 ): Promise<Report> {
   const world = new World(plan, print);
+  world.onViolation = onViolation;
   const onRejection = (error: unknown): void =>
     world.violate('running', `unhandled: ${error instanceof Error ? error.stack : String(error)}`);
   process.on('unhandledRejection', onRejection);

@@ -86,6 +86,8 @@ export class World {
   phases: readonly string[] = [];
   /** The phases of moves that were entered a moment ago, each with that time. */
   readonly movePhases: Map<string, number> = new Map();
+  /** Called for each broken promise. */
+  onViolation: (violation: Violation) => void = () => {};
   /** Called when an operation on a database starts or ends. */
   onOperation: () => void = () => {};
   /** Called when an operation or a move enters a phase, with the node that it happens on. */
@@ -149,7 +151,9 @@ export class World {
   violate(invariant: Invariant, message: string | null): void {
     if (message === null) return;
     this.note('VIOLATION', `${invariant}: ${message}`);
-    this.violations.push({ invariant, atMs: this.now, message });
+    const violation = { invariant, atMs: this.now, message };
+    this.violations.push(violation);
+    this.onViolation(violation);
   }
 
   /** Runs events until `story` ends. After each event, all promises continue as far as they can. */
