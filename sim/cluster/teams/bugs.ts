@@ -41,7 +41,7 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [MOVER, '!node.host.groups.hasReturned(id, placement.settled)', 'true'],
   ],
   'teams: no copy is ever deleted': [[MOVER, 'agent.vacate(id)', 'void 0']],
-  'teams: a lost node is not replaced': [[TEAMS, ' && !isLost(node)', '']],
+  'teams: a lost node is not replaced': [[TEAMS, ' && !isLost(presence, node)', '']],
   'teams: a drained node keeps its copies': [[TEAMS, '!catalog.drains.has(incarnation) &&', '']],
   'teams: zones are ignored': [
     [TEAMS, "members.find(({ incarnation }) => incarnation === node)?.zone ?? ''", 'node'],

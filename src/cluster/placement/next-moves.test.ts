@@ -128,6 +128,25 @@ test('placementActions() begins few moves, repairs first, and needs a majority',
   assert.deepEqual(placementActions(stuck, presenceOf(NINE, { absent: { a: 0, b: 0 } })), []);
 });
 
+test('placementActions() goes without a lost node that has no substitute, if no copy is lost', () => {
+  const presence = presenceOf('abc', { absent: { c: 10 } });
+  const [{ placement }] = placementActions(catalogWith([['abc', 1, 'a']]), presence);
+  assert.deepEqual(placement.goal, ['a', 'b']);
+  const arrived = catalogWith([['abc', 1, 'ab']]);
+  assert.deepEqual(placementActions(arrived, presence), []);
+  assert.equal(reportOn(arrived, presence).remaining, 0);
+  assert.deepEqual(placementActions(arrived, presenceOf('abc'))[0].placement.goal, [...'abc']);
+});
+
+test('reportOn() names an absent node for which a move waits', () => {
+  const catalog = catalogWith([['abc', 1, 'abd']], 'd');
+  for (const absent of [{ c: 0 }, { c: 10 }]) {
+    const presence = presenceOf('abcd', { absent });
+    assert.deepEqual(placementActions(catalog, presence), []);
+    assert.match(reportOn(catalog, presence).problems.join(), /Moves wait for c, which is absent/);
+  }
+});
+
 test('planRebalance() spreads 300 databases over six more nodes, and then rests', () => {
   const plan = planRebalance(catalogWith([['abc', 300]]), presenceOf(NINE));
   assert.deepEqual(

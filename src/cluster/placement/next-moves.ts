@@ -7,6 +7,7 @@ import { type Cohort, cohortsIn, movingIn } from './cohorts.ts';
 import {
   areSameNodes,
   firstPlacement,
+  isLost,
   mayHave,
   movingTo,
   type Placement,
@@ -70,8 +71,24 @@ export function manyAbsent({ teams, eligible, presence }: Landscape): Incarnatio
   return absent.length >= 2 && 3 * absent.length >= used.length ? absent : [];
 }
 
-/** Returns the nodes on which a database should be; null for all, undefined if it has no team. */
+/**
+ * Returns the nodes on which a database should be; null for all, undefined if it has no team. A lost
+ * node stays in a team that has no substitute. A database that is not on it goes without it, unless
+ * it would then have fewer copies than it has.
+ */
 export function destinationOf(
+  catalog: Pick<Catalog, 'teams'>,
+  record: DatabaseRecord,
+  presence: Presence,
+): readonly Incarnation[] | null | undefined {
+  const nodes = teamNodesOf(catalog, record);
+  const { placement } = record;
+  if (nodes === null || nodes === undefined || placement === null) return nodes;
+  const attainable = nodes.filter((one) => placement.nodes.includes(one) || !isLost(presence, one));
+  return attainable.length >= placement.nodes.length ? attainable : nodes;
+}
+
+function teamNodesOf(
   { teams }: Pick<Catalog, 'teams'>,
   { settings: { copies }, team }: DatabaseRecord,
 ): readonly Incarnation[] | null | undefined {
@@ -97,7 +114,7 @@ function nextTeamAction(catalog: Catalog, landscape: Landscape): PlacementAction
   }
   for (const { sample, records } of cohortsIn(catalog)) {
     const { settings, team: from } = sample;
-    const nodes = destinationOf(catalog, sample);
+    const nodes = teamNodesOf(catalog, sample);
     if (nodes === null) continue;
     const team =
       nodes === undefined
@@ -129,7 +146,7 @@ function moves(catalog: Catalog, { presence, members }: Landscape): PlacementAct
     );
   const actions: PlacementAction[] = [];
   for (const { records, sample } of byUrgency(cohortsIn(catalog), presence)) {
-    const destination = destinationOf(catalog, sample);
+    const destination = destinationOf(catalog, sample, presence);
     const { nodes, goal } = sample.placement ?? everywhere;
     if (destination === undefined) continue;
     if (

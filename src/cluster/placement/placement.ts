@@ -48,6 +48,11 @@ export interface Presence {
   absentMs(incarnation: Incarnation): number;
 }
 
+/** Whether a node has been absent for so long that others should take its place. */
+export function isLost(presence: Presence, node: Incarnation): boolean {
+  return !presence.isPresent(node) && presence.absentMs(node) >= presence.replaceAfterMs;
+}
+
 /** Returns the placement of a database that has never moved. */
 export function firstPlacement(nodes: readonly Incarnation[]): Placement {
   return { nodes, goal: null, others: [], former: [], settled: { index: 0, term: 0 } };

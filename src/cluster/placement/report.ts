@@ -74,7 +74,7 @@ function journeyOf(catalog: Catalog, landscape: Landscape, cohort: Cohort): Jour
   const { placement, settings } = cohort.sample;
   const all = landscape.members.map(({ incarnation }) => incarnation);
   const from = placement?.nodes ?? all;
-  const destination = destinationOf(catalog, cohort.sample);
+  const destination = destinationOf(catalog, cohort.sample, landscape.presence);
   const to =
     destination === null
       ? all
@@ -123,6 +123,9 @@ function problemsOf(landscape: Landscape, journeys: readonly Journey[]): string[
     const remedy = 'If they are lost, load or drop each database with the option "force"';
     problems.push(`${names}: on ${nodes}, without a majority. Start their nodes. ${remedy}`);
   }
+  for (const { id, incarnation } of members.filter((one) => !presence.isPresent(one.incarnation)))
+    if (journeys.some(({ from, to }) => to.includes(incarnation) && !from.includes(incarnation)))
+      problems.push(`Moves wait for ${id}, which is absent. Start it, drain it, or add a node`);
   const unfit = members.filter((member) => !eligible.includes(member));
   for (const { id, incarnation } of unfit)
     if (teams.some((team) => counts.has(team.id) && team.nodes.includes(incarnation)))

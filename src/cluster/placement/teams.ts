@@ -4,7 +4,7 @@ import type { Incarnation } from '../../base/pure/ids.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { cohortsIn } from './cohorts.ts';
-import { areSameNodes, type Presence, type Team } from './placement.ts';
+import { areSameNodes, isLost, type Presence, type Team } from './placement.ts';
 
 /** What the choices depend on. */
 export interface Landscape {
@@ -101,9 +101,7 @@ export function repaired(landscape: Landscape, team: Team): readonly Incarnation
   const present = presentIn(landscape);
   const isIn = (some: readonly Member[], node: Incarnation): boolean =>
     some.some(({ incarnation }) => incarnation === node);
-  const isLost = (node: Incarnation): boolean =>
-    !presence.isPresent(node) && presence.absentMs(node) >= presence.replaceAfterMs;
-  const good = team.nodes.filter((node) => isIn(eligible, node) && !isLost(node));
+  const good = team.nodes.filter((node) => isIn(eligible, node) && !isLost(presence, node));
   const nodes = completed(landscape, { ...team, nodes: good }, present);
   const hasNoOther = eligible.every(({ incarnation }) => team.nodes.includes(incarnation));
   const staying = members.filter(({ role }) => role !== 'leaving' || !hasNoOther);
