@@ -29,6 +29,7 @@ import { States } from './states.ts';
 import { Swaps } from './swaps.ts';
 import { Operator } from './teams/operator.ts';
 import { checkPlaced } from './teams/placed.ts';
+import { Wanderer, WANDERER, WANDERER_SETTINGS } from './teams/wanderer.ts';
 import { watchMoves } from './teams/watch.ts';
 import { UserChanges } from './users.ts';
 import type { Workload } from './workload.ts';
@@ -147,6 +148,7 @@ function clientsOfTeams(cluster: Cluster, states: States): Workload[] {
     new Connection(cluster),
     new Past(cluster, states),
     new ClientReplicas(cluster, states),
+    new Wanderer(cluster),
     new Operator(cluster, [SHARED, ...RECORDED.slice(1)]),
   ];
 }
@@ -169,5 +171,10 @@ async function setUp(cluster: Cluster): Promise<void> {
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
   await insist(first, 'create tables', ({ db }) =>
     db.database(SHARED).execute(`${SESSION_TABLES}; ${LEDGER_TABLE}; ${PAIR_TABLE}`),
+  );
+  if (cluster.world.plan.teams === undefined) return;
+  await insist(first, `fork ${WANDERER}`, ({ db }) => db.databases.fork(SHARED, WANDERER));
+  await insist(first, `configure ${WANDERER}`, ({ db }) =>
+    db.databases.configure(WANDERER, WANDERER_SETTINGS),
   );
 }

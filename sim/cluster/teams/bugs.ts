@@ -66,6 +66,12 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       '',
     ],
   ],
+  'teams: the oldest changes may end at a gap': [
+    ['database/changes/former-changes.ts', '(through ?? 0) >= reach', 'true'],
+  ],
+  'teams: a copy is read before it arrives': [
+    ['database/requests/replicated-database.ts', '!this.#hasCopy && isPlaced()', 'false'],
+  ],
   'teams: a relayed write loses its session': [
     ['database/relay/errands.ts', 'session && sessionText(session)', 'undefined'],
   ],
