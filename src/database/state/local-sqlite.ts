@@ -51,6 +51,9 @@ const READ_RESULT_BYTES_MAX = 65_536;
 const WRITE_STEPS = 200_000;
 const WRITE_RESULT_BYTES_MAX = 1_048_576;
 
+/** Most writes begin like this. To see that they are writes takes no connection. */
+const CHANGES_ROWS = /^\s*(?:insert|update|delete|replace)\s/i;
+
 /** Maximum number of SQL texts that are remembered as needing a worker thread. */
 const TEXTS_MAX = 1000;
 /** Maximum length of an SQL text that is remembered as needing a worker thread. */
@@ -252,6 +255,7 @@ export class LocalSqlite {
 
   /** Whether all `statements` are read-only. Returns false if that cannot be determined. */
   onlyReads(statements: readonly Statement[], rights?: TableRights): boolean {
+    if (statements.some(({ sql }) => CHANGES_ROWS.test(sql))) return false;
     this.#reader.begin();
     try {
       return this.#reading.onlyReads(statements, this.#readLimits, rights);
