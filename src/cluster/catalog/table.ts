@@ -3,6 +3,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
+import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
 import { USERS_TABLE } from '../users/table.ts';
 import { type Change, workOf } from './ask.ts';
@@ -21,12 +22,16 @@ export interface Changed {
   readonly rows: readonly Row[];
 }
 
+type NextKey = Pick<RequestKey, 'client' | 'number'>;
+
 /** Reads and changes the catalog, which is itself a replicated database. */
 export class CatalogTable {
   readonly #catalog: ReplicatedDatabase;
   readonly #random: Random;
   readonly #reader: CatalogReader;
   readonly #settings: string;
+  /** Every node keeps the last reply of each client, so a client that has its reply is used again. */
+  readonly #unusedKeys: NextKey[] = [];
   #newest: { readonly index: number; readonly catalog: Catalog } | null = null;
 
   /** `settings` are those of `main` in an empty catalog. */
@@ -99,17 +104,22 @@ export class CatalogTable {
 
   /** Executes statements in one transaction, at most once even if the request is retried. */
   async change(changes: readonly Change[], timeoutMs: number): Promise<Changed> {
-    const client = hexadecimal(this.#random, 32);
+    const { client, number } = this.#unusedKeys.pop() ?? this.#firstKey();
     const { body } = await this.#catalog.execute({
       work: workOf([...this.#missingSchema(), ...changes], true),
       timeoutMs,
       forward: true,
-      key: { client, number: 1, received: 0, since: this.index, digest: '' },
+      key: { client, number, received: number, since: this.index, digest: '' },
     });
+    this.#unusedKeys.push({ client, number: number + 1 });
     const result = readTyped(body, false).at(-1);
     if (result?.kind === 'done') return { rowsAffected: result.rowsAffected, rows: rowsOf(result) };
     const reason = result?.message ?? 'no result';
     throw new QuorliteError('sql', `Cannot change the system catalog: ${reason}`);
+  }
+
+  #firstKey(): NextKey {
+    return { client: hexadecimal(this.#random, 32), number: 1 };
   }
 
   #missingSchema(): readonly Change[] {
