@@ -140,6 +140,9 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'migrate: runs a file that has a record': [
     ['sdk/api/migrate.ts', 'sql`INSERT INTO quorlite', 'sql`REPLACE INTO quorlite'],
   ],
+  'keys: an expired one ends its transaction': [
+    ['database/requests/write.ts', 'expiry !== null && this.#open.awaits(token)', 'false'],
+  ],
   'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
   'replica: ignores the pages of checkpoints': [
     [PAGES, 'if (index < versions.saved)', 'if (false)'],

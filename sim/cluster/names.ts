@@ -77,9 +77,11 @@ export class Names implements Workload {
   async check(): Promise<void> {
     const { world, members } = this.#cluster;
     for (const name of this.#names)
-      for (const machine of members) {
-        const answer = await this.#write('check', machine, name, false);
-        const isAbsent = answer.kind === 'refused' && answer.code === 'unknown-database';
+      for (const [at, machine] of members.entries()) {
+        const answer = await this.#write('check', machine, name, at % 2 === 0);
+        // A transaction reports the cause in the message of `transaction-ended`.
+        const isAbsent =
+          answer.kind === 'refused' && answer.message.includes('there is no database');
         if (answer.kind !== 'done' && !isAbsent)
           world.violate('available', `write ${name} at ${machine.id}: ${JSON.stringify(answer)}`);
         await this.#read('check', machine, name, 'read');

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { LibraryCluster } from './nodes.ts';
@@ -71,4 +72,20 @@ test('an error undoes only its savepoint, but OR ROLLBACK undoes the transaction
   });
   await assert.rejects(ended);
   assert.deepEqual(await db.query`SELECT n FROM t`, [{ n: 1 }]);
+});
+
+test('a transaction commits as the first write of a node to a loaded or forked database', async () => {
+  await using cluster = await LibraryCluster.start(3);
+  const { databases } = cluster.node(0);
+  const file = join(await cluster.folder(), 'backup.db');
+  await cluster.node(0).execute`CREATE TABLE t (n INTEGER)`;
+  await cluster.node(0).backup(file);
+  await databases.load('loaded', file);
+  await databases.fork('loaded', 'forked');
+  for (const name of ['loaded', 'forked']) {
+    for (const [at, node] of cluster.nodes.entries())
+      await node.database(name).transaction((tx) => tx.execute`INSERT INTO t VALUES (${at})`);
+    const rows = await cluster.node(2).database(name).query`SELECT n FROM t`;
+    assert.deepEqual(rows, [{ n: 0 }, { n: 1 }, { n: 2 }]);
+  }
 });

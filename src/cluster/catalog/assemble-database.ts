@@ -51,6 +51,7 @@ export function assembleDatabase(
       ...common,
       machine,
       refusalOf: (work) => abilities.refusalOf(work),
+      expiryOf: (key) => machine.replies.expiryOf(key),
     }),
     reads: new ReadService({
       ...common,

@@ -109,6 +109,13 @@ export class OpenTransactions<State> {
     return this.#tokenOf(held);
   }
 
+  /** Whether `take` would accept a token. No request that carries it has run then. */
+  awaits(token: string): boolean {
+    const { count, id } = parseToken(token);
+    const held = this.#held.get(id);
+    return held !== undefined && held.timer !== null && held.count === count;
+  }
+
   /**
    * Looks up a transaction by its token, and marks the token as used. Returns an error if the token
    * is unknown or was already used.

@@ -76,6 +76,7 @@ export class WriteService {
   readonly #clock: Clock;
   readonly #machine: Pick<DatabaseMachine, 'execute'>;
   readonly #refusalOf: (work: Work) => QuorliteError | null;
+  readonly #expiryOf: (key: RequestKey) => QuorliteError | null;
   readonly #self: () => NodeId;
   readonly #open: OpenTransactions<symbol>;
 
@@ -88,6 +89,8 @@ export class WriteService {
     readonly machine: Pick<DatabaseMachine, 'execute'>;
     /** Returns the error for a write that the leader must not start, or null. */
     readonly refusalOf?: (work: Work) => QuorliteError | null;
+    /** Returns the error for a key whose client must begin a new session, or null. */
+    readonly expiryOf?: (key: RequestKey) => QuorliteError | null;
     readonly limits: TransactionLimits;
   }) {
     this.#replica = options.replica;
@@ -95,6 +98,7 @@ export class WriteService {
     this.#clock = options.clock;
     this.#machine = options.machine;
     this.#refusalOf = options.refusalOf ?? (() => null);
+    this.#expiryOf = options.expiryOf ?? (() => null);
     this.#self = options.self;
     this.#open = new OpenTransactions({
       ...options,
@@ -157,6 +161,12 @@ export class WriteService {
     const node = nodeOf(token, self);
     if (node !== self && write.forward) {
       this.#forward(node, write, settle);
+      return;
+    }
+    const expiry = write.key === null ? null : this.#expiryOf(write.key);
+    if (expiry !== null && this.#open.awaits(token)) {
+      // The transaction stays open, and the client repeats the request with a new key.
+      settle.reject(expiry);
       return;
     }
     const held = this.#open.take(token);
@@ -282,7 +292,8 @@ export class WriteService {
 
   /** Handles the failure of a submitted write: retries it if that is safe, otherwise rejects. */
   #fail(write: OutgoingWrite, error: QuorliteError, settle: Settle<WrittenReply>): void {
-    if (write.transaction !== null) this.#lookUpOutcome(write, error, settle);
+    if (error.code === 'forgotten') settle.reject(error);
+    else if (write.transaction !== null) this.#lookUpOutcome(write, error, settle);
     // `unavailable`: the replication chain has too few nodes. Retry, since one may join soon.
     else if (error.code === 'unavailable' && write.forward) this.#wait(write, settle, error);
     else if (write.key === null || !write.forward) settle.reject(error);

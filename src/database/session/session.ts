@@ -15,7 +15,7 @@ import {
 import { describeLost, type Played, playLost, type Verdict } from './lost-transaction.ts';
 
 /** Errors that reject a request before it runs, and so leave its transaction unchanged. */
-const REJECTED: ReadonlySet<ErrorCode> = new Set(['invalid-request', 'too-large']);
+const REJECTED: ReadonlySet<ErrorCode> = new Set(['invalid-request', 'too-large', 'forgotten']);
 
 /** A client carries its levels with each request. Longer ones count as those of BEGIN. */
 const LEVELS_LENGTH_MAX = 10_000;

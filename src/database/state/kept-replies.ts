@@ -64,10 +64,13 @@ export class KeptReplies {
     if (reply !== undefined) return repeated(reply, key);
     if (client === undefined && key.since >= this.#forgotten) return null;
     if (client !== undefined && key.number >= client.received) return foundLater(key, client);
-    return new QuorliteError(
-      'forgotten',
-      'Cannot tell whether the request was executed before: the stored replies have expired',
-    );
+    return forgotten();
+  }
+
+  /** Returns the error for a key whose client may have been evicted, or null. */
+  expiryOf(key: RequestKey): QuorliteError | null {
+    const isKnown = this.#clients.has(key.client) || key.since >= this.#forgotten;
+    return isKnown ? null : forgotten();
   }
 
   /** Adds the replies of a committed entry, and evicts the oldest clients if over a limit. */
@@ -76,8 +79,7 @@ export class KeptReplies {
       // Skip the reply if its client may have been evicted while the request waited to commit.
       // Storing the reply would recreate the client's record without its earlier replies. A retry
       // of an earlier request would then look new, and would be executed a second time.
-      const { client, since } = reply.key;
-      if (this.#clients.has(client) || since >= this.#forgotten) this.#add(index, reply);
+      if (this.expiryOf(reply.key) === null) this.#add(index, reply);
     }
     for (const [name, client] of this.#clients) {
       if (this.#clients.size <= CLIENTS_MAX && this.#bytes <= BYTES_MAX) return;
@@ -227,6 +229,13 @@ function foundLater({ since, number }: RequestKey, { replies }: Client): Quorlit
   const text =
     'An earlier attempt of this request was rolled back. Retry with a new idempotency key';
   return new QuorliteError('transaction-ended', text);
+}
+
+function forgotten(): QuorliteError {
+  return new QuorliteError(
+    'forgotten',
+    'Cannot tell whether the request was executed before: the stored replies have expired',
+  );
 }
 
 function wasExecuted(): QuorliteError {
