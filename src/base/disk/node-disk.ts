@@ -157,10 +157,13 @@ class NodeFile implements DiskFile {
   // pending sync would run on the wrong file.
   #closeWhenIdle(): void {
     if (!this.#closed || this.#syncs > 0) return;
-    // Close in the background: closing the last handle of a large unlinked file is slow.
-    fs.close(this.#descriptor, () => {
+    try {
+      // Closing a large unlinked file is slow. For any other, waking a thread would cost more.
+      if (fs.fstatSync(this.#descriptor).nlink === 0) fs.close(this.#descriptor, () => {});
+      else fs.closeSync(this.#descriptor);
+    } catch {
       // A close error can be ignored, because all data that must survive was already synced.
-    });
+    }
   }
 }
 
