@@ -57,7 +57,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
     if (bucket.uploads > uploads + owed)
       world.violate('archive', 'an idle cluster uploads objects');
   }
-  if (draw.percent(40) && !world.plan.hasChains) {
+  if (draw.percent(world.plan.teams === undefined ? 40 : 90) && !world.plan.hasChains) {
     await end(true);
     const missing = world.plan.teams === undefined ? null : namesElsewhere(machine);
     await recover(cluster, machine);

@@ -122,8 +122,11 @@ export class Client {
     if (this.#draw.percent(15)) await new Promise<void>((end) => node.clock.after(500, end));
     const bytes = new Uint8Array(Math.max(before.bytes.length, pageCount * PAGE_BYTES));
     bytes.set(before.bytes);
-    for (const page of pages ?? Array.from({ length: pageCount }, (_, at) => at + 1))
+    const numbers = pages ?? Array.from({ length: pageCount }, (_, at) => at + 1);
+    for (const [at, page] of numbers.entries()) {
+      await update.fetch?.(at, at + 1);
       read(page, bytes, (page - 1) * PAGE_BYTES);
+    }
     this.#setting.cluster.world.count(`replica got ${pages === null ? 'all pages' : 'changes'}`);
     return { ...before, bytes, revision, sum: checksum(bytes.subarray(0, pageCount * PAGE_BYTES)) };
   }

@@ -18,7 +18,8 @@ const FILL = `CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, n, filler);
   INSERT OR IGNORE INTO t SELECT i, 0, zeroblob(3000) FROM n`;
 
 /** Replicas keep their databases awake, so only a third of the seeds have them. */
-export function hasReplicas({ seed }: Plan): boolean {
+export function hasReplicas({ seed, teams }: Plan): boolean {
+  if (teams !== undefined) return seed % 20 === 17;
   return seed % 6 === 0 || seed % 6 === 4;
 }
 

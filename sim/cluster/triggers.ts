@@ -22,6 +22,7 @@ const jumpsBack: Trigger = ({ faults }) =>
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
+  'teams: relayed pages are out of order': hasReplicas,
   'teams: zones are ignored': ({ teams }) => (teams?.zones ?? 1) > 1,
   'teams: all nodes vote in the catalog': ({ roles }) => roles.length > 5,
   'teams: the archive misses writes on other nodes': ({ hasArchive }) => hasArchive,
