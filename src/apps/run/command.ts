@@ -64,9 +64,13 @@ export class Command {
     this.#child.kill(name);
   }
 
-  /** Sends a signal to the first process, and kills the group after `graceMs`. */
+  /**
+   * Sends a signal to the first process, and kills the group after `graceMs`. SIGINT goes to the
+   * whole group, as from a terminal: a shell neither passes it on nor ends before its child does.
+   */
   stop(name: NodeJS.Signals, graceMs: number): void {
-    this.signal(name);
+    if (name === 'SIGINT') this.#signalGroup(name);
+    else this.signal(name);
     this.#killAt = Math.min(this.#killAt, performance.now() + graceMs);
     const timer = globalThis.setTimeout(() => this.#signalGroup('SIGKILL'), graceMs);
     void this.exited.then(() => clearTimeout(timer));

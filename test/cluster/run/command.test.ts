@@ -33,6 +33,19 @@ test('signals reach the command, and none of its processes outlives the node', a
   await until('the child to end', () => !isAlive(Number(child)) || null);
 });
 
+test('SIGINT reaches a program behind a shell that passes no signal on', async () => {
+  await using machines = await Machines.make(1);
+  const program = `process.on('SIGINT', () => process.exit(console.log('interrupted')));
+    setInterval(() => {}, 1000);
+    console.log('waiting');`;
+  // This is how `npm start` runs a script where /bin/sh is dash.
+  const command = ['sh', '-c', '"$0" -e "$1"; exit', process.execPath, program];
+  const node = machines.start(0, [], command);
+  await node.prints(/waiting/);
+  node.signal('SIGINT');
+  assert.equal((await node.ended()).stdout, 'waiting\ninterrupted\n');
+});
+
 test('an excluded file gets the better-sqlite3 that the application has installed', async () => {
   await using machines = await Machines.make(1);
   const original = `${machines.root}/node_modules/better-sqlite3`;
