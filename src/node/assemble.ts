@@ -81,8 +81,10 @@ export async function assembleNode(
   const databases = makeDatabases({ logger, users, ports });
   const discovery = settings.discovery && (await import('./discovery.ts')).discoveryOf(settings);
   const archive = await archiveOf(settings, ports);
-  const release = archive?.mayRestore ? databases.hold('the cluster is being restored') : null;
   const application = new Application(settings.applicationFiles ?? null);
+  const releases = archive?.mayRestore
+    ? [databases.hold('the cluster is being restored'), application.hold()]
+    : [];
   const parts = { databases, users, backups, archive, sinks, discovery, application };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
   let node: RunningNode;
@@ -109,7 +111,7 @@ export async function assembleNode(
       onEntered: async (entered: ClusterParts): Promise<void> => {
         application.enter(entered, databases);
         await archive?.start(entered);
-        release?.();
+        for (const release of releases) release();
       },
       keepsChanges: own !== null || sidecar !== undefined,
       placesLeaders: sidecar !== undefined,

@@ -1,3 +1,4 @@
+import { abortable } from '../../base/system/abortable.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRegistry } from '../catalog/registry.ts';
@@ -23,6 +24,7 @@ export class Application {
   readonly #stopping = new AbortController();
   #parts: ClusterParts | null = null;
   #supervisor: Supervisor | null = null;
+  #hold: Promise<void> | null = null;
 
   /** `local` is null if the node runs no application. */
   constructor(local: LocalFiles | null) {
@@ -38,6 +40,13 @@ export class Application {
   get status(): Readonly<Record<string, unknown>> | null {
     const active = this.#parts?.agent.catalog.active;
     return active === undefined || active.term === 0 ? null : { ...active, active: this.isActive };
+  }
+
+  /** Lets `supervise` start no copy until the returned function is called. */
+  hold(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#hold = promise;
+    return resolve;
   }
 
   /** Called once the node is a member. */
@@ -63,6 +72,9 @@ export class Application {
   /** See `Supervisor.run`. Call it once the node is a member. */
   async supervise(supervision: Supervision, signal: AbortSignal): Promise<number> {
     const { parts, watch } = await this.#entered.promise;
+    const hold = this.#hold;
+    // Only the signal rejects this, and the supervisor then returns at once.
+    if (hold !== null) await abortable(() => hold, signal).catch(() => {});
     this.#supervisor = new Supervisor(parts, watch, supervision);
     return await this.#supervisor.run(signal);
   }

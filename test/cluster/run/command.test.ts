@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { programFile } from '../../../src/base/system/package-files.ts';
+import { open } from '../../../src/index.ts';
 import { until } from '../nodes.ts';
 import { isAlive, Program } from '../program.ts';
 import { Machines } from './machines.ts';
@@ -44,6 +45,32 @@ test('SIGINT reaches a program behind a shell that passes no signal on', async (
   await node.prints(/waiting/);
   node.signal('SIGINT');
   assert.equal((await node.ended()).stdout, 'waiting\ninterrupted\n');
+});
+
+test('the command starts only when the cluster is restored from its archive', async () => {
+  await using machines = await Machines.make(3);
+  const archive = pathToFileURL(`${machines.root}/archive`);
+  mkdirSync(archive);
+  {
+    await using lost = await open({ directory: `${machines.root}/lost`, archive: archive.href });
+    await lost.execute('CREATE TABLE t AS SELECT 42 AS n');
+    await until('the archive to have the table', async () => {
+      const { stdout } = await new Program(['archive', 'list', archive.href], '').ended();
+      return /index [1-9]/.test(stdout) || null;
+    });
+  }
+  // The slow disk makes the restore last longer than the start of a program.
+  const flags = ['--restore-from', archive.href, '--active', 'all', '--sync-delay', '100ms'];
+  const ask = `fetch(process.argv[1] + '/db/query?q=SELECT+n+FROM+t')
+    .then(async (response) => console.log('answer:', await response.text()));
+    setInterval(() => {}, 1000);`;
+  const nodes = [0, 1, 2].map((at) =>
+    machines.start(at, flags, [process.execPath, '-e', ask, machines.url(at)]),
+  );
+  for (const node of nodes) {
+    const [, answer = ''] = await node.prints(/answer: (.*)\n/);
+    assert.match(answer, /\[\[42\]\]/);
+  }
 });
 
 test('an excluded file gets the better-sqlite3 that the application has installed', async () => {
