@@ -187,7 +187,7 @@ test('a second cluster cannot write to an archive, even if it was restored from 
   await (await start({ directory, restoreFrom: url(path) })).close();
   await write(db, 'main', 'INSERT INTO t VALUES (2)', [path]);
   for (const [options, reason] of [
-    [{}, /belongs to the cluster/],
+    [{}, /belongs to the cluster.*--restore-from.*URL of its own/],
     [{ directory }, /from which this one was restored, still writes/],
   ] as const) {
     await using other = await start({ archive: url(path), ...options }, errors);

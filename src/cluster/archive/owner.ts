@@ -21,8 +21,12 @@ export function checkOwner({ manifest, damage }: Reader, claimant: Claimant): vo
   if (damage !== null && cluster !== own && !isKnown)
     throw new QuorliteError('corrupt', `${damage}. Use a new URL`);
   if (cluster === null || cluster === own) return;
-  if (cluster !== notes.cluster)
-    throw new QuorliteError('wrong-cluster', `it belongs to the cluster ${cluster}. ${remedy}`);
+  if (cluster !== notes.cluster) {
+    const text =
+      `it belongs to the cluster ${cluster}. If that is lost, restore it: start all nodes with ` +
+      '--restore-from and new data directories. Otherwise, give this cluster a URL of its own';
+    throw new QuorliteError('wrong-cluster', text);
+  }
   if (Number(notes.number || number) !== number) {
     const text = `the cluster ${cluster}, from which this one was restored, still writes to it`;
     throw new QuorliteError('wrong-cluster', `${text}. ${remedy}`);
