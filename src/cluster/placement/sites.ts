@@ -6,11 +6,17 @@ import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { DatabaseNode } from '../catalog/database-node.ts';
 import { MAIN } from '../catalog/names.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import type { Parts } from '../catalog/parts.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import type { Presence, Site } from './placement.ts';
 import { addPlacement } from './schema.ts';
 import { landscapeOf, soundTeams, teamFor } from './teams.ts';
+
+/**
+ * How long to wait for the catalog to note that all members have this release. A client gives its
+ * first attempt 10 s, and must get the refusal before then.
+ */
+const FORMAT_MS = 7000;
 
 type SiteParts = Parts & { readonly presence: Presence };
 
@@ -84,7 +90,11 @@ export async function siteOfCopy(
 
 async function prepare(parts: Parts): Promise<void> {
   const isReady = ({ format }: Catalog): boolean => format >= RELEASE_FORMAT;
-  if (await parts.agent.until(isReady, STEP_MS)) return await addPlacement(parts);
+  if (await parts.agent.until(isReady, FORMAT_MS)) return await addPlacement(parts);
+  const { host, members } = parts.node;
+  const old = members.filter((one) => (host.formatOf(one.incarnation) ?? 0) < RELEASE_FORMAT);
+  const ids = old.map(({ id }) => id).toSorted();
   const text = 'Cannot use the setting "copies" before every node has run with this release';
-  throw new QuorliteError('wrong-version', `${text}. Upgrade and start all nodes, or remove them`);
+  const remedy = `Upgrade and start ${ids.join(', ') || 'all nodes'}, or remove them`;
+  throw new QuorliteError('wrong-version', `${text}. ${remedy}`);
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { connect } from '../../../src/sdk/remote/connect.ts';
 import type { Site } from '../site.ts';
 import { checkForks } from './checks.ts';
 import type { Cluster, Listed, Reply } from './make-cluster.ts';
@@ -76,6 +77,19 @@ test('a killed cluster of release 0.3 opens with all that it stored', async (t) 
     await start(site);
     const times = moments.filter(([name, at]) => /main|dropped/.test(name) && at.endsWith('Z'));
     await checkForks(site, [...times, ['main', time, content]], VOTERS);
+  });
+});
+
+test('a client learns which nodes keep it from setting copies during the upgrade', async () => {
+  const [site] = await setup.restore<Cluster>('cluster');
+  await using _ = site;
+  Object.assign(site.headers, setup.login('root'));
+  for (const n of VOTERS) setup.startNode(site, n);
+  await site.ready(...VOTERS);
+  await using client = connect({ nodes: [site.url(1)], ...setup.CLIENT });
+  await assert.rejects(client.databases.configure('shop', { copies: 3 }), {
+    code: 'wrong-version',
+    message: /Upgrade and start n4, n5, or remove/,
   });
 });
 
