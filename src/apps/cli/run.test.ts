@@ -90,6 +90,12 @@ test('run() reports an invalid value in one line, and returns 1', async () => {
   );
 });
 
+test('run() shows how to write an age when --at has only a duration', async () => {
+  const { code, stderr } = await runAndListen(['restore', 'a.db', '--at', '10m']);
+  assert.equal(code, 1);
+  assert.match(stderr, /--at 10m: an age must be like "90s ago"/);
+});
+
 test('run() prints the version', async () => {
   const { code, stdout } = await runAndListen(['--version']);
   assert.equal(code, 0);

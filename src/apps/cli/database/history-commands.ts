@@ -29,6 +29,11 @@ export interface HistoryOptions extends PastOptions {
 export const MOMENT_NOTES: string =
   'A moment is a log index, a time such as 2026-01-31T23:59:59Z, or an age such as "10m ago".\n';
 
+const AGE_ADVICE = 'an age must be like "90s ago", "1h30m ago" or "2d ago"';
+
+/** An age without "ago". The node's refusal would not mention ages, which only commands take. */
+const BARE_DURATION = /^-?(?:\d+[dhms])+$/;
+
 const COMMON = {
   argument: { name: '<name>', about: 'the database' },
   envPrefix: 'QUORLITE_DATABASE_',
@@ -38,10 +43,11 @@ const COMMON = {
 export function atOption(about: string): OptionSpec<string | null> {
   const parse = (text: string): string => {
     const [, age] = /^\s*(\S+)\s+ago\s*$/.exec(text) ?? [];
+    if (age === undefined && BARE_DURATION.test(text)) throw new ValueError(AGE_ADVICE);
     if (age === undefined) return text;
     const [, days = '0', rest = ''] = /^(?:(\d{1,4})d)?(.*)$/s.exec(age) ?? [];
     const ms = parseDuration(rest || '0') ?? -1;
-    if (ms < 0) throw new ValueError('an age must be like "90s ago", "1h30m ago" or "2d ago"');
+    if (ms < 0) throw new ValueError(AGE_ADVICE);
     return new Date(Date.now() - ms - Number(days) * 86_400_000).toISOString();
   };
   return optional({ placeholder: 'moment', limit: '', parse }, { about });
