@@ -17,7 +17,7 @@ async function takeAddress(cluster: TestCluster): Promise<void> {
   });
   void entered.then(() => lines.push('joined'));
   const line = await until('an answer', () => lines.find((one) => /join/.test(one)) ?? null);
-  assert.match(line, /belongs to the member n3\..*DELETE \/remove/);
+  assert.match(line, /belongs to the member n3\..*quorlite cluster remove n3/);
 }
 
 /** Waits until the voters are exactly these ids, at the addresses of these indexes. */

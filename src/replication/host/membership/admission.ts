@@ -74,7 +74,7 @@ export function admit(view: AdmissionView, peer: Hello): ErrorText | null {
     const text =
       `Cannot join as ${peer.id}: a member with this id already joined with ` +
       `another data directory. The new directory lacks that member's votes and log entries. ` +
-      `Remove the member from the cluster (DELETE /remove with {"id":"${peer.id}"}) and start ` +
+      `Remove the member from the cluster (quorlite cluster remove ${peer.id}) and start ` +
       `this node again, or restore the old data directory`;
     return `wrong-incarnation: ${text}`;
   }
@@ -92,7 +92,7 @@ export function addressConflict({ members }: Config, joining: Member): ErrorText
   if (holder === undefined) return null;
   const text =
     `Cannot join as ${id}: the peer address ${peerAddress} belongs to the member ` +
-    `${holder.id}. If that node is gone, remove it (DELETE /remove with {"id":"${holder.id}"}). ` +
+    `${holder.id}. If that node is gone, remove it (quorlite cluster remove ${holder.id}). ` +
     `This node joins once ${holder.id} is removed or runs at another address`;
   return `membership: ${text}`;
 }
