@@ -173,8 +173,8 @@ async function setUp(cluster: Cluster): Promise<void> {
     db.database(SHARED).execute(`${SESSION_TABLES}; ${LEDGER_TABLE}; ${PAIR_TABLE}`),
   );
   if (cluster.world.plan.teams === undefined) return;
-  await insist(first, `fork ${WANDERER}`, ({ db }) => db.databases.fork(SHARED, WANDERER));
-  await insist(first, `configure ${WANDERER}`, ({ db }) =>
-    db.databases.configure(WANDERER, WANDERER_SETTINGS),
+  await insist(first, `create ${WANDERER}`, ({ db }) =>
+    db.databases.create(WANDERER, WANDERER_SETTINGS),
   );
+  await insist(first, 'create its table', ({ db }) => db.database(WANDERER).execute(LEDGER_TABLE));
 }

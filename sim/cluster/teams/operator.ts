@@ -41,6 +41,8 @@ export class Operator implements Workload {
       await this[this.#draw.pick(STEPS)]();
       await world.sleep(this.#draw.exponential(PAUSE_MS) % 5000);
     }
+    // The check at the end then sees whether a drain takes all copies off its node.
+    if (this.#drained === null && this.#draw.percent(50)) await this.drain();
   }
 
   /** `checkPlaced` judges the result. */

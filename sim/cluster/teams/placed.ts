@@ -17,6 +17,7 @@ export async function checkPlaced(cluster: Cluster, states: States): Promise<voi
   const { world } = cluster;
   world.violate('placement', await world.eventually(REPAIR_MS, () => misplaced(cluster)));
   world.violate('placement', await world.eventually(REPAIR_MS, () => wrongVoters(cluster, states)));
+  world.violate('placement', await refusedDrain(cluster));
   world.count('placements judged');
 }
 
@@ -53,6 +54,22 @@ function complaintAbout(
   if (holders.length < Math.min(copies, suited.length) || nodes.length > copies)
     return `${where}, but needs ${copies} of ${suited.map(({ id }) => id).join()}`;
   return zonesOf(holders) < Math.min(copies, zonesOf(suited)) ? `${where}, in too few zones` : null;
+}
+
+/** With a node to spare for the largest team, a dry run must allow the drain of any node. */
+async function refusedDrain(cluster: Cluster): Promise<string | null> {
+  const answer = await cluster.ask(cluster.members[0] as Machine, {
+    client: 'check',
+    what: 'drain each node in a dry run',
+    run: async ({ node: { databases } }) => {
+      const { nodes, teams } = await databases.placement.report();
+      const ready = nodes.filter(({ state }) => state === 'ready');
+      if (teams.some(({ copies }) => copies >= ready.length)) return;
+      for (const { id } of ready) await databases.placement.drain(id, { dryRun: true });
+      cluster.world.count('dry runs of drains judged');
+    },
+  });
+  return answer.kind === 'done' ? null : `a drain is refused: ${JSON.stringify(answer)}`;
 }
 
 /** With more than five nodes that can vote, five of those that are left vote in the catalog. */

@@ -4,19 +4,22 @@ import type { Cluster } from '../cluster.ts';
 import type { Machine, Running } from '../machine.ts';
 import type { Workload } from '../workload.ts';
 
-/** The name of the database. It begins as a fork, so each of its states has the table `ledger`. */
+/** The name of the database. It gets the table `ledger` before the clients begin. */
 export const WANDERER = 'wanderer';
 
 /** It keeps the changed rows of only one or two of its writes. */
 export const WANDERER_SETTINGS = { changes: true, changesMaxBytes: 65_536 } as const;
 
-const WRITE = 'INSERT OR REPLACE INTO ledger VALUES (?, zeroblob(40000))';
+const WRITE = 'INSERT OR REPLACE INTO ledger VALUES (?, randomblob(40000))';
+const TABLES = 'SELECT name FROM sqlite_schema';
 const LAST_WRITES = 5;
+const GLANCES = 4;
+const STARVED_MS = 80;
 const PAUSE_MS = 3000;
 
 /**
  * A database that goes to all nodes and back to three. A read at level `none` may be stale, but
- * never sees a state that the database did not have. A stream from the oldest change that any node
+ * never sees a copy that is still arriving. A stream from the oldest change that any node
  * keeps reaches the newest, although former nodes have older changes than the members.
  */
 export class Wanderer implements Workload {
@@ -32,12 +35,13 @@ export class Wanderer implements Workload {
   async run(): Promise<void> {
     const cluster = this.#cluster;
     const { world } = cluster;
-    for (let copies = 0; world.isWorking; copies = 3 - copies) {
+    for (let copies = 0; world.isWorking || copies === 3; copies = 3 - copies) {
       await this.#ask(cluster.any(this.#draw), 'write', ({ db }) => this.#write(db));
-      await this.#ask(cluster.any(this.#draw), `copies ${copies}`, ({ db }) =>
+      const configured = this.#ask(cluster.any(this.#draw), `copies ${copies}`, ({ db }) =>
         db.databases.configure(WANDERER, { copies }),
       );
-      await Promise.all(cluster.members.map((machine) => this.#glance(machine)));
+      const readers = copies === 0 ? cluster.members.filter(lacksCopy) : [];
+      await Promise.all([configured, ...readers.map((machine) => this.#glance(machine))]);
       await world.sleep(this.#draw.exponential(PAUSE_MS) % 10_000);
     }
   }
@@ -71,19 +75,24 @@ export class Wanderer implements Workload {
       if (changes.some((one) => one.op === 'insert' && one.after['id'] === -this.#writes)) return;
   }
 
-  /** The node may learn of the setting a moment later, so this reads a few times. */
+  /** Reads at a node without a copy. One would arrive at once, so it gets no entries for a moment. */
   async #glance(machine: Machine): Promise<void> {
     const { world } = this.#cluster;
-    for (const pauseMs of [0, 2, 10]) {
-      await world.sleep(pauseMs);
+    const { id, lifetime } = machine;
+    world.starved.add(id);
+    void world.sleep(STARVED_MS).then(() => world.starved.delete(id));
+    for (let count = 0; count < GLANCES && machine.lifetime === lifetime; count++) {
+      // Another node may answer, with any earlier state, until this one knows that it is a member.
+      const isOwn = !lacksCopy(machine);
       const answer = await this.#cluster.ask(machine, {
         client: WANDERER,
         what: 'glance',
-        run: ({ db }) => db.database(WANDERER).query('SELECT 1 FROM ledger', [], { level: 'none' }),
+        run: ({ db }) => db.database(WANDERER).query(TABLES, [], { level: 'none' }),
       });
-      world.count(`glances ${answer.kind}`);
-      if (answer.kind === 'refused' && answer.code === 'sql')
-        world.violate('placement', `${machine.id} reads an empty ${WANDERER}: ${answer.message}`);
+      if (isOwn) world.count(`reads of an arriving copy: ${answer.kind}`);
+      if (isOwn && answer.kind === 'done' && answer.value.length === 0)
+        world.violate('placement', `${id} reads an empty ${WANDERER}`);
+      await world.sleep(STARVED_MS / GLANCES);
     }
   }
 
@@ -94,4 +103,9 @@ export class Wanderer implements Workload {
   ): Promise<void> {
     await this.#cluster.ask(machine, { client: WANDERER, what, run });
   }
+}
+
+function lacksCopy({ id, running }: Machine): boolean {
+  const info = running?.node.databases.known().find(({ name }) => name === WANDERER);
+  return info !== undefined && info.settings.copies > 0 && !info.nodes.includes(id);
 }
