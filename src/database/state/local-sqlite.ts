@@ -15,8 +15,9 @@ import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { NO_BODY, type PackedBody, packBody } from './entry.ts';
 import { LazyRunner } from './lazy-runner.ts';
+import { cacheLimit } from './open-connections.ts';
 import { sizeLimit } from './settings.ts';
-import { cacheLimit, type SharedSqlite } from './shared-sqlite.ts';
+import type { SharedSqlite } from './shared-sqlite.ts';
 import type { TimeLimitedBase } from './time-limited-base.ts';
 import { Trial } from './trial.ts';
 

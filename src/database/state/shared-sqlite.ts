@@ -1,4 +1,3 @@
-import { assert } from '../../base/pure/assert.ts';
 import { decodeText } from '../../base/pure/bytes.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import { OverBudget } from '../../sqlite/execute/watch.ts';
@@ -11,18 +10,7 @@ import type { OpenOptions } from '../../sqlite/wasm/open-database.ts';
 import { Sqlite } from '../../sqlite/wasm/sqlite.ts';
 import type { TimeZone } from '../../sqlite/wasm/system.ts';
 import type { ConnectionOwner, Connections } from './lazy-runner.ts';
-
-/** Maximum number of open connections. */
-const CONNECTIONS_MAX = 24;
-
-/** The part of the heap that all connections together may fill with cached pages. */
-const CACHED = 3 / 4;
-
-/** Returns the PRAGMA that limits a connection's cache. A full heap would fail every statement. */
-export function cacheLimit(): string {
-  const bytes = (memoryShare('mainHeap') * CACHED) / CONNECTIONS_MAX;
-  return `PRAGMA cache_size = -${Math.floor(bytes / 1024)};`;
-}
+import { OpenConnections } from './open-connections.ts';
 
 /** Creates the virtual file of a connection. */
 type OpenFile = (heap: Heap) => VirtualFile;
@@ -60,9 +48,7 @@ export class SharedSqlite {
   readonly #sqlite: Sqlite;
   readonly #files = new Map<string, OpenFile>();
   #names = 0;
-  /** Owners of open connections, least recently used first. */
-  readonly #owners = new Set<ConnectionOwner>();
-  #newest: ConnectionOwner | null = null;
+  readonly #connections = new OpenConnections();
   #build: Omit<SqliteFacts, 'functionNames'> | null = null;
 
   constructor({ functions = null, random, timeZone }: SharedSqliteOptions = {}) {
@@ -86,19 +72,14 @@ export class SharedSqlite {
   }
 
   /**
-   * Returns a factory for connections to one database file. If too many connections are open across
-   * all databases, opening another closes the least recently used one.
+   * Returns a factory for connections to one database file. Opening or using one may close the
+   * least recently used connections of all databases.
    */
   connectionsTo(openFile: OpenFile, options: OpenOptions): Connections {
     return {
       open: (owner) => this.#open(owner, openFile, options),
-      used: (owner) => {
-        this.#used(owner);
-      },
-      closed: (owner) => {
-        this.#owners.delete(owner);
-        this.#newest = null;
-      },
+      used: (owner) => this.#connections.onUsed(owner),
+      closed: (owner) => this.#connections.onClosed(owner),
     };
   }
 
@@ -114,14 +95,12 @@ export class SharedSqlite {
   }
 
   #open(owner: ConnectionOwner, openFile: OpenFile, options: OpenOptions): Connection {
-    const [oldest] = this.#owners;
-    if (this.#owners.size >= CONNECTIONS_MAX) oldest?.close();
-    assert(this.#owners.size < CONNECTIONS_MAX, () => 'The oldest connection has stayed open');
+    this.#connections.makeRoom();
     const name = `database-${this.#names++}`;
     this.#files.set(name, openFile);
     try {
       const connection = this.#sqlite.open(name, options);
-      this.#used(owner);
+      this.#connections.add(owner, connection);
       return connection;
     } finally {
       this.#files.delete(name);
@@ -140,13 +119,6 @@ export class SharedSqlite {
     }
     connection.close();
     return texts;
-  }
-
-  #used(owner: ConnectionOwner): void {
-    if (owner === this.#newest) return;
-    this.#newest = owner;
-    this.#owners.delete(owner);
-    this.#owners.add(owner);
   }
 }
 

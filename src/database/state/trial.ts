@@ -5,8 +5,9 @@ import { READER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import { LazyRunner } from './lazy-runner.ts';
 import { ROLLBACK } from './long-work.ts';
+import { cacheLimit } from './open-connections.ts';
 import { sizeLimit } from './settings.ts';
-import { cacheLimit, type SharedSqlite } from './shared-sqlite.ts';
+import type { SharedSqlite } from './shared-sqlite.ts';
 
 const END: ConnectionWork = { ...ROLLBACK, mode: 'write' };
 

@@ -38,6 +38,9 @@ const COUNTER_AT = { changes: 104, totalChanges: 112 } as const;
 /** SQLITE_DBSTATUS_DEFERRED_FKS. */
 const STATUS_DEFERRED_KEYS = 10;
 
+/** SQLITE_DBSTATUS_CACHE_USED, SQLITE_DBSTATUS_SCHEMA_USED and SQLITE_DBSTATUS_STMT_USED. */
+const STATUS_MEMORY = [1, 2, 3];
+
 /** The result of preparing one statement of an SQL text. */
 export interface Prepared {
   /** The prepared statement, or null if the text contained only white space and comments. */
@@ -143,6 +146,17 @@ export class Connection {
     const { c, heap, results } = this.#instance;
     c.sqlite3_db_status(this.#open(), STATUS_DEFERRED_KEYS, results, results + 4, 0);
     return heap.word(results) !== 0;
+  }
+
+  /** The memory of its cached pages, its schema and its prepared statements. */
+  get heapBytes(): number {
+    const { c, heap, results } = this.#instance;
+    let bytes = 0;
+    for (const status of STATUS_MEMORY) {
+      c.sqlite3_db_status(this.#open(), status, results, results + 4, 0);
+      bytes += heap.word(results);
+    }
+    return bytes;
   }
 
   /** Defines a collation that orders as BINARY does. */
