@@ -148,7 +148,7 @@ describe('Calls', () => {
       if (packet.kind === 'call') ({ callId } = packet);
       return true;
     };
-    const transport = { send, flush: (): void => {} };
+    const transport = { send, flush: (): void => {}, disconnect: (): void => {} };
     const calls = new Calls({ transport, clock, random: new Sfc32(1, 1) });
     const results: string[] = [];
     for (const to of ['silent', 'b']) {
@@ -165,6 +165,24 @@ describe('Calls', () => {
   test('call() fails immediately when the connection closes', async () => {
     await using pair = await new Pair().start();
     pair.b.calls.handle(3, 1, () => pair.network.cut('a', 'b'));
+    assert.equal(failure(await pair.a.ask('b')), 'disconnected');
+  });
+
+  test('call() fails at once when the peer cannot queue its response', async (t) => {
+    await using pair = await new Pair().start();
+    const send = t.mock.method(pair.b.transport, 'send');
+    send.mock.mockImplementationOnce(() => false);
+    pair.b.calls.handle(3, 1, (_from, body, answer) => answer(null, body));
+    const result = await pair.a.ask('b');
+    assert.match(result.ok ? '' : result.message, /could not send its response/);
+    assert.equal(failure(result), 'timeout');
+    assert(pair.a.node.isConnectedTo('b'));
+  });
+
+  test('call() fails at once when the peer cannot queue anything', async (t) => {
+    await using pair = await new Pair().start();
+    t.mock.method(pair.b.transport, 'send', () => false);
+    pair.b.calls.handle(3, 1, (_from, body, answer) => answer(null, body));
     assert.equal(failure(await pair.a.ask('b')), 'disconnected');
   });
 

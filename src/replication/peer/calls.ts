@@ -31,7 +31,7 @@ export type CallFailure =
   | 'overloaded'
   /** The peer returned an error. */
   | 'refused'
-  /** The call timed out. The peer may have executed it or may still do so. */
+  /** The call timed out, or its response is lost. The peer may have executed it or still do so. */
   | 'timeout'
   /** The connection closed before the response arrived. The peer may have executed the call. */
   | 'disconnected'
@@ -57,9 +57,12 @@ const CANCEL_TOPICS: Readonly<Record<Channel, number>> = {
   bulk: BULK_TOPICS_FROM + 6,
 };
 
+/** The topic of a note that the response to a call is lost. Its body is the id of the call. */
+const DROPPED_TOPIC = 46;
+
 /** Options of `Calls`. */
 export interface CallsOptions {
-  readonly transport: Pick<Transport, 'send' | 'flush'>;
+  readonly transport: Pick<Transport, 'send' | 'flush' | 'disconnect'>;
   readonly clock: Clock;
   /** Picks a random first call id, so that a restarted node is unlikely to reuse ids. */
   readonly random: Random;
@@ -94,7 +97,7 @@ interface Outstanding {
  * `onPacket` and `onDisconnected`.
  */
 export class Calls {
-  readonly #transport: Pick<Transport, 'send' | 'flush'>;
+  readonly #transport: CallsOptions['transport'];
   readonly #clock: Clock;
   readonly #outstandingMax: number;
   readonly #handlers = new Map<GroupId, Map<number, CallHandler>>();
@@ -193,12 +196,14 @@ export class Calls {
     this.#handlers.delete(group);
   }
 
-  /** Handles a request, response or cancellation. Returns false for any other packet. */
+  /** Handles a request, a response, or a note about one. Returns false for any other packet. */
   onPacket(from: NodeId, packet: Packet): boolean {
     if (packet.kind === 'answer') this.#onAnswer(from, packet);
     else if (packet.kind === 'call') this.#onCall(from, packet);
     else if (packet.kind === 'note' && isCancellation(packet.topic)) {
       this.#cancelHandler(from, new ByteReader(packet.body).varint());
+    } else if (packet.kind === 'note' && packet.topic === DROPPED_TOPIC) {
+      this.#onDropped(from, new ByteReader(packet.body).varint());
     } else return false;
     return true;
   }
@@ -252,6 +257,13 @@ export class Calls {
     );
   }
 
+  #onDropped(from: NodeId, callId: number): void {
+    const call = this.#outstanding.get(callId);
+    if (call?.to !== from) return;
+    const message = `${from} could not send its response`;
+    this.#end(callId, call, { ok: false, code: 'timeout', message });
+  }
+
   #onCall(from: NodeId, { callId, group, topic, body }: Packet & { readonly kind: 'call' }): void {
     const generation = this.#generations.get(from);
     let answered = false;
@@ -260,8 +272,8 @@ export class Calls {
       answered = true;
       this.#cancellers.get(from)?.delete(callId);
       if (this.#closed || this.#generations.get(from) !== generation) return;
-      // If the response cannot be queued, the caller will time out.
-      this.#transport.send(from, { kind: 'answer', callId, error, body: answerBody });
+      const response: Packet = { kind: 'answer', callId, error, body: answerBody };
+      if (!this.#transport.send(from, response)) this.#reportDropped(from, callId);
       // Defer the flush, so that responses created in the same event loop turn are sent together.
       this.#flushSoon();
     };
@@ -276,6 +288,18 @@ export class Calls {
       const cancel = handler(from, body, answer);
       if (typeof cancel === 'function' && !answered) this.#keepCanceller(from, callId, cancel);
     }
+  }
+
+  /** The caller must not wait for its timeout, which is a day for a relayed stream. */
+  #reportDropped(to: NodeId, callId: number): void {
+    const body = new ByteWriter(8).varint(callId).copy();
+    if (this.#transport.send(to, { kind: 'note', group: 0, topic: DROPPED_TOPIC, body })) return;
+    const generation = this.#generations.get(to);
+    // A disconnection calls other handlers, which must not run inside the one that responds.
+    this.#clock.defer(() => {
+      if (this.#closed || this.#generations.get(to) !== generation) return;
+      this.#transport.disconnect(to, 'Cannot send a response: the send queue is full');
+    });
   }
 
   #keepCanceller(from: NodeId, callId: number, cancel: () => void): void {

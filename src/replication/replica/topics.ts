@@ -1,6 +1,6 @@
 /**
  * Numbers that identify the type of a request or one-way message between nodes. They are listed
- * together to prevent collisions, and are never reused. 6 and 32774 are also taken, by
+ * together to prevent collisions, and are never reused. 6, 46 and 32774 are also taken, by
  * `src/replication/peer/calls.ts`, and 17 and 25 by release 0.2.
  */
 export const TOPIC = {
