@@ -8,6 +8,7 @@ import { test } from 'node:test';
 
 import { QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Database } from '../../src/database/requests/database.ts';
+import { levelOf } from '../../src/server/http/parameters.ts';
 import { DEFAULT_SETTINGS } from '../../src/sqlite/request/database-settings.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute, rows } from './sql.ts';
@@ -140,6 +141,15 @@ test('databases: an idle database sleeps, and has all its data when it wakes', a
   await cluster.leader();
   const shop = await cluster.node(1).databases.find('shop');
   assert.deepEqual(await rows(shop, 'SELECT x FROM t ORDER BY x'), [[1], [2]]);
+});
+
+test('databases: the read level auto is weak on a voter whose database sleeps', async () => {
+  await using cluster = await TestCluster.start(1, { sleepAfterMs: 500 });
+  await cluster.node(0).databases.create('shop', TIMEOUT_MS);
+  const shop = await cluster.node(0).databases.find('shop');
+  await execute(shop, ['CREATE TABLE t(x)']);
+  await until('the database to leave memory', () => shop.status().role === 'joining' || null);
+  assert.equal(levelOf('auto', shop), 'weak');
 });
 
 test('databases: a joining node receives all databases', async () => {

@@ -274,11 +274,9 @@ export class DatabaseNode {
   add(plan: GroupPlan): HeldDatabase {
     const { group, staysAwake } = plan;
     const { host } = this.#node;
-    const held = new HeldDatabase(() => ({
-      ...this.status(null),
-      group,
-      appliedIndex: host.groups.closedLastIndex(group),
-    }));
+    const held = new HeldDatabase(() =>
+      this.statusWithoutReplica(group, host.groups.closedLastIndex(group)),
+    );
     this.#held.set(group, held);
     host.whenConfigured(() => {
       const founders = group === FIRST_GROUP ? host.founders : plan.founders;
@@ -425,6 +423,13 @@ export class DatabaseNode {
       machine: (group === null ? null : this.#machines.get(group.id)) ?? null,
       replica: group?.replica ?? null,
     });
+  }
+
+  /** Returns the status of a group that sleeps, or is on other nodes. */
+  statusWithoutReplica(group: GroupId, appliedIndex: Index): DatabaseStatus {
+    // The read level `auto` depends on it, and must not weaken when a database leaves the memory.
+    const voter = this.members.some(({ id, role }) => id === this.id && role !== 'replica');
+    return { ...this.status(null), group, appliedIndex, voter };
   }
 
   /** Returns the metrics of this node and of its databases. */

@@ -66,12 +66,7 @@ export class Remotes {
         return own?.isVoter === true ? (own.leader()?.id ?? null) : null;
       },
       viewOf: (id) => this.#viewOf(id),
-      statusOf: (group) => {
-        const appliedIndex = groups.endElsewhere(group).index;
-        // The read level `auto` depends on it, and must not change when a database moves away.
-        const voter = node.members.some(({ id, role }) => id === node.id && role !== 'replica');
-        return { ...node.status(null), group, appliedIndex, voter };
-      },
+      statusOf: (group) => node.statusWithoutReplica(group, groups.endElsewhere(group).index),
       remove: (id, timeoutMs) =>
         new Promise((resolve, reject) => {
           node.host.requests.remove(id, timeoutMs, (error) =>
