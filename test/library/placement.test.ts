@@ -115,6 +115,19 @@ test('rebalance() fills an empty node, and drain() empties it', async () => {
   assert.deepEqual(await last(), ['ready', false]);
 });
 
+test('a database that returns to all nodes remains to be moved until each has a copy', async () => {
+  await create('wide');
+  const wide = db.database('wide');
+  // Enough that the copy takes longer than a report.
+  await wide.execute('INSERT INTO t VALUES (randomblob(8000000))');
+  await db.databases.configure('wide', { copies: 0 });
+  await settled();
+  const response = await ask('n1', '/nodes?db=wide&ver=2');
+  const { nodes } = (await response.json()) as { nodes: { id: string }[] };
+  assert.deepEqual(nodes.map(({ id }) => id).sort(), IDS, 'the voters');
+  await db.databases.drop('wide');
+});
+
 test('status and doctor report the placement, and miss no copy', async () => {
   const url = cluster.urls.join(',');
   const access = { url, user: null, token: null, ca: null, cert: null, key: null, insecure: false };

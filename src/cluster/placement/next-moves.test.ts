@@ -33,7 +33,7 @@ function presenceOf(ids, { absent = {}, leaving = '', zones = 1 } = {}) {
 }
 
 /** Each team is its nodes, its number of databases, and where those are if not on these nodes. */
-function catalogWith(teams, drains = '') {
+function catalogWith(teams, drains = '', copies = 3) {
   const databases = teams.flatMap(([nodes, count, at = nodes], team) =>
     Array.from({ length: count }, () => ({
       team: team + 1,
@@ -45,7 +45,7 @@ function catalogWith(teams, drains = '') {
       ...row,
       id: at + 2,
       name: `d${at}`,
-      settings: '{"copies":3}',
+      settings: JSON.stringify({ copies }),
     })),
     teams: teams.map(([nodes], at) => ({
       id: at + 1,
@@ -126,6 +126,17 @@ test('placementActions() begins few moves, repairs first, and needs a majority',
   assert.deepEqual(moved({ c: 0 }), [11, 12]);
   const stuck = catalogWith([['def', 1, 'abc']]);
   assert.deepEqual(placementActions(stuck, presenceOf(NINE, { absent: { a: 0, b: 0 } })), []);
+});
+
+test('placementActions() moves a database to all nodes before it ends its placement', () => {
+  const goals = (at, options) =>
+    placementActions(catalogWith([['abc', 1, at]], '', 0), presenceOf('abcde', options)).map(
+      ({ placement }) => placement && placement.goal.join(''),
+    );
+  assert.deepEqual(goals('abc'), ['abcde']);
+  assert.deepEqual(goals('abc', { leaving: 'e' }), ['abcd']);
+  assert.deepEqual(goals('abcde'), [null]);
+  assert.deepEqual(goals('abc', { absent: { e: 0 } }), [null]);
 });
 
 test('planRebalance() spreads 300 databases over six more nodes, and then rests', () => {

@@ -13,7 +13,7 @@ import {
   type Presence,
   type Team,
 } from './placement.ts';
-import { type Landscape, landscapeOf, repaired, teamFor, teamOn } from './teams.ts';
+import { type Landscape, landscapeOf, mayKeepCopies, repaired, teamFor, teamOn } from './teams.ts';
 
 /** A node takes part in this many moves at a time, so that copying leaves time for its clients. */
 export const MOVES_MAX = 2;
@@ -129,9 +129,10 @@ function moves(catalog: Catalog, { presence, members }: Landscape): PlacementAct
     );
   const actions: PlacementAction[] = [];
   for (const { records, sample } of byUrgency(cohortsIn(catalog), presence)) {
-    const destination = destinationOf(catalog, sample);
+    const wanted = destinationOf(catalog, sample);
     const { nodes, goal } = sample.placement ?? everywhere;
-    if (destination === undefined) continue;
+    if (wanted === undefined) continue;
+    const destination = wanted ?? goalBeforeAll(sample.placement ?? everywhere, presence);
     if (
       destination !== null &&
       sample.placement !== null &&
@@ -151,6 +152,17 @@ function moves(catalog: Catalog, { presence, members }: Landscape): PlacementAct
     }
   }
   return actions;
+}
+
+/**
+ * A database that returns to all nodes first moves to those that can vote, so that it counts as
+ * moving until they have their copies. Returns those nodes, or null when its placement may end.
+ * It does not wait for an absent node, which gets its copy when it returns.
+ */
+function goalBeforeAll({ nodes, goal }: Placement, presence: Presence): Incarnation[] | null {
+  const all = presence.members.filter(mayKeepCopies).map(({ incarnation }) => incarnation);
+  const hasArrived = goal === null && all.every((node) => nodes.includes(node));
+  return hasArrived || all.some((node) => !presence.isPresent(node)) ? null : all;
 }
 
 /** Databases that lack a copy come first. */

@@ -28,11 +28,16 @@ export function landscapeOf(
     if (sample.team !== null)
       counts.set(sample.team, (counts.get(sample.team) ?? 0) + records.size);
   const isEligible = ({ role, incarnation }: Member): boolean =>
-    (role === 'voter' || role === 'standby') &&
+    mayKeepCopies({ role }) &&
     !catalog.drains.has(incarnation) &&
     !catalog.departures.has(incarnation);
   const teams = [...catalog.teams.values()];
   return { teams, counts, members, eligible: members.filter(isEligible), presence };
+}
+
+/** Whether a node has a role with which it can be in a team. */
+export function mayKeepCopies({ role }: Pick<Member, 'role'>): boolean {
+  return role === 'voter' || role === 'standby';
 }
 
 /** Returns how many databases a node has, or will have when all moves have ended. */
