@@ -18,7 +18,7 @@ import type { Fault, Scene, Traffic } from './scene.ts';
 import type { Testbed } from './testbed.ts';
 import { eventually } from './waiting.ts';
 import { WORKLOADS } from './workloads/all.ts';
-import { HISTORY_MS } from './workloads/databases.ts';
+import { HISTORY_MS, nodesOf } from './workloads/databases.ts';
 
 /** A fault that has occurred. Times are seconds since the workloads began. */
 export interface FaultPeriod {
@@ -62,6 +62,7 @@ export class LongRun {
   readonly #clients: Clients;
   readonly #end = new AbortController();
   #beganMs = performance.now();
+  #faultyNodes: readonly number[] = [];
 
   constructor(parts: LongRunParts) {
     this.#parts = parts;
@@ -125,11 +126,13 @@ export class LongRun {
   async #inject({ name, inject }: Fault, scene: Scene): Promise<void> {
     const fromS = this.#seconds();
     const { text, repair, ...injected } = await inject(scene);
+    this.#faultyNodes = injected.nodes;
     const nodes = injected.nodes.map((at) => scene.testbed.id(at));
     const lengthMs = scene.random.between(...FAULT_MS);
     this.#say(`${name} of ${nodes.join(', ')} for ${(lengthMs / 1000).toFixed(1)} s: ${text}`);
     await sleep(SYSTEM_CLOCK, lengthMs, this.#end.signal);
     this.#faults.push({ name, nodes, text, fromS, toS: this.#seconds() });
+    this.#faultyNodes = [];
     await repair();
   }
 
@@ -166,10 +169,14 @@ export class LongRun {
   async #compareCopies(): Promise<void> {
     const { client, cluster } = this.#parts.testbed;
     const check = this.#findings.check('the copies of a database are equal at the end');
-    for (const { name } of await client.databases.list()) {
+    for (const database of await client.databases.list()) {
+      const { name } = database;
       await using port = portTo({ nodes: cluster.urls, database: name });
-      const verdict = judge(await port.administration.verify({ timeoutMs: VERIFY_MS, full: true }));
-      check.judge(verdict.equal, () => `${name}: ${verdict.text}`);
+      const verified = await port.administration.verify({ timeoutMs: VERIFY_MS, full: true });
+      const { equal, text } = judge(verified);
+      const compared = verified.nodes.map(({ id }) => id).toSorted();
+      const listed = nodesOf(database).join();
+      check.judge(equal && compared.join() === listed, () => `${name} on ${listed}: ${text}`);
     }
   }
 
@@ -190,6 +197,7 @@ export class LongRun {
       out: options.out,
       findings: this.#findings,
       random: new Randomness(options.seed).stream(STREAM.plan, key),
+      faultyNodes: () => this.#faultyNodes,
       onLatency: (answered) => this.#sampler.addLatency(answered),
     };
   }

@@ -19,7 +19,7 @@ export const USAGE = `npm run long-run -- [options]
   --duration TIME  how long to run, such as 2h; at least until each kind of fault has occurred
                    (default: 10m)
   --seed N         chooses the faults (default: derived from the current time)
-  --nodes N        from 3 to 9 (default: 3)
+  --nodes N        from 3 to 9; with 3, every node has every database (default: 4)
   --delay TIME     the round trip between two nodes, from 2ms to 200ms (default: 10ms)
   --out DIRECTORY  for the report, the history and the nodes' logs (default: build/long-run)
   --broken         the last node answers linearizable reads from its own data; the run must fail
@@ -32,7 +32,7 @@ export function parseOptions(args: readonly string[]): LongRunOptions | 'help' {
     options: {
       duration: { type: 'string', default: '10m' },
       seed: { type: 'string', default: String(Math.floor(Date.now() / 1000)) },
-      nodes: { type: 'string', default: '3' },
+      nodes: { type: 'string', default: '4' },
       delay: { type: 'string', default: '10ms' },
       out: { type: 'string', default: 'build/long-run' },
       broken: { type: 'boolean', default: false },

@@ -12,6 +12,8 @@ export interface Scene {
   /** The run's temporary directory, and the directory for its results. */
   readonly directory: string;
   readonly out: string;
+  /** Returns the nodes of the fault that is in effect, or none. */
+  readonly faultyNodes: () => readonly number[];
   /** Adds a request that a node has answered to the plot of latency. */
   readonly onLatency: (answered: { readonly node: number; readonly ms: number }) => void;
 }

@@ -1,6 +1,7 @@
 import type { Workload } from '../scene.ts';
 import { application } from './application.ts';
 import { bank } from './bank.ts';
+import { moves } from './moves.ts';
 import { registers } from './registers.ts';
 import { restores } from './restores.ts';
 import { stream } from './stream.ts';
@@ -14,4 +15,5 @@ export const WORKLOADS: readonly Workload[] = [
   stream,
   restores,
   application,
+  moves,
 ];

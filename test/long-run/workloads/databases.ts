@@ -1,10 +1,15 @@
 /** What several workloads do with their databases. */
+import { must } from '../../../src/base/pure/assert.ts';
 import { CONSEQUENCES } from '../../../src/base/pure/error-table.ts';
 import { hasCode, QuorliteError } from '../../../src/base/pure/errors.ts';
+import type { DatabaseInfo } from '../../../src/sdk/api/databases.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 
 /** The window of each database's history. It is short, so that the use of disks levels off. */
 export const HISTORY_MS = 120_000;
+
+/** The setting `copies` of a database that is on some nodes only. */
+export const COPIES = 3;
 
 /** Creates a database with a short history, and runs `statements` in it. */
 export async function createDatabase(
@@ -28,6 +33,11 @@ export async function dropOthers(
       if (!hasCode(error, 'unknown-database')) throw error;
     });
   }
+}
+
+/** Returns the sorted ids of the nodes that have a copy, according to the catalog. */
+export function nodesOf({ name, nodes }: DatabaseInfo): readonly string[] {
+  return must(nodes, () => `The list has no nodes for ${name}`).toSorted();
 }
 
 /** Whether `error` promises that the request has changed nothing. */
