@@ -139,6 +139,12 @@ test('placementActions() moves a database to all nodes before it ends its placem
   assert.deepEqual(goals('abc', { absent: { e: 0 } }), [null]);
 });
 
+test('reportOn() plans nothing for a drained node while a database returns to all nodes', () => {
+  const { nodes, remaining } = reportOn(catalogWith([['abc', 1]], 'c', 0), presenceOf('abcd'));
+  assert.equal(remaining, 1);
+  assert.equal(nodes.find(({ id }) => id === 'c').planned, 0);
+});
+
 test('planRebalance() spreads 300 databases over six more nodes, and then rests', () => {
   const plan = planRebalance(catalogWith([['abc', 300]]), presenceOf(NINE));
   assert.deepEqual(

@@ -100,7 +100,10 @@ function nodeOf(
   else if (!landscape.eligible.includes(member)) state = 'unsuited';
   const has = ({ sample: { placement } }: Journey): boolean =>
     placement === null || mayHave(placement).includes(incarnation);
-  const planned = countOf(journeys.filter(({ to }) => to.includes(incarnation)));
+  // A database that returns to all nodes no longer counts once it has arrived.
+  const willHave = ({ sample, to }: Journey): boolean =>
+    sample.settings.copies > 0 && to.includes(incarnation);
+  const planned = countOf(journeys.filter(willHave));
   return { id, zone, state, databases: countOf(journeys.filter(has)), planned };
 }
 
