@@ -33,7 +33,7 @@ function presenceOf(ids, { absent = {}, leaving = '', zones = 1 } = {}) {
 }
 
 /** Each team is its nodes, its number of databases, and where those are if not on these nodes. */
-function catalogWith(teams, drains = '') {
+function catalogWith(teams, drains = '', copies = 3) {
   const databases = teams.flatMap(([nodes, count, at = nodes], team) =>
     Array.from({ length: count }, () => ({
       team: team + 1,
@@ -45,7 +45,7 @@ function catalogWith(teams, drains = '') {
       ...row,
       id: at + 2,
       name: `d${at}`,
-      settings: '{"copies":3}',
+      settings: JSON.stringify({ copies }),
     })),
     teams: teams.map(([nodes], at) => ({
       id: at + 1,
@@ -145,6 +145,23 @@ test('reportOn() names an absent node for which a move waits', () => {
     assert.deepEqual(placementActions(catalog, presence), []);
     assert.match(reportOn(catalog, presence).problems.join(), /Moves wait for c, which is absent/);
   }
+});
+
+test('placementActions() moves a database to all nodes before it ends its placement', () => {
+  const goals = (at, options) =>
+    placementActions(catalogWith([['abc', 1, at]], '', 0), presenceOf('abcde', options)).map(
+      ({ placement }) => placement && placement.goal.join(''),
+    );
+  assert.deepEqual(goals('abc'), ['abcde']);
+  assert.deepEqual(goals('abc', { leaving: 'e' }), ['abcd']);
+  assert.deepEqual(goals('abcde'), [null]);
+  assert.deepEqual(goals('abc', { absent: { e: 0 } }), [null]);
+});
+
+test('reportOn() plans nothing for a drained node while a database returns to all nodes', () => {
+  const { nodes, remaining } = reportOn(catalogWith([['abc', 1]], 'c', 0), presenceOf('abcd'));
+  assert.equal(remaining, 1);
+  assert.equal(nodes.find(({ id }) => id === 'c').planned, 0);
 });
 
 test('planRebalance() spreads 300 databases over six more nodes, and then rests', () => {
