@@ -74,7 +74,7 @@ test('an error undoes only its savepoint, but OR ROLLBACK undoes the transaction
   assert.deepEqual(await db.query`SELECT n FROM t`, [{ n: 1 }]);
 });
 
-test('a transaction commits as the first write of a node to a loaded or forked database', async () => {
+test('a transaction commits as the first write to a loaded database', async () => {
   await using cluster = await LibraryCluster.start(3);
   const { databases } = cluster.node(0);
   const file = join(await cluster.folder(), 'backup.db');

@@ -51,7 +51,7 @@ export function assembleDatabase(
       ...common,
       machine,
       refusalOf: (work) => abilities.refusalOf(work),
-      expiryOf: (key) => machine.replies.expiryOf(key),
+      expiryOf: (key) => machine.replies?.expiryOf(key) ?? null,
     }),
     reads: new ReadService({
       ...common,

@@ -30,7 +30,7 @@ export class CatalogTable {
   readonly #random: Random;
   readonly #reader: CatalogReader;
   readonly #settings: string;
-  /** Every node keeps the last reply of each client, so a client that has its reply is used again. */
+  /** Every node keeps the last reply of each client, so one that has its reply is used again. */
   readonly #unusedKeys: NextKey[] = [];
   #newest: { readonly index: number; readonly catalog: Catalog } | null = null;
 

@@ -128,14 +128,14 @@ test('placementActions() begins few moves, repairs first, and needs a majority',
   assert.deepEqual(placementActions(stuck, presenceOf(NINE, { absent: { a: 0, b: 0 } })), []);
 });
 
-test('placementActions() goes without a lost node that has no substitute, if no copy is lost', () => {
+test('placementActions() goes without a lost node that has no substitute', () => {
   const presence = presenceOf('abc', { absent: { c: 10 } });
   const [{ placement }] = placementActions(catalogWith([['abc', 1, 'a']]), presence);
   assert.deepEqual(placement.goal, ['a', 'b']);
   const arrived = catalogWith([['abc', 1, 'ab']]);
   assert.deepEqual(placementActions(arrived, presence), []);
   assert.equal(reportOn(arrived, presence).remaining, 0);
-  assert.deepEqual(placementActions(arrived, presenceOf('abc'))[0].placement.goal, [...'abc']);
+  assert.deepEqual(placementActions(arrived, presenceOf('abc'))[0].placement.goal, ['a', 'b', 'c']);
 });
 
 test('reportOn() names an absent node for which a move waits', () => {

@@ -72,9 +72,9 @@ export function manyAbsent({ teams, eligible, presence }: Landscape): Incarnatio
 }
 
 /**
- * Returns the nodes on which a database should be; null for all, undefined if it has no team. A lost
- * node stays in a team that has no substitute. A database that is not on it goes without it, unless
- * it would then have fewer copies than it has.
+ * Returns the nodes on which a database should be; null for all, undefined if it has no team.
+ * A lost node stays in a team that has no substitute. A database that is not on it goes without it,
+ * unless it would then have fewer copies than it has.
  */
 export function destinationOf(
   catalog: Pick<Catalog, 'teams'>,
