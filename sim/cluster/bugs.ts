@@ -115,7 +115,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'sleep: a standby prevents it': [
     [
       'replication/host/groups/sleep.ts',
-      'isSettled(config) &&',
+      'isSettled(config, excused) &&',
       "config.members.every(({ role }) => role !== 'standby') &&",
     ],
   ],

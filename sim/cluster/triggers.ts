@@ -23,6 +23,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
   'teams: relayed pages are out of order': hasReplicas,
+  'teams: no database sleeps while a standby votes': ({ faults, roles }) =>
+    roles.includes('standby') && faults.some(({ kind }) => kind === 'lose'),
   'teams: zones are ignored': ({ teams }) => (teams?.zones ?? 1) > 1,
   'teams: all nodes vote in the catalog': ({ roles }) => roles.length > 5,
   'teams: the archive misses writes on other nodes': ({ hasArchive }) => hasArchive,

@@ -72,6 +72,9 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'teams: a copy is read before it arrives': [
     ['database/requests/replicated-database.ts', '!this.#hasCopy && isPlaced()', 'false'],
   ],
+  'teams: no database sleeps while a standby votes': [
+    ['replication/host/groups/sleep.ts', 'isSettled(config, excused)', 'isSettled(config, [])'],
+  ],
   'teams: a relayed write loses its session': [
     ['database/relay/errands.ts', 'session && sessionText(session)', 'undefined'],
   ],

@@ -210,8 +210,10 @@ export class IdleGroups {
     });
   }
 
-  #sleepPosition({ open, isUsed }: HostedGroup): Position | null {
-    return open === null ? null : sleepPosition(open.group.replica, isUsed);
+  #sleepPosition(hosted: HostedGroup): Position | null {
+    const { open, isUsed } = hosted;
+    if (open === null) return null;
+    return sleepPosition(open.group.replica, isUsed, this.#port.excusedOf(hosted));
   }
 
   #sleepAt({ group, at }: Sleeping): void {

@@ -64,14 +64,21 @@ test('a replica that was cut off when it woke a group wakes the voters later', (
   cluster.until(() => areAsleep(cluster));
 });
 
-test('a group with a standby sleeps, and wakes to give it the vote of a lost voter', () => {
+test('a group with a standby sleeps, except to lend it the vote of a lost voter', () => {
   const cluster = withFourth('standby');
   cluster.clock.advance(6 * SURVEY_MS);
   assert(areAsleep(cluster));
+  const votersAfterSleep = () => {
+    cluster.clock.advance(6 * SURVEY_MS);
+    assert(['a', 'b', 'd'].every((id) => !cluster.node(id).replicas.has(SECOND)));
+    cluster.node('a').host.groups.wake(SECOND);
+    return cluster.node('a').replica(SECOND).raft.config.voters.toSorted();
+  };
   cluster.node('c').stop();
-  cluster.clock.advance(4 * SURVEY_MS);
-  const { voters } = cluster.leaderOf(SECOND).replica(SECOND).raft.config;
-  assert.deepEqual(voters.toSorted(), ['a', 'b', 'd']);
+  assert.deepEqual(votersAfterSleep(), ['a', 'b', 'd']);
+  cluster.clock.advance(3 * SURVEY_MS);
+  restart(cluster, 'c');
+  assert.deepEqual(votersAfterSleep(), ['a', 'b', 'c']);
 });
 
 test('the leaders of groups in use are spread over the voters, and then stay', () => {

@@ -93,16 +93,20 @@ export function hasCommands({ raft }: Replica, after: Index): boolean {
 /**
  * Returns the position of the last log entry if the group can be unloaded from memory now,
  * otherwise null. `hasMachine` tells whether the group's state machine is open. An open state
- * machine must apply all entries before the group can be unloaded.
+ * machine must apply all entries before the group can be unloaded. Nothing waits for the `excused`.
  */
-export function sleepPosition(replica: Replica, hasMachine: boolean): Position | null {
+export function sleepPosition(
+  replica: Replica,
+  hasMachine: boolean,
+  excused: readonly NodeId[],
+): Position | null {
   const { raft } = replica;
   const { last, commit, applied, durable, config, recovering } = raft.status();
   const term = raft.term(last);
   const isShort = replica.logBytes <= LOG_BYTES_MAX;
   const isComplete =
     isShort && last === commit && (last === applied || !hasMachine) && last === durable;
-  const isStable = isSettled(config) && !isJoint(config);
+  const isStable = isSettled(config, excused) && !isJoint(config);
   if (!isComplete || !isStable || recovering || !replica.isIdle || term === null) return null;
   return { index: last, term };
 }

@@ -63,9 +63,10 @@ export function hasPendingChanges({ members, voters, learners }: Config): boolea
   });
 }
 
-/** Whether the leader has nothing to change as long as every member is well. */
-export function isSettled(config: Config): boolean {
-  const view = { isCurrent: () => true, isLost: () => false, isFree: () => true };
+/** Whether the leader has nothing to change as long as all members but `absent` are well. */
+export function isSettled(config: Config, absent: readonly NodeId[]): boolean {
+  const isCurrent = (id: NodeId): boolean => !absent.includes(id);
+  const view = { isCurrent, isLost: () => false, isFree: () => true };
   return nextSteps(config, view).length === 0;
 }
 
