@@ -84,8 +84,8 @@ test('writers wait for an open transaction instead of getting a lock error', asy
 });
 
 for (const [limit, limits, message] of [
-  ['idle', { idleMs: 200, totalMs: 120_000 }, /rolled back after 200 ms without a request/],
-  ['total', { idleMs: 60_000, totalMs: 200 }, /reached its limit of 200 ms/],
+  ['idle', { idleMs: 900, totalMs: 120_000 }, /rolled back after 900 ms without a request/],
+  ['total', { idleMs: 60_000, totalMs: 900 }, /reached its limit of 900 ms/],
 ] as const) {
   test(`an abandoned transaction blocks writers until it reaches its ${limit} limit`, async () => {
     const { cluster, leader, followers } = await started(limits);
