@@ -72,7 +72,7 @@ export class Wanderer implements Workload {
 
   async #streamToEnd(db: Quorlite): Promise<void> {
     for await (const { changes } of db.database(WANDERER).changes({ since: '0' }))
-      if (changes.some((one) => one.after?.['id'] === -this.#writes)) return;
+      if (changes.some((one) => one.op === 'insert' && one.after?.['id'] === -this.#writes)) return;
   }
 
   /** Reads at a node without a copy. That would arrive at once, so entries are held back. */
