@@ -67,7 +67,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?'],
   ],
   'eras: clients may use a cluster before its plan': [
-    ['node/assemble.ts', 'archive?.mayRestore ?', 'false ?'],
+    ['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false'],
   ],
   'eras: a planned name is free': [
     [SQL, `phases = "'planned', 'decided'"`, `phases = "'decided'"`],
