@@ -62,10 +62,11 @@ export function sendHeartbeats(state: State, leader: Leader, who: 'all' | 'voter
   }
 }
 
-function mayHold({ log }: State, progress: Progress): boolean {
+function mayHold({ log, settings }: State, progress: Progress): boolean {
   if (!progress.isSpare || progress.state !== 'replicate' || progress.verifyDue) return false;
   const after = progress.next - 1;
-  return after >= log.start.index && log.bytes(after, log.last) < HELD_BYTES_MAX;
+  const bytesMax = Math.min(HELD_BYTES_MAX, settings.appendBytesMax);
+  return after >= log.start.index && log.bytes(after, log.last) < bytesMax;
 }
 
 function sendEntries(state: State, progress: Progress): void {
