@@ -104,6 +104,8 @@ export interface HowToStart {
   readonly role?: Role;
   /** Bytes of log kept after compaction. */
   readonly trailingBytes?: number;
+  /** See `NodeHostOptions.awakeMax`. */
+  readonly awakeMax?: number;
 }
 
 /** The default options of a test node. */
@@ -172,12 +174,15 @@ export class TestNode {
       incarnation,
       founders: plan.founders,
     });
-    this.host = this.#makeHost(plan, { role, trailingBytes });
+    this.host = this.#makeHost(plan, { role, trailingBytes, awakeMax: options.awakeMax });
     void this.transport.start(this.host);
     this.host.start(address);
   }
 
-  #makeHost(plan: JoinPlan, options: Pick<NodeHostOptions, 'role' | 'trailingBytes'>): NodeHost {
+  #makeHost(
+    plan: JoinPlan,
+    options: Pick<NodeHostOptions, 'role' | 'trailingBytes' | 'awakeMax'>,
+  ): NodeHost {
     const { directory, journal } = this.storage;
     const { node: id, incarnation, cluster: known } = directory;
     const clock = this.#clock;

@@ -35,6 +35,9 @@ import { RefusalLog } from './refusal-log.ts';
 /** How long a removed node stays connected, so that all nodes learn of the removal. */
 const REMOVAL_GRACE_MS = 1000;
 
+/** How many recovering groups a greeting names, so that it fits. Replies tell of the others. */
+const ANNOUNCED_MAX = 1000;
+
 const REFUSAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
 
 /** Runs one cluster node: joins or bootstraps the cluster, runs its groups, and admits peers. */
@@ -329,8 +332,9 @@ export class NodeHost implements TransportEvents {
       .map(({ id }) => id);
     const restored = this.#ports.restored(CLUSTER_GROUP);
     if (!this.#awake.has(CLUSTER_GROUP) && (restored?.recovering ?? null) !== null) {
-      recovering.push(CLUSTER_GROUP);
+      recovering.unshift(CLUSTER_GROUP);
     }
+    recovering.splice(ANNOUNCED_MAX);
     const build = { version, entryFormat, abilities };
     return { ...this.self, ...build, cluster: this.#cluster, founders, recovering };
   }

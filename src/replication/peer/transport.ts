@@ -57,7 +57,7 @@ export interface Hello extends Member {
    * cluster's initial members. At other times, an empty string.
    */
   readonly founders: string;
-  /** The Raft groups in which the node may have lost log entries that it had acknowledged. */
+  /** Open groups in which the node may have lost log entries that it had acknowledged. */
   readonly recovering: readonly GroupId[];
 }
 

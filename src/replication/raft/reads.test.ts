@@ -263,6 +263,18 @@ test('a recovering follower does not count towards a read quorum, even for its o
   assert.equal(cluster.take({ kind: 'read-reply' }).length, 0);
 });
 
+test('a follower’s request confirms no read until it has acknowledged on its connection', () => {
+  const cluster = Cluster.of(3);
+  cluster.elect('n1');
+  cluster.propose('n1', 'a');
+  cluster.run(100);
+  cluster.partition(['n2'], ['n1', 'n3']);
+  // A greeting need not mention that the follower is recovering.
+  cluster.get('n1').raft.connectionOpened('n3', false);
+  cluster.step({ kind: 'read-request', from: 'n3', to: 'n1', term: 1, requestId: 9 });
+  assert.equal(cluster.take({ kind: 'read-reply' }).length, 0);
+});
+
 const ET = 1000;
 
 function leasesOf(cluster: Cluster): string[] {

@@ -141,7 +141,8 @@ function isConfirmedBy(
   by: { readonly remote: RemoteRead; readonly sequence: number },
 ): boolean {
   return hasQuorum(state.config, (id) => {
-    if (id === by.remote.from) return leader.peers.get(id)?.recovering === false;
+    // Only an acknowledgement on this connection shows that the follower is not recovering.
+    if (id === by.remote.from) return (leader.peers.get(id)?.match ?? 0) > 0;
     return id === state.id || echoOf(state, leader, id) >= by.sequence;
   });
 }

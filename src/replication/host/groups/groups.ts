@@ -128,6 +128,7 @@ export class Groups {
       sleep: (hosted) => this.#sleep(hosted),
       callVoters: (hosted) => this.#callVoters(hosted),
       excusedOf: (hosted) => this.repairs.excusedOf(hosted),
+      isInRepair: (hosted) => this.repairs.isInRepair(hosted),
     });
   }
 
@@ -173,8 +174,7 @@ export class Groups {
     };
     this.#groups.set(group, hosted);
     this.#endsElsewhere.delete(group);
-    // If this node may have lost log entries, open the group so that the leader can resend them.
-    if (plan.staysAwake || (log?.recovering ?? null) !== null) this.#wake(hosted);
+    if (plan.staysAwake) this.#wake(hosted);
     this.repairs.onAdded(hosted);
     return hosted.usage;
   }
@@ -405,7 +405,9 @@ export class Groups {
     group.membership.follow(this.repairs.members, hosted.team);
     // A node that cannot be elected has to wake the others.
     const isAlone = hosted.waiting.every(({ packet }) => packet.kind === 'call');
-    if (core.protocol === 'raft' && core.role === 'learner' && isAlone) this.#callVoters(hosted);
+    const isPassive =
+      core.protocol === 'raft' && (core.role === 'learner' || core.status().recovering);
+    if (isPassive && isAlone) this.#callVoters(hosted);
     if (isHeld) group.replica.repair.hold();
     if (!isHeld || hosted.isWanted) this.#use(hosted);
     hosted.isWanted = false;

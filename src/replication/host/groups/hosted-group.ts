@@ -98,10 +98,21 @@ export function logEndOf({ open, log }: HostedGroup): Position | null {
   return core.protocol === 'raft' ? { index: core.last, term: core.term(core.last) ?? 0 } : null;
 }
 
-/** Whether another node has reported log entries that this node lacks. */
+/** Whether another node has reported log entries that this node lacks, or may have lost. */
 export function isLagging(hosted: HostedGroup): boolean {
   const end = hosted.goal.index === 0 ? null : logEndOf(hosted);
-  return end !== null && !isUpToDate(end, hosted.goal);
+  return end !== null && (!isUpToDate(end, hosted.goal) || isRecovering(hosted));
+}
+
+/** Whether this node may have lost log entries that it had acknowledged. */
+function isRecovering({ open, log }: HostedGroup): boolean {
+  if (open !== null) return open.group.replica.core.status().recovering;
+  return log !== null && log.recovering !== null;
+}
+
+/** Whether the group is in memory, and this node knows no leader of it. */
+export function isLeaderless({ open }: HostedGroup): boolean {
+  return open?.group.replica.leadership.leader === null;
 }
 
 /** Whether this node leads a group that may sleep, but that clients keep in use. */
@@ -171,8 +182,7 @@ export function settledMembersOf(hosted: HostedGroup): readonly Member[] {
  * that it has given up is no such loss.
  */
 export function isJoining(hosted: HostedGroup, self: Incarnation): boolean {
-  const isRecovering = hosted.open?.group.replica.core.status().recovering === true;
-  if (isRecovering && !hosted.hadTombstone) return false;
+  if (isRecovering(hosted) && !hosted.hadTombstone) return false;
   return settledMembersOf(hosted).every(({ incarnation }) => incarnation !== self);
 }
 

@@ -5,7 +5,7 @@ import { waitUntil } from '../../../base/pure/polling.ts';
 import type { Calls } from '../../peer/calls.ts';
 import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
-import { type HostedGroup, type HostedGroups, isBehind } from './hosted-group.ts';
+import { type HostedGroup, type HostedGroups, isBehind, isLeaderless } from './hosted-group.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
 
 /** Interval between checks for idle groups. */
@@ -39,6 +39,8 @@ export interface IdleGroupsPort {
   readonly awakeMax: number;
   /** Returns the nodes without which the group may sleep. */
   excusedOf(hosted: HostedGroup): readonly NodeId[];
+  /** Whether the group is kept in memory for a repair. */
+  isInRepair(hosted: HostedGroup): boolean;
   /** Opens the group's state machine, unless it is open. */
   use(hosted: HostedGroup): void;
   /** Unloads the group from memory. */
@@ -124,10 +126,18 @@ export class IdleGroups {
     return !staysAwake && usage.idleMs >= idleMs;
   }
 
-  /** Whether this node may propose to unload the group. Only the leader of an idle group may. */
+  /**
+   * Whether this node may propose to unload an idle group: as its leader, or to make room while the
+   * group has none. To the other members, that is like a restart of this node.
+   */
   #mayOffer(hosted: HostedGroup): boolean {
+    if (hosted.isOffered || !this.#isUnused(hosted)) return false;
+    if (isLeaderless(hosted))
+      return (
+        this.#excess > 0 && !this.#port.isInRepair(hosted) && this.#sleepPosition(hosted) !== null
+      );
     const replica = hosted.open?.group.replica;
-    if (replica?.isReady !== true || hosted.isOffered || !this.#isUnused(hosted)) return false;
+    if (replica?.isReady !== true) return false;
     // Closing a group compacts its log, so a follower that lacks an entry would need a snapshot.
     const { progress, last } = replica.raft.status();
     const present = this.#presentOf(hosted, replica.raft.config);
@@ -159,7 +169,8 @@ export class IdleGroups {
         return;
       }
       const { config, leader } = replica.raft;
-      const others = this.#presentOf(hosted, config).filter((id) => id !== leader);
+      const present = leader === null ? [] : this.#presentOf(hosted, config);
+      const others = present.filter((id) => id !== leader);
       this.#agreement.offer(others, { group, at }, (agreed) => {
         end();
         if (!agreed || !this.#canSleepAt(hosted, at)) return;

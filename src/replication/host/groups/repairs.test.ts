@@ -54,6 +54,78 @@ test('a node that missed writes gets them after a restart of all nodes, without 
   cluster.until(() => areAsleep(cluster));
 });
 
+/** Gives the three nodes 100 sleeping groups, each with one write. */
+function manyAsleep(cluster: TestCluster): GroupId[] {
+  const groups = Array.from({ length: 100 }, (_, at) => SECOND + at);
+  for (const group of groups) {
+    register(cluster, group);
+    cluster.node('a').host.groups.wake(group);
+    cluster.leaderOf(group).count(group, 'x');
+  }
+  cluster.until(() => cluster.all().every(({ host }) => host.groups.awake === 0));
+  return groups;
+}
+
+function restartWith(cluster: TestCluster, id: NodeId, groups: GroupId[]): TestNode {
+  const before = cluster.node(id);
+  before.stop();
+  const after = cluster.start(id, { join: [], bootstrapExpect: 0, awakeMax: 10 }, before.disk);
+  for (const group of groups) {
+    after.machines.set(group, before.machine(group));
+    after.open(group, [], false);
+  }
+  return after;
+}
+
+test('a node whose journal is damaged recovers its groups a few at a time', () => {
+  const cluster = new TestCluster();
+  const groups = manyAsleep(cluster);
+  for (const group of groups) cluster.node('c').storage.journal.damaged(group, 'a test', () => {});
+  cluster.node('c').storage.journal.flush();
+  cluster.clock.settle();
+  const { host } = restartWith(cluster, 'c', groups);
+  assert.equal(host.groups.awake, 0);
+  cluster.until(() => host.groups.awake > 0);
+  assert.equal(host.groups.awake, 16);
+  assert.equal(host.groups.repairs.lagging(0).length, groups.length);
+  cluster.until(() => host.groups.repairs.lagging(0).length === 0);
+  cluster.until(() => host.groups.awake === 0);
+  const { storage } = restartWith(cluster, 'c', groups);
+  assert(groups.every((group) => storage.restored(group)?.recovering === null));
+});
+
+test('a node connects while clients have woken thousands of its damaged groups', () => {
+  const cluster = new TestCluster();
+  const groups = Array.from({ length: 1100 }, (_, at) => SECOND + at);
+  for (const group of groups) cluster.node('c').storage.journal.damaged(group, 'a test', () => {});
+  cluster.node('c').storage.journal.flush();
+  cluster.clock.settle();
+  const { host } = restartWith(cluster, 'c', groups);
+  for (const group of groups) host.groups.wake(group);
+  const hello = () =>
+    cluster
+      .node('a')
+      .transport.connected()
+      .find(({ id }) => id === 'c');
+  cluster.until(() => hello() !== undefined);
+  assert.equal(hello()?.recovering.length, 1000);
+});
+
+test('a node without a majority keeps no more groups in memory than its limit', () => {
+  const cluster = new TestCluster();
+  const groups = manyAsleep(cluster);
+  const { host } = restartWith(cluster, 'c', groups);
+  cluster.network.partition(['a', 'b'], ['c']);
+  for (const group of groups) host.groups.wake(group);
+  assert.equal(host.groups.awake, groups.length);
+  cluster.until(() => host.groups.awake === 10);
+  cluster.network.heal();
+  for (const group of groups) {
+    host.groups.wake(group);
+    assert.equal(cluster.leaderOf(group).count(group, 'x'), '2');
+  }
+});
+
 test('a replica that was cut off when it woke a group wakes the voters later', () => {
   const cluster = withFourth('replica');
   cluster.network.partition(['a', 'b', 'c'], ['d']);

@@ -105,6 +105,11 @@ export class Repairs {
     return silent.length === 0 || this.#isDue(hosted, silent) ? [] : silent;
   }
 
+  /** Whether the group would be woken again at once. */
+  isInRepair(hosted: HostedGroup): boolean {
+    return this.#started.has(hosted);
+  }
+
   /** Compares the logs with those of the other nodes now. Then starts repairs, and calls `done`. */
   survey(done: (surveyed: Surveyed) => void): void {
     const { clock, incarnation } = this.#port;
