@@ -96,8 +96,10 @@ function concludeGroup(
   // If `reason` is set, the journal may have lost writes. A lost write may have been meant to
   // overwrite entries that we just recovered. So treat no recovered entry as committed.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
+  // A view would keep its whole segment in memory, for as long as the group sleeps.
+  const copies = entries.map((entry) => ({ ...entry, data: entry.data.slice() }));
   return {
-    group: { hardState: vote.hardState, mark, entries, commit, recovering: reason },
+    group: { hardState: vote.hardState, mark, entries: copies, commit, recovering: reason },
     repairs,
   };
 }

@@ -47,6 +47,18 @@ test('an inline flush() acknowledges appends in order before it returns', () => 
   assert.deepEqual(order, [1, 2, 3]);
 });
 
+test('recovered entries do not keep the files of the journal in memory', () => {
+  const clock = new TestClock();
+  const disk = testDisk(clock);
+  const { journal } = openTestJournal(disk, clock);
+  journal.append(1, writeOf({ hardState: HARD_STATE, entries: entriesFrom(1, 3) }), () => {});
+  journal.flush();
+  journal.close();
+  const entries = openTestJournal(disk, clock).groups.get(1)?.entries ?? [];
+  assert.equal(entries.length, 3);
+  for (const { data } of entries) assert.equal(data.buffer.byteLength, data.length);
+});
+
 test('flush() called from a done callback runs another flush', () => {
   const clock = new TestClock();
   const { journal } = openTestJournal(testDisk(clock), clock);
