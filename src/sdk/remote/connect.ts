@@ -22,7 +22,7 @@ export interface ConnectOptions
   readonly discover?: boolean;
   /** Time limit for connecting to one node. Default 2,000. */
   readonly connectTimeoutMs?: number;
-  /** Maximum number of connections per node. Default 64. */
+  /** Maximum number of connections per node, besides those of streams. Default 64. */
   readonly socketsMax?: number;
 }
 

@@ -33,6 +33,8 @@ export interface ExchangeRequest {
    * only until the response headers arrive.
    */
   readonly streams: boolean;
+  /** Whether the request holds its connection for long. Other requests never wait for that one. */
+  readonly lasts: boolean;
   /** Time limit for the whole request, including connecting. */
   readonly timeoutMs: number;
   readonly connectTimeoutMs: number;
@@ -80,10 +82,10 @@ interface Route {
 /** Sends HTTP requests to nodes over a pool of keep-alive connections. */
 export class Connections {
   readonly #options: AgentOptions;
-  /** By origin. */
+  /** By origin, and by whether their requests last. */
   readonly #routes = new Map<string, Route>();
 
-  /** `socketsMax` is the maximum number of connections per node. */
+  /** `socketsMax` is the maximum number of connections per node, for requests that do not last. */
   constructor(socketsMax: number, { ca, cert, key, insecure = false }: TlsOptions) {
     const options = { keepAlive: true, maxSockets: socketsMax, scheduling: 'lifo' } as const;
     this.#options = { ...options, ca, cert, key, rejectUnauthorized: !insecure };
@@ -162,7 +164,7 @@ export class Connections {
   #request(url: URL, asked: ExchangeRequest): ClientRequest {
     const { method, target, body, headers, connectTimeoutMs } = asked;
     const send = url.protocol === 'https:' ? https.request : httpRequest;
-    const { agent, isProxied } = this.#routeTo(url);
+    const { agent, isProxied } = this.#routeTo(url, asked.lasts);
     return send({
       agent,
       // It limits the time in which the proxy opens a tunnel.
@@ -185,14 +187,16 @@ export class Connections {
    * A database is usually inside the network, so the variables of a proxy count only if the
    * application has told Node to follow them, as with NODE_USE_ENV_PROXY=1.
    */
-  #routeTo(url: URL): Route {
-    const known = this.#routes.get(url.origin);
+  #routeTo(url: URL, lasts: boolean): Route {
+    const key = lasts ? `${url.origin} lasting` : url.origin;
+    const known = this.#routes.get(key);
     if (known !== undefined) return known;
     const proxy = proxyFor(url, https.globalAgent.options.proxyEnv ?? {});
     const Agent = url.protocol === 'https:' ? https.Agent : HttpAgent;
-    const agent = new Agent({ ...this.#options, proxyEnv: proxy?.proxyEnv });
+    const maxSockets = lasts ? Infinity : this.#options.maxSockets;
+    const agent = new Agent({ ...this.#options, maxSockets, proxyEnv: proxy?.proxyEnv });
     const route = { agent, isProxied: proxy !== null };
-    this.#routes.set(url.origin, route);
+    this.#routes.set(key, route);
     return route;
   }
 }

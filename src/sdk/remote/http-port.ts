@@ -185,7 +185,7 @@ export class HttpPort implements Port, AsyncDisposable {
     const { after, generation = 0, timeoutMs, signal } = question;
     const since = after === null ? '' : `&since=${positionId(generation, after)}`;
     const target = `/db/changes?format=records&timeout=${timeoutMs}ms${since}`;
-    const task = { method: 'GET', target, body: null, signal } as const;
+    const task = { method: 'GET', target, body: null, signal, lasts: true } as const;
     const answer = await this.#send({ ...task, timeoutMs: timeoutMs + CHANGES_MS });
     const { bytes, index: through, position } = answer;
     const reader = new ByteReader(bytes);

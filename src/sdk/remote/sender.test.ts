@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import type { Quorlite } from '../api/quorlite.ts';
 import { connect, type ConnectOptions, portTo } from './connect.ts';
@@ -35,6 +36,21 @@ test('the client returns to the node that served each database', async () => {
   for (const name of 'xyxyxy') await db.database(name).query('SELECT 1');
   const names = ({ data }: FakeServer): string => data.map(({ target }) => target.at(-1)).join('');
   assert.deepEqual([names(first), names(second)], ['xyxx', 'yy']);
+});
+
+test('requests do not wait for the connections of change streams', async () => {
+  await using server = await FakeServer.start(({ target }) =>
+    target.startsWith('/db/changes') ? 'silence' : DONE,
+  );
+  await using db = clientOf([server], { socketsMax: 1 });
+  const following = new AbortController();
+  const { signal } = following;
+  const streams = [1, 2, 3].map(() => Array.fromAsync(db.changes({ since: '0', signal })));
+  while (server.seen.length === 0) await delay(5);
+  await db.execute(WRITE, [], { timeoutMs: 5000 });
+  assert.equal(server.seen.filter(({ body }) => body.includes(WRITE)).length, 1);
+  following.abort();
+  await Promise.allSettled(streams);
 });
 
 test('the client skips an unreachable node and keeps using the next one', async () => {

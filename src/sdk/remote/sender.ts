@@ -45,6 +45,8 @@ export interface Task {
   /** Wait the full timeout for a slow node instead of trying another one. */
   readonly usesFullTimeout?: boolean;
   readonly streams?: boolean;
+  /** See `ExchangeRequest.lasts`. Default: `streams`. */
+  readonly lasts?: boolean;
 }
 
 /** A function that sends a request: `Sender.send` or a wrapper around it. */
@@ -172,7 +174,7 @@ export class Sender {
     { deadline, tries }: { readonly deadline: number; readonly tries: number },
   ): Promise<ExchangeOutcome> {
     const leftMs = Math.max(1, deadline - performance.now());
-    const { key, headers, usesFullTimeout = false, streams = false } = task;
+    const { key, headers, usesFullTimeout = false, streams = false, lasts = streams } = task;
     return this.#connections.exchange(url, {
       ...task,
       headers: {
@@ -181,6 +183,7 @@ export class Sender {
         ...(key === undefined ? undefined : { 'Idempotency-Key': key }),
       },
       streams,
+      lasts,
       timeoutMs: Math.min(leftMs + GRACE_MS, usesFullTimeout ? Infinity : ATTEMPT_MS * tries),
       connectTimeoutMs: Math.min(leftMs, this.#options.connectTimeoutMs),
     });
