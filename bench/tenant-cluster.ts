@@ -1,4 +1,4 @@
-/** Three nodes of the built package on loopback, for `tenants.ts`. It reads Linux's `/proc`. */
+/** Three nodes of the built package on loopback, with an archive. It reads Linux's `/proc`. */
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -37,6 +37,10 @@ export class TenantCluster implements AsyncDisposable {
     mkdirSync(`${cluster.root}/archive`);
     await Promise.all(cluster.nodes.map((at) => cluster.restart(at)));
     return cluster;
+  }
+
+  get urls(): string[] {
+    return this.nodes.map((at) => this.#url(at));
   }
 
   /** Returns a client of one node, by its number modulo 3, or of all. */
@@ -165,4 +169,9 @@ export async function rateOf(
 async function until(holds: () => Promise<boolean>): Promise<void> {
   for (const end = performance.now() + WAIT_MS; !(await holds()); await delay(100))
     if (performance.now() > end) throw new Error(`The nodes did not get there: ${String(holds)}`);
+}
+
+/** Formats the time since a value of `performance.now()`. */
+export function secondsSince(startedMs: number): string {
+  return `${((performance.now() - startedMs) / 1000).toFixed(0)} s`;
 }

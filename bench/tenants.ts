@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { median } from './statistics.ts';
-import { inTurns, rateOf, TenantCluster } from './tenant-cluster.ts';
+import { inTurns, rateOf, secondsSince, TenantCluster } from './tenant-cluster.ts';
 
 const FEW = 100;
 const SAMPLES = 60;
@@ -188,8 +188,4 @@ async function timeOf(run: () => Promise<unknown>): Promise<number> {
   const startedMs = performance.now();
   await run();
   return performance.now() - startedMs;
-}
-
-function secondsSince(startedMs: number): string {
-  return `${((performance.now() - startedMs) / 1000).toFixed(0)} s`;
 }
