@@ -105,11 +105,8 @@ export class IdleGroups {
   #callForLeaders(awake: readonly HostedGroup[]): void {
     const rank = ({ usage, calledAt }: HostedGroup): number =>
       usage.idleMs === 0 ? -1 : Math.max(0, calledAt);
-    // A node that campaigns wakes the others with its requests for votes.
-    const leaderless = awake.filter(({ open }) => {
-      const { leader, role } = open?.group.replica.leadership ?? {};
-      return leader === null && (role === 'learner' || role === 'follower');
-    });
+    // A campaign is not enough: it asks only the voters of this node's log, which may have left.
+    const leaderless = awake.filter(isLeaderless);
     for (const hosted of leaderless.sort((a, b) => rank(a) - rank(b)).slice(0, CALLED_PER_LOOK))
       this.#port.callVoters(hosted);
   }

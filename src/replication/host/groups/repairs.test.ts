@@ -136,6 +136,29 @@ test('a replica that was cut off when it woke a group wakes the voters later', (
   cluster.until(() => areAsleep(cluster));
 });
 
+test('a voter catches up although all members that it knows have left a sleeping group', () => {
+  const cluster = new TestCluster();
+  register(cluster, SECOND);
+  cluster.node('a').host.groups.wake(SECOND);
+  cluster.leaderOf(SECOND).count(SECOND, 'x');
+  cluster.until(() => areAsleep(cluster));
+  cluster.node('c').stop();
+  const added = ['d', 'e'].map((id) => cluster.start(id, { join: ['a:1'], bootstrapExpect: 0 }));
+  cluster.until(() => added.every(({ replicas }) => replicas.has(CLUSTER_GROUP)));
+  const team = ['c', 'd', 'e'].map((id) => cluster.node(id).host.self.incarnation);
+  for (const node of added) node.open(SECOND, [], false);
+  for (const id of 'abde') cluster.node(id).host.groups.place(SECOND, team);
+  const voters = () => added[0]?.replicas.get(SECOND)?.raft.config.members.map(({ id }) => id);
+  cluster.until(() => voters()?.toSorted().join() === 'c,d,e');
+  for (const id of 'ab') cluster.node(id).host.groups.remove(SECOND);
+  cluster.leaderOf(SECOND).count(SECOND, 'x');
+  cluster.clock.advance(3 * SURVEY_MS);
+  assert(areAsleep(cluster));
+  const returned = restart(cluster, 'c');
+  returned.host.groups.place(SECOND, team);
+  cluster.until(() => returned.machine(SECOND).counts['x'] === 2);
+});
+
 test('a group with a standby sleeps, except to lend it the vote of a lost voter', () => {
   const cluster = withFourth('standby');
   cluster.clock.advance(6 * SURVEY_MS);
