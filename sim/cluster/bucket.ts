@@ -37,7 +37,7 @@ const KEYS = ['k'.repeat(32), 'n'.repeat(32)];
 export class Bucket {
   /** The archive options of the nodes. Some runs have no archive. */
   readonly settings: ArchiveSettings;
-  /** How many objects the nodes have uploaded. */
+  /** How many uploads the nodes have begun. One that hung may arrive much later. */
   uploads = 0;
   /** How many of the uploads were summaries. */
   summaries = 0;
@@ -157,9 +157,13 @@ export class Bucket {
         ask(() => objects.get(name)?.slice(offset, offset + bytes) ?? null),
       put: async (name, content) => {
         const bytes = await content.read({ offset: 0, bytes: content.bytes });
+        this.#countUpload(name);
         await ask(() => this.#put(name, bytes), name.startsWith('base/'));
       },
-      create: (name, bytes) => ask(() => this.#create(name, bytes)),
+      create: (name, bytes) => {
+        this.#countUpload(name);
+        return ask(() => this.#create(name, bytes));
+      },
       async *list(folder, after = '') {
         const names = await list(folder, after);
         for (let at = 0; at < names.length; at += PAGE_NAMES)
@@ -170,6 +174,11 @@ export class Bucket {
           if (objects.delete(name)) this.#world.count('archive objects deleted');
         }),
     };
+  }
+
+  #countUpload(name: string): void {
+    this.uploads++;
+    if (name.startsWith('index/')) this.summaries++;
   }
 
   #create(name: string, bytes: Uint8Array): Creation {
@@ -186,8 +195,6 @@ export class Bucket {
     // A summary that is uploaded again says the same, but has another nonce.
     if (old !== undefined && !equalBytes(old, bytes) && !name.startsWith('index/'))
       this.#world.violate('archive', `${name} was overwritten`);
-    this.uploads++;
-    if (name.startsWith('index/')) this.summaries++;
     this.#objects.set(name, new Uint8Array(bytes));
   }
 
