@@ -7,7 +7,8 @@ import { planOf } from './handwritten.ts';
 
 test('with a witness, no write is lost when one data node lags and the other fails', () => {
   const setup = { groups: 2, witness: true, thinkMs: 20, trailingBytes: 8000 } as const;
-  const plans = seeds(3, (seed) =>
+  // A witness wins about one election for each seed, and in a third of the seeds none.
+  const plans = seeds(9, (seed) =>
     planOf(seed, setup, (at) => {
       const [behind, lost] = at % 2000 === 0 ? [0, 1] : [1, 0];
       return [
