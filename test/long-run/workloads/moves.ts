@@ -60,7 +60,7 @@ class Operator {
       });
       await pause(random.below(PAUSE_MS_MAX));
     }
-    await this.#awaitMovesOrFault();
+    if ((await this.#awaitMovesOrFault()) === 'fault') return;
     const databases = await this.#client().databases.list();
     // A command that has timed out can take effect now, and begin another move.
     const { remaining } = await this.#client().cluster.placement();
@@ -127,7 +127,7 @@ class Operator {
     return this.#scene.faultyNodes().length > 0;
   }
 
-  async #awaitMovesOrFault(): Promise<void> {
+  async #awaitMovesOrFault(): Promise<'ended' | 'fault'> {
     let last = '';
     const haveEnded = async (): Promise<boolean> => {
       try {
@@ -146,7 +146,9 @@ class Operator {
       this.#ended.judge(false, () => last);
       throw error;
     }
-    if (!this.#isFaulty()) this.#ended.judge(true, () => '');
+    if (this.#isFaulty()) return 'fault';
+    this.#ended.judge(true, () => '');
+    return 'ended';
   }
 
   /** Judges the groups whose setting or nodes have changed, and so counts the moves. */
