@@ -12,6 +12,7 @@ import { PageFile } from '../../src/database/history/page-file.ts';
 import type { Draw } from '../common/random.ts';
 import type { Cluster } from './cluster.ts';
 import { Health } from './health.ts';
+import { checkEndedGroups } from './lacks.ts';
 import { momentsOf, type States, sumOf } from './states.ts';
 import type { Workload } from './workload.ts';
 
@@ -66,6 +67,7 @@ export class Audit implements Workload {
       for (const damage of [...reader.warnings, reader.damage])
         if (damage !== null && !bucket.explains(damage)) world.violate('archive', damage);
       for (const group of groups) this.#checkEnds(group);
+      checkEndedGroups(world, this.#states, reader.manifest);
       const earlier = this.#lookToKeep(reader.manifest);
       for (const group of earlier?.groups ?? []) this.#checkKept(group, groups);
       const before = this.#looks.at(-1)?.groups ?? [];

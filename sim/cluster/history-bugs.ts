@@ -45,6 +45,12 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'archive: a writer ignores that another was first': [
     [SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"],
   ],
+  'archive: a takeover calls a group whole that has ended': [
+    [CHANGES, "ending: 'cut'", "ending: 'whole'"],
+  ],
+  'archive: no warning for an end that is not uploaded': [
+    ['cluster/archive/choose.ts', "endedMs === null || ending === 'whole'", "ending !== 'cut'"],
+  ],
   'archive: misses a rename': [
     [CHANGES, '...before, ...names, name, lineage', 'name, ...before, ...names, lineage'],
   ],

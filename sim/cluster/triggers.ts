@@ -41,6 +41,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: a restored log begins at 1': hasRestore,
   'eras: a base has no replies': hasRestore,
   'eras: a takeover ends the earlier cluster late': ({ hasArchive }) => hasArchive,
+  'eras: the lag begins when the writer gets to a database': ({ hasArchive }) => hasArchive,
   'eras: an abandoned operation throws': hasRecovery,
   'eras: a recovered log reuses its indexes': hasRecovery,
   'eras: a lost position is accepted': hasRecovery,

@@ -18,6 +18,7 @@ import { PageFile } from '../../../src/database/history/page-file.ts';
 import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
 import type { Answer } from '../cluster.ts';
+import { checkLag } from '../lacks.ts';
 import type { Running } from '../machine.ts';
 import { idsOfFile } from '../rows.ts';
 import { judge } from './judge.ts';
@@ -37,6 +38,8 @@ export async function awaitArchive(setting: Setting, owners: readonly Owner[]): 
     if (writer?.isHealthy !== true || writer.lagMs > 1500)
       return `its writer says ${JSON.stringify(writer)}`;
     const reader = await bucket.read();
+    const isCalmSince = (sinceMs: number): boolean => setting.isCalmSince(sinceMs);
+    checkLag(world, setting.states, reader.manifest, { lagMs: writer.lagMs, isCalmSince });
     for (const owner of owners.filter(({ unsure }) => unsure === null)) {
       const found = await attempt(() => contentsOf(reader, owner, null));
       const [got, wanted] = [

@@ -63,6 +63,10 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'start: this.#start && { sinceMs: timeMs + 20_000, lastRow: Infinity }',
     ],
   ],
+  'eras: the lag begins when the writer gets to a database': [
+    ['cluster/archive/backlogs.ts', 'followed.behindSince ??= changedAt;', ''],
+    ['cluster/archive/backlogs.ts', '?? this.#turnedAt', '?? now'],
+  ],
   'eras: a stamp tells which cluster made a name': [
     ['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?'],
   ],

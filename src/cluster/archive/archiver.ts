@@ -37,6 +37,9 @@ const PAUSES = { pauseMs: 200, pauseMsMax: 5000 };
 /** The pause after an error that needs an operator, since each attempt lists the archive. */
 const REFUSED_MS = 60_000;
 
+/** A new database needs two log objects. A lag below this is not the fault of an old failure. */
+const USUAL_LAG_MS = 3 * WRITE_MS;
+
 /** A healthy archive is at most this far behind. */
 const HEALTHY_LAG_MS = 10_000;
 
@@ -102,7 +105,7 @@ export class Archiver {
     );
     const isWriter = this.#parts?.node.isLeader === true;
     const lagMs = Math.round(nowMs - since);
-    const failure = lagMs < 2 * WRITE_MS ? null : (this.#error?.reason ?? null);
+    const failure = lagMs < USUAL_LAG_MS ? null : (this.#error?.reason ?? null);
     const error = failure ?? this.#loss?.reason ?? null;
     const isChecked = writer !== null && writer.isWhole && nowMs < writer.uncheckedAt;
     const isHealthy = isWriter && isChecked && lagMs < HEALTHY_LAG_MS && error === null;

@@ -80,10 +80,13 @@ export class Backlogs {
   readonly #active = new Set<Followed>();
   /** The groups of which the archive may lack more than the writes of the last moments. */
   readonly #doubted = new Set<Followed>();
+  /** When the previous turn was. What a turn finds new may have waited since then. */
+  #turnedAt: number;
 
   constructor(shared: Shared, manifest: Manifest) {
     this.#shared = shared;
     this.#manifest = manifest;
+    this.#turnedAt = shared.parts.clock.now();
   }
 
   /** Since when the archive has lacked something of a database, or Infinity. */
@@ -101,8 +104,11 @@ export class Backlogs {
     return begunMs;
   }
 
-  /** Makes the next turn visit a group, if the manifest has it and it may still get entries. */
-  visit(key: string): void {
+  /**
+   * Makes the next turn visit a group, if the manifest has it and it may still get entries.
+   * Give `changedAt` if it may have changed before the previous turn.
+   */
+  visit(key: string, changedAt: number | null = null): void {
     if (this.#manifest.databases[key]?.ending !== null) return;
     const followed = this.#all.get(key) ?? {
       ...NEW_BACKLOG,
@@ -110,6 +116,7 @@ export class Backlogs {
       group: groupOf(key),
       behindSince: null,
     };
+    followed.behindSince ??= changedAt;
     this.#all.set(key, followed);
     this.#active.add(followed);
   }
@@ -141,7 +148,7 @@ export class Backlogs {
       }
       const local = this.#localLog(group);
       const due = nextWork(followed, { archived, local, now, wornMs });
-      const since = followed.behindSince ?? now;
+      const since = followed.behindSince ?? this.#turnedAt;
       followed.behindSince = since;
       for (const work of due)
         if (work.kind !== 'add') this.#start(followed, work, archived);
@@ -150,6 +157,7 @@ export class Backlogs {
       const isWatched = local.kind === 'asleep' || local.kind === 'elsewhere';
       if (isAtRest && isWatched) this.#active.delete(followed);
     }
+    this.#turnedAt = now;
     return ready.sort((a, b) => a.since - b.since);
   }
 

@@ -68,3 +68,26 @@ test('changeTo() starts an inherited name at the takeover, whatever its stamps s
     assert.deepEqual({ namedMs, renames }, { namedMs: 5000, renames: [] });
   }
 });
+
+test('changeTo() does not call an ended group whole when it takes an archive over', () => {
+  const [live, dropped] = [keyOf(CLUSTER, 2), keyOf(CLUSTER, 3)];
+  const databases: Record<string, Archived> = {
+    ...group(2, { name: 'live', begins: 0, sinceMs: 1000, renames: [] }),
+    ...group(3, { name: 'dropped', begins: 0, sinceMs: 1000, renames: [] }),
+  };
+  databases[dropped] = { ...(databases[dropped] as Archived), endedMs: 3000 };
+  const change = changeTo(
+    { ...emptyManifest(), cluster: CLUSTER, databases },
+    {
+      cluster: 'e'.repeat(32),
+      catalog: catalogOf({ databases: [], operations: [] }),
+      matched: null,
+      names: new Map(),
+      start: null,
+      timeMs: 5000,
+      isOld: () => false,
+    },
+  );
+  assert.equal(change.databases[live]?.ending, 'whole');
+  assert.equal(change.databases[dropped]?.ending, 'cut');
+});

@@ -67,7 +67,7 @@ export function changeTo(manifest: Manifest, goal: Goal): CatalogChange {
       if (isOwn && group > catalog.newestId) throw copied();
       databases[key] = isOwn
         ? describeGone(known, goal.names.get(group) ?? [], { ...goal, start })
-        : { ...known, endedMs: known.endedMs ?? startMs ?? timeMs, ending: 'whole' };
+        : describeLeft(known, startMs ?? timeMs);
     }
   }
   const users = catalog.users === matched?.users ? null : [...catalog.users.entries()];
@@ -136,6 +136,12 @@ function describeGone(known: Archived, rows: readonly NameRow[], goal: Goal): Ar
   const names = namesOf(known, { name, rows }, startOf(known, goal));
   const endedMs = known.endedMs ?? until ?? goal.timeMs;
   return { ...known, ...names, name, endedMs, ending: 'lost' };
+}
+
+/** Ends a group of the earlier cluster. One that had not ended lasts until the takeover. */
+function describeLeft(known: Archived, takenMs: number): Archived {
+  if (known.endedMs !== null) return { ...known, ending: 'cut' };
+  return { ...known, endedMs: takenMs, ending: 'whole' };
 }
 
 /** A group that release 0.3 has archived may be younger than its cluster, but has no row. */

@@ -54,3 +54,14 @@ test('chooseAll() leaves out a database that a cluster has inherited, but never 
   assert.deepEqual(names, ['a first-1']);
   assert.match(warnings.join('\n'), /dropped is left out: no copy of it/);
 });
+
+test('chooseAll() warns of a replaced database whose last entries were never uploaded', () => {
+  const next = group('c-2', [9, 200], { lineage: 'c-1', begins: 9, namedMs: 200, order: 2 });
+  for (const ending of [null, 'cut'] as const) {
+    const replaced = group('c-1', [0, 10], { endedMs: 200, ending, order: 1 });
+    assert.deepEqual(choose(10, replaced, next), [['a c-1'], []]);
+    const [names, warnings] = choose(150, replaced, next);
+    assert.deepEqual(names, ['a c-1']);
+    assert.match(warnings.join('\n'), /^The archive may lack changes of a after .* earlier state$/);
+  }
+});

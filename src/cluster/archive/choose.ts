@@ -117,11 +117,13 @@ export function spanAt({ spans, ending }: Stored, moment: Moment): Span | null {
   while (mayGoOn(spans[at]?.end, spans[at + 1])) at++;
   const span = spans[at];
   if (span === undefined) return null;
-  const { index, clockMs } = span.end;
-  const isBeyond =
-    moment.index > index && clockMs !== moment.clockMs && placeTime(clockMs, moment) === 'before';
-  const isOpen = ending === 'whole' || (ending === null && moment.index === Infinity);
-  return !isBeyond || (span === spans.at(-1) && isOpen) ? span : null;
+  const isOpen = ending === 'whole' || (ending !== 'lost' && moment.index === Infinity);
+  return !isBeyond(span, moment) || (span === spans.at(-1) && isOpen) ? span : null;
+}
+
+function isBeyond({ end }: Span, moment: Moment): boolean {
+  if (moment.index <= end.index || end.clockMs === moment.clockMs) return false;
+  return placeTime(end.clockMs, moment) === 'before';
 }
 
 /** Returns the periods that the spans of some groups cover, each from one state to another. */
@@ -156,10 +158,22 @@ function choose(timeline: Timeline<Keyed>, { holder, moment }: Resolved<Keyed>):
       'not-kept',
       `the archive has ${periodsText(timeline.lineageOf(holder))}`,
     );
-  const isEarlier = isLatest && (archived !== holder || archived.ending === 'lost');
-  const { name } = holder;
-  const warning = `The archive lacks the last content of ${name}, so this is an earlier state`;
-  return { archived, span, moment, warning: isEarlier ? warning : null };
+  const choice = { archived, span, moment };
+  return { ...choice, warning: warningFor(holder, choice) };
+}
+
+/** Says that a choice for `holder` is or may be earlier than its moment, or returns null. */
+function warningFor(
+  holder: Keyed,
+  { archived, span, moment }: Omit<Choice, 'warning'>,
+): string | null {
+  const { name, endedMs, ending } = holder;
+  if (archived === holder && !isBeyond(span, moment)) return null;
+  if (archived !== holder || ending === 'lost')
+    return `The archive lacks the last content of ${name}, so this is an earlier state`;
+  if (endedMs === null || ending === 'whole') return null;
+  const after = momentText(span.end);
+  return `The archive may lack changes of ${name} after ${after}, so this may be an earlier state`;
 }
 
 /** Returns the newest group of a database that has a copy, in its own cluster or an earlier one. */

@@ -46,8 +46,11 @@ export interface Archived extends Omit<Holder, 'namedMs' | 'order' | 'isReplaced
   readonly order?: number;
   readonly settings: Partial<DatabaseSettings>;
   readonly spans: readonly Span[];
-  /** Null while entries may follow. `lost` if the last entries of an ended group were not found. */
-  readonly ending: 'whole' | 'lost' | null;
+  /**
+   * Null while entries may follow. `lost` if the last entries of an ended group were not found, and
+   * `cut` if its cluster was lost before it had looked for them.
+   */
+  readonly ending: 'whole' | 'lost' | 'cut' | null;
 }
 
 /** The content of an archive as of the log object `number`. */

@@ -59,6 +59,8 @@ export class ArchiveWriter {
   readonly #start: Start | null;
   /** The catalog that the manifest is known to match. Null until the first log object. */
   #matched: Catalog | null = null;
+  /** When `#matched` was the newest catalog, on the monotonic clock. */
+  #matchedAt: number;
   /** The log object that is being uploaded, or must be again, and what follows its arrival. */
   #pending: { readonly object: LogObject; readonly confirm: () => void } | null = null;
   #isNoted = false;
@@ -74,6 +76,7 @@ export class ArchiveWriter {
     this.#cluster = cluster;
     this.#retentionMs = retentionMs;
     this.#start = start;
+    this.#matchedAt = shared.parts.clock.now();
   }
 
   get output(): Output {
@@ -163,9 +166,10 @@ export class ArchiveWriter {
       change.users !== undefined ||
       change.clocks !== undefined;
     const isFirst = this.#matched === null;
+    const goalAt = this.#parts.clock.now();
     const confirm = (): void => {
       for (const addition of additions) addition.confirm();
-      for (const key of Object.keys(databases)) this.#backlogs.visit(key);
+      for (const key of Object.keys(databases)) this.#backlogs.visit(key, this.#matchedAt);
       for (const id of catalog.databases.changedSince(
         this.#matched?.databases ?? catalog.databases,
       ))
@@ -173,6 +177,7 @@ export class ArchiveWriter {
           this.#backlogs.visit(keyOf(this.#cluster, id));
       if (isFirst) for (const key of Object.keys(manifest.databases)) this.#backlogs.doubt(key);
       this.#matched = catalog;
+      this.#matchedAt = goalAt;
     };
     // The first object takes the name that a late upload of the previous writer would have.
     const isNew = bytes > 0 || isChanged || isFirst;
