@@ -3,34 +3,46 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
 /**
- * A script that keeps objects alive across garbage collections, as pending requests do. It then
- * prints the size of V8's young generation in MiB.
+ * A script that keeps objects alive across garbage collections, as pending requests do. It prints
+ * the size of V8's young generation in MiB: when busy, after V8 has shrunk it, and when busy again.
  */
 const SCRIPT = `
   import { setImmediate } from 'node:timers/promises';
   import v8 from 'node:v8';
   import { limitNewSpace } from ${JSON.stringify(new URL('heap.ts', import.meta.url).href)};
 
-  if (process.argv[1] === 'limited') limitNewSpace();
-  const kept = [];
-  for (let turn = 0; turn < 6_000; turn++) {
-    kept.push(Array.from({ length: 1000 }, (_, at) => [at]));
-    if (kept.length > 100) kept.shift();
-    if (turn % 10 === 0) await setImmediate();
+  function size() {
+    const spaces = v8.getHeapSpaceStatistics();
+    return spaces.find((space) => space.space_name === 'new_space').space_size / 2 ** 20;
   }
-  const spaces = v8.getHeapSpaceStatistics();
-  console.log(spaces.find((space) => space.space_name === 'new_space').space_size / 2 ** 20);
+
+  async function work() {
+    const kept = [];
+    for (let turn = 0; turn < 2_000; turn++) {
+      kept.push(Array.from({ length: 1000 }, (_, at) => [at]));
+      if (kept.length > 100) kept.shift();
+      if (turn % 10 === 0) await setImmediate();
+    }
+    return size();
+  }
+
+  if (process.argv[1] === 'limited') limitNewSpace();
+  const busy = await work();
+  gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+  console.log(JSON.stringify({ busy, shrunk: size(), busyAgain: await work() }));
 `;
 
-function mebibytes(limited: string): number {
-  const args = ['--input-type=module', '--eval', SCRIPT, limited];
+function mebibytes(limited: string): { busy: number; shrunk: number; busyAgain: number } {
+  const args = ['--expose-gc', '--input-type=module', '--eval', SCRIPT, limited];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.equal(stderr, '');
-  return Number(stdout);
+  return JSON.parse(stdout) as ReturnType<typeof mebibytes>;
 }
 
-test('limitNewSpace() keeps the young generation of the V8 heap small', () => {
-  assert(mebibytes('unlimited') > 32);
-  const limited = mebibytes('limited');
-  assert(limited >= 2 && limited <= 32, `${limited} MiB`);
+test('limitNewSpace() keeps the young generation small, and lets it regain its size', () => {
+  assert(mebibytes('unlimited').busy > 32);
+  const { busy, shrunk, busyAgain } = mebibytes('limited');
+  assert(busy >= 2 && busy <= 32, `${busy} MiB`);
+  assert(shrunk < 8, `${shrunk} MiB`);
+  assert(busyAgain >= 8 && busyAgain <= 32, `${busyAgain} MiB`);
 });

@@ -8,17 +8,20 @@ import v8 from 'node:v8';
 const BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * Stops V8's new space (the young generation) from growing once it reaches `BYTES_MAX`. V8 enlarges
+ * Stops V8's new space (the young generation) from growing while it has `BYTES_MAX`. V8 enlarges
  * this space when many objects survive a garbage collection, as the objects of pending requests do.
- * Without the limit, the space would grow to 128 MiB on a busy node.
+ * Without the limit, the space would grow to 128 MiB on a busy node. V8 shrinks it in a quiet time
+ * and under memory pressure, so it must be able to grow again.
  */
 export function limitNewSpace(): void {
+  let wasFull = false;
   const observer = new PerformanceObserver(() => {
     const space = v8.getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
-    if (space === undefined || space.space_size < BYTES_MAX) return;
+    const isFull = space !== undefined && space.space_size >= BYTES_MAX;
+    if (isFull === wasFull) return;
+    wasFull = isFull;
     // Setting this flag at run time works, because V8 reads it each time it grows the space.
-    v8.setFlagsFromString('--semi-space-growth-factor=1');
-    observer.disconnect();
+    v8.setFlagsFromString(`--semi-space-growth-factor=${isFull ? 1 : 2}`);
   });
   observer.observe({ entryTypes: ['gc'] });
 }
