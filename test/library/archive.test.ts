@@ -13,6 +13,7 @@ import { openArchive } from '../../src/cluster/archive/restore.ts';
 import { LATEST } from '../../src/database/history/moment.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
+import { runProgram } from '../cluster/program.ts';
 
 const [KEY, NEW_KEY] = ['a'.repeat(32), 'b'.repeat(32)];
 const root = await mkdtemp(join(tmpdir(), 'quorlite-archive-'));
@@ -273,14 +274,39 @@ test('old objects expire, and the newest state stays', async () => {
   assert.deepEqual(await restored(path), [1]);
 });
 
-test('an archive of version 1 restores', async () => {
+/** Writes the objects of a stored archive to a new folder, and returns that. */
+async function unpack(file: string): Promise<string> {
   const path = await folder();
-  const text = await readFile(new URL('testdata/archive.json', import.meta.url), 'utf8');
+  const text = await readFile(new URL(`testdata/${file}`, import.meta.url), 'utf8');
   for (const [name, content] of Object.entries(JSON.parse(text) as Record<string, string>)) {
     await mkdir(dirname(join(path, name)), { recursive: true });
     await writeFile(join(path, name), content, 'base64');
   }
-  assert.deepEqual(await restored(path, { key: KEY }), [1, 2]);
+  return path;
+}
+
+test('an archive of version 1 restores', async () => {
+  assert.deepEqual(await restored(await unpack('archive.json'), { key: KEY }), [1, 2]);
+});
+
+// Its first cluster renamed shop to store and made a new shop. It dropped gone, and was lost
+// before it had looked for that database's last entries. A second cluster then took over.
+test('an archive of 0.4 restores each name as of its time, and warns of a cut', async () => {
+  const [path, key] = [await unpack('archive-0.4.json'), KEY];
+  const [beforeRename, afterRename] = ['2024-04-02T05:53:54.254Z', '2024-04-02T05:53:56.274Z'];
+  assert.deepEqual(await restored(path, { key }), [1, 6]);
+  assert.deepEqual(await restored(path, { key, at: afterRename }), [1]);
+  assert.deepEqual(await restored(path, { key, db: 'shop', at: beforeRename }), [2]);
+  assert.deepEqual(await restored(path, { key, db: 'shop', at: afterRename }), [3]);
+  assert.deepEqual(await restored(path, { key, db: 'store' }), [2]);
+  assert.deepEqual(await restored(path, { key, db: 'gone', at: afterRename }), [4]);
+
+  const from = ['--from', url(path), '--archive-key', key];
+  const beforeDrop = ['--db', 'gone', '--at', '2024-04-02T05:53:58.954Z'];
+  const file = join(await folder(), 'gone.db');
+  const { code, stderr } = await runProgram(['restore', file, ...from, ...beforeDrop]);
+  assert.equal(code, 0, stderr);
+  assert.match(stderr, /may lack changes of gone after .*, so this may be an earlier state/);
 });
 
 test('the options of an archive are checked at the start', async () => {
