@@ -1,7 +1,7 @@
 // npm test: runs unit tests in two processes, and each integration test in a process of its own.
 //
 //   npm test                          unit and simulator tests, test/{cluster,library,releases}
-//   npm run test:long                 all other tests in test/
+//   npm run test:long                 their slow files, and all other tests in test/
 //   npm test -- src/sdk               only the tests in the given folder or file
 //   npm test -- --jitter test/grpc    with random delays between nodes, to find flaky tests
 //   npm test -- --test-only src/sdk   other flags go to `node --test`

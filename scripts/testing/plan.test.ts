@@ -7,6 +7,7 @@ const FILES = [
   'bench/write.test.ts',
   'scripts/tidy.test.ts',
   'sim/disk.test.ts',
+  'sim/nodes.long.test.ts',
   'src/raft/raft.test.ts',
   'src/raft/raft.ts',
   'src/replication/journal/disk.suite.ts',
@@ -38,11 +39,11 @@ test('planTests() keeps to the paths it is given and passes flags on', () => {
   });
 });
 
-test('planTests() with --long selects the integration tests that npm test leaves out', () => {
+test('planTests() with --long selects the tests that npm test leaves out', () => {
   assert.deepEqual(planTests(['--long'], list), {
-    simulated: [[], []],
+    simulated: [['sim/nodes.long.test.ts'], []],
     units: [[], []],
-    integration: ['test/fault/power.test.ts', 'test/releases/upgrade.long.test.ts'],
+    integration: ['test/releases/upgrade.long.test.ts', 'test/fault/power.test.ts'],
     flags: [],
   });
 });

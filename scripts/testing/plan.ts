@@ -26,25 +26,42 @@ const FOLDERS: readonly string[] = [
 /** Files in `FOLDERS` with this ending run only with `LONG`, or if a path includes them. */
 const LONG_FILE = '.long.test.ts';
 
-/** So do these, which start many processes. Without them, `npm test` ends within ten minutes. */
+/** So do these, which take the most time. Without them, `npm test` ends within ten minutes. */
 const LONG_FILES: ReadonlySet<string> = new Set([
+  'sim/core/chain.test.ts',
+  'sim/core/roles.test.ts',
+  'sim/core/snapshots.test.ts',
+  'sim/core/storage.test.ts',
+  'src/replication/journal/journal-damage.test.ts',
   'test/cluster/backup.test.ts',
   'test/cluster/catch-up.test.ts',
   'test/cluster/chain.test.ts',
+  'test/cluster/databases.test.ts',
   'test/cluster/dev.test.ts',
+  'test/cluster/hostile.test.ts',
+  'test/cluster/idempotency.test.ts',
   'test/cluster/membership.test.ts',
+  'test/cluster/operations.test.ts',
+  'test/cluster/replicas.test.ts',
   'test/cluster/resqlite.test.ts',
   'test/cluster/run/command.test.ts',
   'test/cluster/run/failover.test.ts',
+  'test/cluster/run/files.test.ts',
   'test/cluster/run/same-as-sqlite.test.ts',
+  'test/cluster/same-as-sqlite.test.ts',
   'test/cluster/shell.test.ts',
   'test/cluster/terminal.test.ts',
   'test/cluster/tls.test.ts',
   'test/cluster/transports.test.ts',
+  'test/cluster/users.test.ts',
   'test/library/archive.test.ts',
   'test/library/counters.test.ts',
   'test/library/examples.test.ts',
+  'test/library/history.test.ts',
   'test/releases/0.1/crash.test.ts',
+  'test/releases/0.2/cluster.test.ts',
+  'test/releases/0.3/cluster.test.ts',
+  'test/releases/surface/surface.test.ts',
 ]);
 
 /** This flag selects all tests for which CI has the time. */
@@ -52,40 +69,61 @@ const CI = '--ci';
 
 /** CI leaves these to `LONG`, so that it ends within 25 minutes on a slow machine. */
 const BEYOND_CI: ReadonlySet<string> = new Set([
+  'sim/cluster/cluster.long.test.ts',
+  'test/cluster/catch-up.test.ts',
   'test/cluster/cost.long.test.ts',
+  'test/cluster/dev.test.ts',
   'test/cluster/relay.long.test.ts',
   'test/cluster/resqlite.test.ts',
+  'test/cluster/run/command.test.ts',
   'test/cluster/run/same-as-sqlite.test.ts',
   'test/cluster/shell.test.ts',
+  'test/cluster/terminal.test.ts',
   'test/compat/backups.test.ts',
   'test/compat/orms.test.ts',
   'test/compat/pushes.test.ts',
+  'test/compat/recipes.test.ts',
+  'test/compat/replicas.test.ts',
   'test/craq/stores.test.ts',
+  'test/discovery/serve.test.ts',
   'test/fault/archive.test.ts',
+  'test/fault/changes.test.ts',
+  'test/fault/client.test.ts',
   'test/fault/full-disk.test.ts',
+  'test/fault/large.test.ts',
   'test/fault/leave.test.ts',
   'test/fault/load.test.ts',
   'test/fault/many-databases.test.ts',
   'test/fault/memory.test.ts',
+  'test/fault/migrate.test.ts',
   'test/fault/partition.test.ts',
   'test/fault/pause.test.ts',
   'test/fault/recover.test.ts',
   'test/fault/restore.test.ts',
   'test/fault/sinks.test.ts',
   'test/fault/sleep.test.ts',
+  'test/fault/transfer.test.ts',
+  'test/library/counters.test.ts',
   'test/library/examples.test.ts',
+  'test/package/package.test.ts',
   'test/relay/features.long.test.ts',
   'test/relay/suites.long.test.ts',
   'test/releases/0.1/crash.test.ts',
   'test/releases/0.2/data.long.test.ts',
   'test/releases/0.3/archive.long.test.ts',
+  'test/releases/upgrade.long.test.ts',
+  'test/sidecar/bad-input.test.ts',
+  'test/sidecar/command.test.ts',
+  'test/sidecar/histories.test.ts',
   'test/sidecar/kill.test.ts',
+  'test/sidecar/marmot.test.ts',
+  'test/sidecar/neighbors.test.ts',
 ]);
 
 /** Tests of real applications and servers, which must be installed. Only a path selects them. */
 const SERVICES = 'test/services';
 
-/** This flag selects the tests under `test/` that `npm test` leaves out. */
+/** This flag selects the tests that `npm test` leaves out. */
 const LONG = '--long';
 
 /** Matches the test files that use simulated time. They are CPU-heavy, but pass at any speed. */
@@ -106,7 +144,9 @@ export function planTests(
   const named = (paths.length === 0 ? FOLDERS : paths)
     .flatMap((path) => list(path))
     .filter((file) => paths.length > 0 || !(file.endsWith(LONG_FILE) || LONG_FILES.has(file)));
-  const files = args.includes(LONG) ? list('test').filter((file) => !named.includes(file)) : named;
+  const files = args.includes(LONG)
+    ? [...FOLDERS, 'test'].flatMap((path) => list(path)).filter((file) => !named.includes(file))
+    : named;
   const isCi = args.includes(CI);
   const hasServices = paths.some((path) => path.startsWith(SERVICES));
   const tests = [...new Set(files)]

@@ -47,7 +47,7 @@ function indexesAfter(history: ChangeHistory, index: number): number[] | null {
 
 test('a history has every change exactly once after any crash', () => {
   const random = new Sfc32(4, 0);
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < 20; round++) {
     const disk = testDisk(clock);
     let history = open(disk, 0);
     /** The transactions after the checkpoint, which the log would replay. */

@@ -1,0 +1,16 @@
+// A run bans real timers, so each has a process of its own.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { findBug, simulate } from './find-bug.ts';
+
+test('whole nodes keep their promises in a few short runs', async () => {
+  const output = await simulate(['--from', '4', '--seeds', '2']);
+  assert.match(output, /^2 seeds from 4/);
+  assert.match(output, /rename done/);
+});
+
+test('a run finds a deliberate bug', async () => {
+  assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
+});
