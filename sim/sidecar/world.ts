@@ -65,8 +65,8 @@ export class World implements AsyncDisposable {
     return sites;
   }
 
-  /** Gives the first term to a site, as its supervisor would. All sites need `hasCommand`. */
-  async activate(site: Site): Promise<void> {
+  /** Gives a term to a site, as its supervisor would. All sites need `hasCommand`. */
+  async activate(site: Site, term = 1): Promise<void> {
     const { succession } = site.sidecar;
     const hosts = this.sites.map(({ node }) => node);
     // The first check ends the time in which all nodes write.
@@ -79,7 +79,7 @@ export class World implements AsyncDisposable {
         work: encodeWork({ ...decoded, writer: undefined }),
       });
     };
-    await Promise.all([succession.ask({ kind: 'begin', term: 1 }), this.settle()]);
+    await Promise.all([succession.ask({ kind: 'begin', term }), this.settle()]);
   }
 
   /** Advances the clock and executes `sql` as the application of `site`. */

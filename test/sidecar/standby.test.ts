@@ -50,6 +50,24 @@ test('a migration on a standby is saved and undone, with its index, view and ver
   assert.equal(a.status.conflicts, 0);
 });
 
+test('a former writer saves a write to its file, also if its clock has gone back', async () => {
+  await using world = await World.start();
+  const [a, b] = await start(world, 'CREATE TABLE t (id INTEGER PRIMARY KEY, v)');
+  // These rows are sent, but the file does not get to note that.
+  world.write(a, "INSERT INTO t VALUES (1, 'sent'), (2, 'sent')");
+  await a.step('collect', 'send');
+  a.crash();
+  await world.settle(b);
+  await world.activate(b, 2);
+  await world.converge();
+  world.nowMs -= 60_000;
+  world.write(a, "INSERT INTO t VALUES (3, 'stray'); DELETE FROM t WHERE id = 1");
+  await world.converge();
+  assert.deepEqual(a.rows('SELECT id FROM t').flat(), [1, 2]);
+  const saved = a.rows('SELECT row FROM __marmot__conflicts').flat();
+  assert.deepEqual(saved, ['{"id":3,"v":"stray"}', '{"id":1}']);
+});
+
 test('a standby leaves the term to a node that is within a large transaction', async () => {
   await using world = await World.start();
   const [a, b] = await start(world, 'CREATE TABLE t (id INTEGER PRIMARY KEY)');

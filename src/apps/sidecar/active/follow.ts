@@ -1,10 +1,11 @@
 import { foldName } from '../../../base/pure/text.ts';
+import type { Tenure } from '../cluster/tenures.ts';
 import type { AppFile } from '../file/app-file.ts';
 import type { Outbox } from '../rows/outbox.ts';
 import { type Policy, Reconciliation } from '../schema/reconcile.ts';
 import type { Revision } from '../schema/revision.ts';
 import { loadTracked, type Tracked } from '../schema/tracked.ts';
-import { type Known, Withdrawal } from './withdraw.ts';
+import { Withdrawal } from './withdraw.ts';
 
 /** What a standby compares. */
 export interface Comparison {
@@ -17,7 +18,7 @@ export interface Comparison {
 /** Keeps the schema of a standby equal to the cluster's. */
 export class Follower {
   /** How far the cluster has the changes of this file's own tenure. */
-  sent: Known['sent'] = null;
+  sent: Tenure | null = null;
   readonly #file: AppFile;
   readonly #outbox: Outbox;
   /** The number of revisions with which objects were last made anew. A second try cannot help. */
@@ -34,7 +35,9 @@ export class Follower {
    */
   reconcile({ revisions, policy, unscanned }: Comparison): Reconciliation {
     const file = this.#file;
-    const withdrawal = new Withdrawal(file, { revisions, patterns: policy, sent: this.sent });
+    // A withdrawal ends the tenure and empties the log. Later entries reuse ids that were sent.
+    const sent = file.get('tenure')?.term === this.sent?.term ? this.sent : null;
+    const withdrawal = new Withdrawal(file, { revisions, patterns: policy, sent });
     withdrawal.run(this.#outbox, unscanned);
     for (;;) {
       file.reloadSchema();
