@@ -1,7 +1,8 @@
 // npm test: runs unit tests in two processes, and each integration test in a process of its own.
 //
-//   npm test                          unit and simulator tests, test/{cluster,library,releases}
-//   npm run test:long                 their slow files, and all other tests in test/
+//   npm test                          the quick tests
+//   npm run test:long                 the files that begin with "// Tier: long"
+//   npm test -- --ci .                both; a skip fails, unless the kernel lacks a feature
 //   npm test -- src/sdk               only the tests in the given folder or file
 //   npm test -- --jitter test/grpc    with random delays between nodes, to find flaky tests
 //   npm test -- --test-only src/sdk   other flags go to `node --test`
@@ -12,11 +13,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { bundle } from './bundle.ts';
-import { listFiles } from './files.ts';
 import { ROOT } from './root.ts';
 import { type Counts, NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
 import { planTests } from './testing/plan.ts';
 import { type Job, jobsOf, runJobs } from './testing/schedule.ts';
+import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
+import { listTests } from './testing/tiers.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
@@ -47,11 +49,12 @@ const JITTER = {
   NODE_OPTIONS: `--import=${import.meta.resolve('./testing/jitter.ts')}`,
 };
 
-const given = process.argv.slice(2).filter((arg) => arg !== '--jitter');
-const plan = planTests(given, (path) => listFiles(ROOT, path));
+const given = process.argv.slice(2).filter((arg) => arg !== '--jitter' && arg !== '--ci');
+const plan = planTests(given, listTests);
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 let ok = true;
+const skips: Skip[] = [];
 const run = async (job: Job): Promise<void> => {
   const outcome = await runFiles(job);
   counts = addCounts(counts, outcome.counts);
@@ -64,6 +67,11 @@ await Promise.all([runJobs(jobsOf(plan), run), ...simulated]);
 if (counts.tests === 0) {
   console.error('✖ No test ran. Name a folder or a file with *.test.ts in it.');
   ok = false;
+}
+for (const skip of skips) {
+  const fails = process.argv.includes('--ci') && !isExcused(skip);
+  console.log(`${fails ? '✖' : '↷'} ${describeSkip(skip)}`);
+  ok &&= !fails;
 }
 console.log(closingLines(counts, performance.now() - startedMs));
 if (process.argv.length === 2) console.log('ℹ The remaining tests run with: npm run test:long');
@@ -83,7 +91,9 @@ async function runFiles({ kind, files }: Job): Promise<Outcome> {
     setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   let counts: Counts | undefined;
   child.on('message', (message) => {
-    counts = message as Counts;
+    const report = message as { counts: Counts; skips: Skip[] };
+    counts = report.counts;
+    skips.push(...report.skips);
   });
   const limit = setTimeout(() => {
     console.error(`✖ The ${name} did not end within ${JOB_MINUTES_MAX} minutes.`);

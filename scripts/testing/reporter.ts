@@ -1,11 +1,12 @@
 // A quiet reporter for node:test. It prints failures as they happen, followed by the output of the
-// failing file, and lists skipped tests with their reasons. It sends the numbers of passed, failed
-// and skipped tests to the parent process.
+// failing file. It sends the counts and the skipped tests to the parent process.
 
 import { relative } from 'node:path';
 import type { EventData } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
+
+import type { Skip } from './skips.ts';
 
 /** If the process is still running this long after its tests end, we assume a leaked handle. */
 const LEAK_AFTER_MS = 120_000;
@@ -17,6 +18,7 @@ const OUTPUT_CHARACTERS_MAX = 20_000;
 // oxlint-disable-next-line import/no-default-export -- node:test requires a default export
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   const outputs = new Map<string, string>();
+  const skips: Skip[] = [];
   const running = new Set<string>();
   // Report no leaked handle before the first test starts, because files may still be loading.
   let hasStarted = false;
@@ -36,9 +38,10 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
         running.delete(keyOf(event.data));
         break;
       case 'test:pass':
-        yield describeSkip(event.data);
+        skips.push(...skipsOf(event.data));
         break;
       case 'test:fail':
+        skips.push(...skipsOf(event.data));
         yield describeFailure(event.data);
         // A crashed test file emits no summary event, so print its output now.
         if ('exitCode' in event.data.details.error) {
@@ -53,7 +56,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
         break;
       }
       case 'test:summary':
-        if (event.data.file === undefined) process.send?.(event.data.counts);
+        if (event.data.file === undefined) process.send?.({ counts: event.data.counts, skips });
         else if (!event.data.success) yield describeOutput(event.data.file, outputs);
         break;
       default:
@@ -68,9 +71,11 @@ function keyOf(test: { readonly file?: string; readonly testId: number }): strin
   return `${test.file ?? ''}#${test.testId}`;
 }
 
-function describeSkip({ name, skip, file }: EventData.TestPass): string {
-  if (typeof skip !== 'string' || skip === '') return '';
-  return `↷ ${name} (${shortName(file ?? '')}) was skipped: ${skip}\n`;
+/** A test that is marked as to-do counts as skipped, because its failure is ignored. */
+function skipsOf({ name, skip, todo, file }: EventData.TestPass | EventData.TestFail): Skip[] {
+  const mark = skip ?? todo ?? false;
+  if (mark === false) return [];
+  return [{ file: shortName(file ?? ''), name, reason: mark === true ? 'no reason given' : mark }];
 }
 
 function describeFailure(failure: EventData.TestFail): string {

@@ -20,7 +20,7 @@ const LONGEST: readonly string[] = [
   'test/package/package.test.ts',
   'test/fault/partition.test.ts',
   'test/fault/kill.test.ts',
-  'test/releases/upgrade.long.test.ts',
+  'test/releases/upgrade.test.ts',
   'test/console/browser.test.ts',
   'test/sidecar/kill.test.ts',
   'test/sidecar/marmot.test.ts',

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Simulator scenarios for clusters with a witness, a node that votes but stores no data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

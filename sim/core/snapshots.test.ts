@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Simulation scenarios for known bugs in snapshots and log compaction
  * (docs/internals/regressions.md).

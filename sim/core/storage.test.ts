@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Simulator scenarios that check for the storage bugs described in docs/internals/regressions.md.
  */

@@ -552,7 +552,7 @@ test('listen() supports IPv6 if the machine does', async (t) => {
   const probe = connect({ host: '::1', port: 1 });
   const [error] = (await once(probe, 'error')) as [NodeJS.ErrnoException];
   if (error.code !== 'ECONNREFUSED') {
-    t.skip('no IPv6 here');
+    t.skip('the kernel lacks IPv6 on the loopback interface');
     return;
   }
   const server = new HttpServer({ ...PLAIN_OPTIONS, databases: databasesOf(new FakeDatabase()) });

@@ -1,3 +1,5 @@
+// Tier: long
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Tests statements that made nodes diverge, crash or hang in an earlier design, in which every node
  * executed the SQL itself. Each statement must get a response in time and leave three identical,

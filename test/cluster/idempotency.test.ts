@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests that a request with an idempotency key runs once, however often it is sent. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // What operations on databases keep, and what they tell the requests that they meet.
 
 import assert from 'node:assert/strict';

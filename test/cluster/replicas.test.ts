@@ -1,3 +1,5 @@
+// Tier: long
+
 /** The pages that replicas in clients get. `test/compat/replicas.test.ts` runs the real clients. */
 
 import assert from 'node:assert/strict';

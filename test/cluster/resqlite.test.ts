@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests `quorlite resqlite` with real processes. The tests share a cluster and run in order. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Sends random requests to a cluster and to `node:sqlite`, and compares every result and error. A
  * copy that follows the cluster's change stream must stay equal to the reference too.

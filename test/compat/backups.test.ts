@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Tests automatic backup and restore with real nodes and an S3-compatible service, including a
  * crash of that service.

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Runs unmodified libSQL and rqlite clients against three nodes. Install the clients first with
  * `npm ci --prefix test/compat`.

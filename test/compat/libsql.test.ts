@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests `quorlite/libsql` with third-party libSQL packages, if they are installed. */
 
 import assert from 'node:assert/strict';

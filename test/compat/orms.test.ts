@@ -1,3 +1,5 @@
+// Tier: long
+
 import { test } from 'node:test';
 
 import { skip } from './clients.ts';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Compares the two encodings of Hrana 3 through libSQL's own protocol client. */
 
 import assert from 'node:assert/strict';

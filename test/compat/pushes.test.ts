@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Pushes the writes of Turso's unmodified client to a cluster of real processes. */
 
 import assert from 'node:assert/strict';

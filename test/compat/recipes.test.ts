@@ -1,3 +1,5 @@
+// Tier: long
+
 import { test } from 'node:test';
 
 import { readPages } from '../docs/pages.ts';

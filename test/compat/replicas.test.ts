@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Runs the unmodified sync clients of Turso and libSQL against a cluster of real processes. */
 
 import assert from 'node:assert/strict';

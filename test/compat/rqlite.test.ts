@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests the features that are specific to the rqlite-js client. The client is unmodified. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Runs the unmodified clients of libSQL and Turso with signed tokens, against real processes. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Compares vector functions with those of a local libSQL, and loads one of its files. */
 
 import assert from 'node:assert/strict';

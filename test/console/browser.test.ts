@@ -1,3 +1,5 @@
+// Tier: long
+
 // The tests share one cluster and one browser page, and each depends on the tests before it. The
 // nodes are started with `quorlite sidecar`, because the console shows shards only in that mode.
 

@@ -1,3 +1,5 @@
+// Tier: long
+
 // The SQL of the Data page, on a real SQLite database.
 
 import assert from 'node:assert/strict';

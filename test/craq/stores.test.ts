@@ -1,3 +1,5 @@
+// Tier: long
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:http2';

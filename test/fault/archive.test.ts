@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Real processes whose archive is in a directory that loses files, or hangs. */
 
 import assert from 'node:assert/strict';

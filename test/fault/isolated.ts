@@ -24,6 +24,9 @@ const NAMESPACES = {
   processes: ['--mount', '--net', '--pid', '--kill-child', '--mount-proc'],
 } as const;
 
+/** The exit code of a shell that cannot find a program. */
+const COMMAND_NOT_FOUND = 127;
+
 const OUTPUT_CHARACTERS_MAX = 20_000;
 
 /** A test that runs in its own Linux namespaces. */
@@ -72,9 +75,11 @@ export function findWay({
     if (tried.status === 0) return { way };
     const said = tried.error?.message ?? `${tried.stdout}${tried.stderr}`;
     reason = said.trim().replaceAll(/\s+/g, ' ') || `the check exited with code ${tried.status}`;
+    if (tried.error !== undefined || tried.status === COMMAND_NOT_FOUND)
+      return { reason: `a program is not installed: ${reason}` };
   }
   return {
-    reason: `this machine cannot set up the test's namespaces (unshare; ${needs}): ${reason}`,
+    reason: `the kernel lacks a feature, or denies it to this user (unshare; ${needs}): ${reason}`,
   };
 }
 

@@ -1,3 +1,5 @@
+// Tier: long
+
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests slow operations on a large database while clients write to another database. */
 import assert from 'node:assert/strict';
 import { createReadStream, readFileSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Overloads a node that has 256 MiB in several ways. It must refuse what does not fit, stay below
  * its budget, and serve again afterwards. `OVERLOAD_SECONDS` sets the duration of each kind.

@@ -1,3 +1,5 @@
+// Tier: long
+
 import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

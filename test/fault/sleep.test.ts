@@ -1,3 +1,5 @@
+// Tier: long
+
 // Sleeping databases heal without a client's request.
 
 import assert from 'node:assert/strict';

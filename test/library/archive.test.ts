@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests the archive in a directory: what it restores, and what it says about damage. */
 import assert from 'node:assert/strict';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Runs every `@example` in the library's doc comments on a three-node cluster. */
 
 import assert from 'node:assert/strict';

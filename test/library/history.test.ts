@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests restores from the nodes' own disks, in-process and over HTTP. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Installs the package as a user does, and then runs, compiles and bundles programs that use it.
 
 import assert from 'node:assert/strict';

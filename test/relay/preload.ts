@@ -1,5 +1,5 @@
 // node --import ./test/relay/preload.ts FILE: runs a suite on clusters of four nodes, of which the
-// first has no copy of any database. `suites.long.test.ts` lists the suites that can run that way.
+// first has no copy of any database. `suites.test.ts` lists the suites that can run that way.
 
 import { EventEmitter, once } from 'node:events';
 import { dirname, join } from 'node:path';

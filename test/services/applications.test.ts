@@ -1,3 +1,5 @@
+// Tier: service
+
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

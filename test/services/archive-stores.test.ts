@@ -1,3 +1,5 @@
+// Tier: service
+
 // Real processes and a real S3 server, behind a proxy that differs from S3 as some services do.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: service
+
 // Real processes and a real S3 server. The bound of 3 s assumes a machine that does not stall.
 
 import assert from 'node:assert/strict';

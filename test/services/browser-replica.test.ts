@@ -1,3 +1,5 @@
+// Tier: service
+
 /** Runs `examples/replica` in Chromium. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: service
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { after, before, test } from 'node:test';

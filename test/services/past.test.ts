@@ -1,3 +1,5 @@
+// Tier: service
+
 /** Mistakes and disasters, with real processes and an archive in SeaweedFS. */
 
 import assert from 'node:assert/strict';

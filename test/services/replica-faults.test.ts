@@ -1,3 +1,5 @@
+// Tier: service
+
 /** The sync clients of Turso and libSQL meet restores, chains, lost leaders and `recover`. */
 
 import assert from 'node:assert/strict';

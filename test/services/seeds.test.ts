@@ -1,3 +1,5 @@
+// Tier: service
+
 // What rqlite's talk and dqlite's README show, with real processes.
 
 import assert from 'node:assert/strict';

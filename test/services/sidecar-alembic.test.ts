@@ -1,3 +1,5 @@
+// Tier: service
+
 // Runs a migration that Alembic has generated, and that drops the sidecar's tables because the
 // models lack them. PYTHON names a Python that has Alembic.
 

@@ -1,3 +1,5 @@
+// Tier: service
+
 // Runs Gitea and JupyterHub under three sidecars with default options, each in a network namespace
 // of its own. Clients use the HTTP APIs while the active node hands over, is killed and is cut off.
 // GITEA names the program, and PYTHON a Python with JupyterHub. Each test takes some minutes.

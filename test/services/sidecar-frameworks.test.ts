@@ -1,3 +1,5 @@
+// Tier: service
+
 // Runs real Django and Rails on three sidecars with default options. It takes some minutes.
 // PYTHON names a Python that has Django 5.1 or newer. STOP_SECONDS=5 shortens the outage.
 

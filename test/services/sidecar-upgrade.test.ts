@@ -1,3 +1,5 @@
+// Tier: service
+
 import assert from 'node:assert/strict';
 import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// Tier: service
+
 /** Runs Mastra's vector store and the example of semantic search, which need large packages. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // What web frameworks do with their database: generated keys, migrations and join tables.
 
 import assert from 'node:assert/strict';

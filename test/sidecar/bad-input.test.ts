@@ -1,3 +1,5 @@
+// Tier: long
+
 // Set LOCK_SECONDS=60 to make the write lock test hold the lock for a minute.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // `quorlite sidecar -- COMMAND`, with real processes.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Set WRITE_SECONDS=60 to make the applications write for a minute instead of 3 seconds.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Checks that the sidecar does not have the twelve defects found in Marmot 0.3, another SQLite
 // replicator. Each test title starts with the defect's id in docs/internals/regressions.md (K1 to
 // K12).

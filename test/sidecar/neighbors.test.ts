@@ -1,3 +1,5 @@
+// Tier: long
+
 // How the sidecar gets along with the application and its tools in one file.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // What a standby does with its file, in cases that the simulator's schema lacks.
 
 import assert from 'node:assert/strict';

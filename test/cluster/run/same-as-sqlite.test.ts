@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Runs random statements through both drivers, each on another node, and through two connections of
  * node:sqlite to a file. Every result and error must be equal, and so must a copy that follows the

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Interrupts the conversion of a data directory at each disk call that changes something.
 
 import assert from 'node:assert/strict';

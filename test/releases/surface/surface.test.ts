@@ -1,3 +1,5 @@
+// Tier: long
+
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';

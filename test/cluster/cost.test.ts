@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Counts the system calls and allocated bytes of small requests. Nothing is timed. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

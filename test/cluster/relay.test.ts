@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Requests through a node that has no copy of their database, or is getting one. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Runs other suites, unchanged, through a node without a copy. `preload.ts` says how. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Uses databases through n1, which has no copy of them. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Random databases go through every backup format and every way in, and come back equal.
 // ROUND_TRIPS sets how many, and PROPERTY_SEED selects others.
 
