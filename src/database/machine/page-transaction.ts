@@ -3,7 +3,12 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { BodyWriter } from '../../sqlite/pages/body.ts';
-import { copyCounters, pageCountIn } from '../../sqlite/pages/first-page.ts';
+import {
+  copyCounters,
+  firstPageProblem,
+  pageCountIn,
+  toPlain,
+} from '../../sqlite/pages/first-page.ts';
 import {
   encodePageOutcome,
   type PagePart,
@@ -140,9 +145,13 @@ class PageTransaction {
     if (body.length > 0) this.#bodies.add(body.take());
   }
 
-  /** The client's change counter is its own, so the stored one stays. */
+  /** The client's journal mode and change counter are its own, so the stored ones stay. */
   #takeFirstPage(slots: Buffer, isNew: boolean): void {
     const page = slots.subarray(SLOT.new * PAGE_BYTES);
+    const problem = firstPageProblem(page);
+    if (problem !== null)
+      throw new QuorliteError('invalid-request', `the database cannot be replicated: ${problem}`);
+    toPlain(page, false);
     if (!isNew) copyCounters(slots.subarray(SLOT.old * PAGE_BYTES), page);
     const pageCount = pageCountIn(page);
     const bytesMax = bytesAllowed(this.#parts.limits().maxBytes);

@@ -328,15 +328,15 @@ export class LocalSqlite {
   }
 
   /**
-   * Opens the connection, which reads the database file. Returns false if that read was too slow or
-   * found a damaged page. The request must then run on a worker thread.
+   * Opens the connection, which reads the database file. Returns false if that fails: the read was
+   * too slow, a page is damaged, or the schema is malformed. Nothing has changed then. The request
+   * must run on a worker thread, which reports the failure if it occurs again.
    */
   #opens(runner: LazyRunner): boolean {
     try {
       runner.open();
       return true;
-    } catch (error) {
-      if (!this.#base.isSpent) throw error;
+    } catch {
       runner.close();
       return false;
     }

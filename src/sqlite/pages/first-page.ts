@@ -13,10 +13,17 @@
 
 import { PAGE_BYTES } from './base-file.ts';
 
+const MAGIC = Buffer.from('SQLite format 3\0');
+const PAYLOAD_FRACTIONS = Buffer.of(64, 32, 32);
+const PAGE_SIZE_AT = 16;
 const FORMATS_AT = 18;
+const RESERVED_AT = 20;
+const FRACTIONS_AT = 21;
 const COUNTER_AT = 24;
 const PAGE_COUNT_AT = 28;
 const SCHEMA_VERSION_AT = 40;
+const SCHEMA_FORMAT_AT = 44;
+const ENCODING_AT = 56;
 const VALID_FOR_AT = 92;
 const WAL_FORMATS = 0x0202;
 const PLAIN_FORMATS = 0x0101;
@@ -93,16 +100,39 @@ export function pageCountIn(page: Uint8Array): number {
   return viewOf(page).getUint32(PAGE_COUNT_AT);
 }
 
+/**
+ * Returns why a file with this page 1 cannot be replicated page by page, or null if it can. It
+ * reads only the header, the first 100 bytes. The file may be in WAL mode.
+ */
+export function firstPageProblem(page: Uint8Array): string | null {
+  const view = viewOf(page);
+  if (!MAGIC.equals(page.subarray(0, MAGIC.length)))
+    return 'it is not a SQLite database, or is encrypted';
+  const size = view.getUint16(PAGE_SIZE_AT);
+  if (size !== PAGE_BYTES)
+    return `its pages have ${size === 1 ? 65_536 : size} bytes instead of ${PAGE_BYTES}`;
+  const reserved = view.getUint8(RESERVED_AT);
+  if (reserved !== 0) return `it reserves ${reserved} bytes of each page`;
+  const isKnown =
+    page.subarray(FORMATS_AT, RESERVED_AT).every((format) => format <= 2) &&
+    PAYLOAD_FRACTIONS.equals(page.subarray(FRACTIONS_AT, COUNTER_AT)) &&
+    view.getUint32(SCHEMA_FORMAT_AT) <= 4;
+  if (!isKnown) return 'its file format is unknown';
+  // The encoding is 0 until the first table is created.
+  if (view.getUint32(ENCODING_AT) > 1) return 'its text is not in UTF-8';
+  if (pageCountIn(page) === 0) return 'its header does not state its size';
+  return null;
+}
+
 /** Returns the only page of a database without tables. */
 export function emptyFirstPage(): Uint8Array {
   const page = Buffer.alloc(PAGE_BYTES);
-  page.write('SQLite format 3\0');
-  page.writeUInt16BE(PAGE_BYTES, 16);
-  // The payload fractions, the page count, the schema format, and UTF-8.
-  page.set([64, 32, 32], 21);
+  page.set(MAGIC);
+  page.writeUInt16BE(PAGE_BYTES, PAGE_SIZE_AT);
+  page.set(PAYLOAD_FRACTIONS, FRACTIONS_AT);
   page.writeUInt32BE(1, PAGE_COUNT_AT);
-  page.writeUInt32BE(4, 44);
-  page.writeUInt32BE(1, 56);
+  page.writeUInt32BE(4, SCHEMA_FORMAT_AT);
+  page.writeUInt32BE(1, ENCODING_AT);
   // The schema table is a leaf without cells.
   page[100] = 13;
   page.writeUInt16BE(PAGE_BYTES, 105);
