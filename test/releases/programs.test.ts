@@ -1,3 +1,5 @@
+// Tier: long
+
 // Runs the programs in VERSION/programs, which were written for that release and are never changed.
 //
 // Each file directly in the folder is a Node program that exits with 0. It runs in an empty

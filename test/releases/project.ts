@@ -12,6 +12,9 @@ import { RELEASES, type Release, releaseOf } from './releases.ts';
 
 const VERSION = process.env['TEST_RELEASE'];
 
+/** The built command. In a checkout, `bin/quorlite.js` would run the sources instead. */
+const MAIN = 'dist/cli/main.js';
+
 /**
  * The package that the tests run: this checkout, which `npm test` builds. With `TEST_RELEASE=0.2`
  * it is that release, which shows that the tests demand only what the release did.
@@ -36,8 +39,7 @@ export class Project implements AsyncDisposable {
 
   /** `root` is a checkout with a built package. */
   constructor(root: string = TESTED_ROOT) {
-    // In a checkout, `bin/quorlite.js` would run the sources instead of the build.
-    this.#main = join(root, 'dist/cli/main.js');
+    this.#main = join(root, MAIN);
     const bin = this.path('node_modules/.bin');
     fs.mkdirSync(bin, { recursive: true });
     fs.symlinkSync(root, this.path('node_modules/quorlite'));
@@ -62,6 +64,14 @@ export class Project implements AsyncDisposable {
   /** Starts `quorlite`, or the Node program `script`. */
   start(args: readonly string[], stdin = '', script: string = this.#main): Program {
     const program = new Program(args, stdin, { script, cwd: this.directory, env: this.env });
+    this.#started.push(program);
+    return program;
+  }
+
+  /** Starts `quorlite` in a subfolder, which stands for a machine. `root` selects its release. */
+  startIn(folder: string, args: readonly string[], root?: string): Program {
+    const script = root === undefined ? this.#main : join(root, MAIN);
+    const program = new Program(args, '', { script, cwd: this.path(folder), env: this.env });
     this.#started.push(program);
     return program;
   }

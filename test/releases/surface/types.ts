@@ -129,6 +129,14 @@ class Comparison {
 
   #ofSingle(old: ts.Type, now: ts.Type, maker: Maker): readonly string[] {
     if (old.isTypeParameter() && now.isTypeParameter()) return [];
+    // A type that depends on a type parameter is assignable to no other, so compare its branches.
+    if (old.isConditionalType() && now.isConditionalType())
+      return [
+        ...this.#of(old.getTrueType(), now.getTrueType(), maker),
+        ...this.#of(old.getFalseType(), now.getFalseType(), maker),
+      ];
+    if (old.isSubstitutionType() && now.isSubstitutionType())
+      return this.#of(old.getBaseType(), now.getBaseType(), maker);
     if (isObject(old) && isObject(now) && !this.#isForeign(old))
       return this.#ofObjects(old, now, maker);
     if (old.isTypeReference() && now.isTypeReference()) {
