@@ -14,11 +14,13 @@ import { fileURLToPath } from 'node:url';
 
 import { bundle } from './bundle.ts';
 import { ROOT } from './root.ts';
-import { type Counts, NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
-import { planTests } from './testing/plan.ts';
-import { type Job, jobsOf, runJobs } from './testing/schedule.ts';
+import { NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
+import { type Job, jobsOf, planTests } from './testing/plan.ts';
+import type { Report } from './testing/reporter.ts';
+import { runJobs } from './testing/schedule.ts';
 import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
 import { listTests } from './testing/tiers.ts';
+import { describeTime } from './testing/times.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
@@ -31,11 +33,6 @@ const FLAGS = {
 
 /** The time limit of a job, so that a hanging test cannot block the run. */
 const JOB_MINUTES_MAX = 45;
-
-interface Outcome {
-  readonly ok: boolean;
-  readonly counts: Counts;
-}
 
 // Without this cache, every process and thread compiles hundreds of TypeScript files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
@@ -53,33 +50,55 @@ const given = process.argv.slice(2).filter((arg) => arg !== '--jitter' && arg !=
 const plan = planTests(given, listTests);
 const startedMs = performance.now();
 let counts = NO_COUNTS;
-let ok = true;
 const skips: Skip[] = [];
-const run = async (job: Job): Promise<void> => {
-  const outcome = await runFiles(job);
-  counts = addCounts(counts, outcome.counts);
-  ok &&= outcome.ok;
-};
-const simulated = plan.simulated
-  .filter((files) => files.length > 0)
-  .map((files) => run({ kind: 'simulated', files, jobsMax: Infinity }));
-await Promise.all([runJobs(jobsOf(plan), run), ...simulated]);
-if (counts.tests === 0) {
-  console.error('✖ No test ran. Name a folder or a file with *.test.ts in it.');
-  ok = false;
-}
-for (const skip of skips) {
-  const fails = process.argv.includes('--ci') && !isExcused(skip);
-  console.log(`${fails ? '✖' : '↷'} ${describeSkip(skip)}`);
-  ok &&= !fails;
-}
-console.log(closingLines(counts, performance.now() - startedMs));
-if (process.argv.length === 2) console.log('ℹ The remaining tests run with: npm run test:long');
-process.exitCode = ok ? 0 : 1;
+const failures: string[] = [];
+const { background = [], scheduled = [] } = Object.groupBy(jobsOf(plan), ({ kind }) =>
+  kind === 'simulated' ? 'background' : 'scheduled',
+);
+await Promise.all([runJobs(scheduled, runJob), ...background.map(runJob)]);
 
-/** Runs `files` in a child process. The job fails if the child exits without reporting results. */
-async function runFiles({ kind, files }: Job): Promise<Outcome> {
-  const name = kind === 'integration' ? `tests of ${files.join()}` : `job "${kind}"`;
+for (const skip of skips) {
+  if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));
+  else console.log(`↷ ${describeSkip(skip)}`);
+}
+if (counts.tests === 0) failures.push('No test ran.');
+for (const failure of failures) console.log(`✖ ${failure}`);
+console.log(closingLines(counts, performance.now() - startedMs));
+if (process.argv.length === 2) {
+  const { long = [], service = [] } = Object.groupBy(listTests(''), ({ tier }) => tier);
+  console.log(`ℹ Not run: ${long.length} long files (npm run test:long)`);
+  console.log(`ℹ Not run: ${service.length} files that need services (npm test -- test/services)`);
+}
+process.exitCode = failures.length === 0 ? 0 : 1;
+
+/** Runs a job, prints its times, and adds its results to the totals. */
+async function runJob(job: Job): Promise<void> {
+  const isShared = job.files.length > 1;
+  const name = isShared ? `${job.files.length} files (${job.kind})` : job.files.join();
+  const jobStartedMs = performance.now();
+  const { code, report } = await spawnJob(job, name);
+  if (report === null) {
+    console.log(`✖ ${name} exited without reporting results.`);
+    counts = addCounts(counts, { ...NO_COUNTS, tests: 1, failed: 1 });
+    failures.push(`${name} failed.`);
+    return;
+  }
+  counts = addCounts(counts, report.counts);
+  skips.push(...report.skips);
+  const ok = code === 0 && report.counts.failed + report.counts.cancelled === 0;
+  if (!ok) failures.push(`${name} failed.`);
+  const time = describeTime(performance.now() - jobStartedMs, report.cpuMs);
+  console.log(`${ok ? '✔' : '✖'} ${name} (${time})`);
+  if (!isShared) return;
+  for (const [file, ms] of Object.entries(report.fileMs))
+    console.log(`    ${file} (${describeTime(ms, null)})`);
+}
+
+/** Runs a job in a child process. Returns its exit code, and its report if it sent one. */
+async function spawnJob(
+  { kind, files }: Job,
+  name: string,
+): Promise<{ code: number | null; report: Report | null }> {
   const reporter = fileURLToPath(new URL('./testing/reporter.ts', import.meta.url));
   const args = ['--test', `--test-reporter=${reporter}`, ...FLAGS[kind], ...plan.flags, ...files];
   const child = spawn(process.execPath, args, {
@@ -89,23 +108,17 @@ async function runFiles({ kind, files }: Job): Promise<Outcome> {
   });
   if (kind === 'simulated' && child.pid !== undefined)
     setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
-  let counts: Counts | undefined;
+  let report: Report | null = null;
   child.on('message', (message) => {
-    const report = message as { counts: Counts; skips: Skip[] };
-    counts = report.counts;
-    skips.push(...report.skips);
+    report = message as Report;
   });
   const limit = setTimeout(() => {
-    console.error(`✖ The ${name} did not end within ${JOB_MINUTES_MAX} minutes.`);
+    console.error(`✖ ${name} did not end within ${JOB_MINUTES_MAX} minutes.`);
     child.kill('SIGKILL');
   }, JOB_MINUTES_MAX * 60_000);
   const { promise: exit, resolve, reject } = Promise.withResolvers<number | null>();
   child.once('error', reject).once('close', resolve);
   const code = await exit;
   clearTimeout(limit);
-  if (counts === undefined) {
-    console.error(`✖ The ${name} exited without reporting results.`);
-    return { ok: false, counts: { ...NO_COUNTS, tests: 1, failed: 1 } };
-  }
-  return { ok: code === 0 && counts.failed + counts.cancelled === 0, counts };
+  return { code, report };
 }

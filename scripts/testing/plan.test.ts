@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { planTests } from './plan.ts';
+import { jobsOf, planTests } from './plan.ts';
 import type { TestFile } from './tiers.ts';
 
 const FILES: readonly TestFile[] = [
@@ -58,4 +58,17 @@ test('planTests() includes the tests of services only when a path names them', (
   assert.equal(planTests(['test'], list).integration.length, 3);
   const { integration } = planTests(['test/services'], list);
   assert.deepEqual(integration, ['test/services/django.test.ts']);
+});
+
+test('jobsOf() has each file once, and long integration tests before quick ones', () => {
+  const jobs = jobsOf(planTests(['src', 'test', 'test/fault'], list));
+  assert.deepEqual(
+    jobs.map(({ kind, files }) => `${kind} ${files.join()}`),
+    [
+      'units src/raft/raft.test.ts',
+      'integration test/releases/upgrade.test.ts',
+      'integration test/fault/power.test.ts',
+      'integration test/cluster/kill.test.ts',
+    ],
+  );
 });

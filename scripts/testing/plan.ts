@@ -12,6 +12,12 @@ export interface Plan {
   readonly flags: readonly string[];
 }
 
+/** Test files for one `node --test`. */
+export interface Job {
+  readonly kind: 'units' | 'simulated' | 'integration';
+  readonly files: readonly string[];
+}
+
 /** The number of processes that run unit tests: one per core of our smallest test machine. */
 export const PROCESSES = 2;
 
@@ -38,7 +44,9 @@ export function planTests(
     paths.length === 0
       ? list('').filter(({ tier }) => tier === (args.includes(LONG) ? 'long' : 'quick'))
       : paths.flatMap((path) => selectedBy(path, list(path)));
-  const tests = [...new Set(files.map(({ path }) => path))];
+  // Long files start first, so that none runs alone at the end.
+  const ordered = files.toSorted((a, b) => Number(b.tier === 'long') - Number(a.tier === 'long'));
+  const tests = [...new Set(ordered.map(({ path }) => path))];
   const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
   return {
     simulated: dealOut(tests.filter((file) => SIMULATED.test(file))),
@@ -46,6 +54,15 @@ export function planTests(
     integration: tests.filter((file) => file.startsWith('test/')),
     flags,
   };
+}
+
+/** Returns the jobs of a plan, in the order in which they start. */
+export function jobsOf({ simulated, units, integration }: Plan): readonly Job[] {
+  return [
+    ...simulated.map((files): Job => ({ kind: 'simulated', files })),
+    ...units.map((files): Job => ({ kind: 'units', files })),
+    ...integration.map((file): Job => ({ kind: 'integration', files: [file] })),
+  ].filter(({ files }) => files.length > 0);
 }
 
 /** A path selects the tests of services only if it has no others. */

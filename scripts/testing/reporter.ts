@@ -1,12 +1,23 @@
 // A quiet reporter for node:test. It prints failures as they happen, followed by the output of the
-// failing file. It sends the counts and the skipped tests to the parent process.
+// failing file. It sends a `Report` to the parent process.
 
 import { relative } from 'node:path';
 import type { EventData } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
 
+import type { Counts } from './counts.ts';
 import type { Skip } from './skips.ts';
+import { cpuMsWithChildren } from './times.ts';
+
+/** What the reporter sends to the parent process when the tests have ended. */
+export interface Report {
+  readonly counts: Counts;
+  readonly skips: readonly Skip[];
+  /** The time that the tests of each file took. */
+  readonly fileMs: Readonly<Record<string, number>>;
+  readonly cpuMs: number | null;
+}
 
 /** If the process is still running this long after its tests end, we assume a leaked handle. */
 const LEAK_AFTER_MS = 120_000;
@@ -19,6 +30,7 @@ const OUTPUT_CHARACTERS_MAX = 20_000;
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   const outputs = new Map<string, string>();
   const skips: Skip[] = [];
+  const fileMs: Record<string, number> = {};
   const running = new Set<string>();
   // Report no leaked handle before the first test starts, because files may still be loading.
   let hasStarted = false;
@@ -36,6 +48,10 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
         break;
       case 'test:complete':
         running.delete(keyOf(event.data));
+        if (event.data.nesting === 0) {
+          const file = shortName(event.data.file ?? '');
+          fileMs[file] = (fileMs[file] ?? 0) + event.data.details.duration_ms;
+        }
         break;
       case 'test:pass':
         skips.push(...skipsOf(event.data));
@@ -56,8 +72,11 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
         break;
       }
       case 'test:summary':
-        if (event.data.file === undefined) process.send?.({ counts: event.data.counts, skips });
-        else if (!event.data.success) yield describeOutput(event.data.file, outputs);
+        if (event.data.file === undefined) {
+          // Node's type declarations lack the field `failed`.
+          const counts = event.data.counts as unknown as Counts;
+          process.send?.({ counts, skips, fileMs, cpuMs: cpuMsWithChildren() } satisfies Report);
+        } else if (!event.data.success) yield describeOutput(event.data.file, outputs);
         break;
       default:
         break;

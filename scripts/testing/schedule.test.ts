@@ -2,34 +2,27 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 
-import { type Job, jobsOf, runJobs } from './schedule.ts';
+import type { Job } from './plan.ts';
+import { runJobs } from './schedule.ts';
 
-test('jobsOf() has each file once: units, tests that wait, then the longest', () => {
-  const integration = ['cluster/dev', 'fault/bulk', 'fault/kill', 'library/live'].map(
-    (name) => `test/${name}.test.ts`,
-  );
-  const jobs = jobsOf({ simulated: [], units: [['a', 'b'], []], integration, flags: [] });
-  assert.deepEqual(
-    jobs.map(({ files, jobsMax }) => `${files.join()} ${jobsMax}`),
-    [
-      'a,b 3',
-      'test/library/live.test.ts 3',
-      'test/fault/kill.test.ts 2',
-      'test/cluster/dev.test.ts 2',
-      'test/fault/bulk.test.ts 2',
-    ],
-  );
-});
-
-test('runJobs() runs as many jobs at once as each of them allows', async () => {
-  const jobs = [3, 3, 3, 3, 2, 3].map((jobsMax): Job => ({ kind: 'units', files: [], jobsMax }));
-  const seen: number[] = [];
-  let running = 0;
-  await runJobs(jobs, async () => {
-    seen.push(++running);
-    await setImmediate();
-    running--;
+for (const [idleCores, expected] of [
+  [0.1, 2],
+  [1.5, 4],
+] as const) {
+  test(`runJobs() runs ${expected} jobs at once while ${idleCores} cores are idle`, async () => {
+    const jobs = Array.from('abcdefg', (file): Job => ({ kind: 'units', files: [file] }));
+    const ended: Job[] = [];
+    let running = 0;
+    let runningMax = 0;
+    const run = async (job: Job): Promise<void> => {
+      running++;
+      runningMax = Math.max(runningMax, running);
+      for (let turn = 0; turn < 10; turn++) await setImmediate();
+      running--;
+      ended.push(job);
+    };
+    await runJobs(jobs, run, () => setImmediate(idleCores));
+    assert.equal(runningMax, expected);
+    assert.deepEqual(ended, jobs);
   });
-  assert.deepEqual(seen, [1, 2, 3, 3, 2, 2]);
-  assert.equal(running, 0);
-});
+}
