@@ -15,19 +15,19 @@ concurrency:
 jobs:
   test:
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, ubuntu-24.04-arm]
+    # The tests need Debian's packages, and root for namespaces and mounts.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v5
         with:
-          # The test of a rolling upgrade builds the previous release from its commit.
+          # The tests build earlier releases from their commits.
           fetch-depth: 0
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-          cache: npm
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 iptables libfaketime etcd-server nats-server tmux sqlite3
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run

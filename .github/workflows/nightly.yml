@@ -1,4 +1,4 @@
-# The checks that take too long for every commit. Each takes its seeds from the time, and prints them.
+# The checks that take too long for every commit. Random runs take their seeds from the time, and print them.
 name: Nightly
 
 on:
@@ -66,19 +66,37 @@ jobs:
       - run: npm ci --no-audit --no-fund
       - run: npm run ${{ matrix.script }} -- --seconds 1800
 
-  long-tests:
+  deliberate-bugs:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 350
+    strategy:
+      fail-fast: false
+      matrix:
+        command: ['sim -- --mutations', 'sim:cluster -- --bugs', 'sim:sidecar -- --bugs']
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci --no-audit --no-fund
+      - run: npm run ${{ matrix.command }}
+
+  services:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 350
+    # The tests need Debian's packages, and root for namespaces and mounts.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v5
         with:
           # The tests build earlier releases from their commits.
           fetch-depth: 0
-      - uses: actions/setup-node@v5
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
         with:
-          node-version: 24
-          cache: npm
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 iptables libfaketime etcd-server nats-server tmux sqlite3
-      - run: npm ci --no-audit --no-fund
-      - run: npm ci --prefix test/compat --ignore-scripts --no-audit --no-fund
-      - run: npm run test:long
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/services

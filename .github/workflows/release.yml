@@ -22,23 +22,23 @@ jobs:
   package:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    # The tests need Debian's packages, and root for namespaces and mounts.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v5
         with:
           # The tests build earlier releases from their commits.
           fetch-depth: 0
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: The tag is the version, and the changelog has its date
         if: github.ref_type == 'tag' || inputs.publish
         run: |
           version=$(node -p 'require("./package.json").version')
           test "$GITHUB_REF" = "refs/tags/v$version"
           grep -E "^## $version \([0-9-]{10}\)$" CHANGELOG.md
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 iptables libfaketime etcd-server nats-server tmux sqlite3
       - run: .ci/run
-      - run: npm run test:long
       - run: npm pack
       - run: npx --yes publint@0.3.25 run --strict quorlite-*.tgz
       # The package has only ES modules, which `require` also loads in every supported Node.
