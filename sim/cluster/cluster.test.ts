@@ -1,11 +1,10 @@
 // A run bans real timers, so each has a process of its own.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { BUGS } from './bugs.ts';
-import { simulate } from './find-bug.ts';
+import { ALL_BUGS, editedSources } from './bug-sources.ts';
+import { findBug, simulate } from './find-bug.ts';
 
 test('a seed breaks no promise, and has the same trace twice', async () => {
   const output = await simulate(['--seed', '3']);
@@ -14,8 +13,15 @@ test('a seed breaks no promise, and has the same trace twice', async () => {
 });
 
 test('every deliberate bug still fits the source', () => {
-  for (const [file, right] of Object.values(BUGS).flat()) {
-    const source = readFileSync(new URL(`../../src/${file}`, import.meta.url), 'utf8');
-    assert.equal(source.split(right).length, 2, `${file} must have this once: ${right}`);
-  }
+  for (const [name, edits] of Object.entries(ALL_BUGS))
+    assert.ok(editedSources(edits).size > 0, name);
+});
+
+test('editedSources() refuses a text that is missing or ambiguous', () => {
+  for (const right of ['no such text', 'export'])
+    assert.throws(() => editedSources([['index.ts', right, '']]), /index.ts must have this once/);
+});
+
+test('findBug() refuses an unknown bug', async () => {
+  await assert.rejects(findBug('misspelled', 0), /no deliberate bug "misspelled"/);
 });

@@ -25,7 +25,7 @@ export function simulate(args: readonly string[], bug = '', main: string = MAIN)
 /**
  * Runs up to `seeds` seeds with a bug. Returns the first violation, or null if there is none.
  *
- * @throws if that seed also fails without the bug
+ * @throws if the simulator crashes, or that seed also fails without the bug
  */
 export async function findBug(
   bug: string,
@@ -38,7 +38,10 @@ export async function findBug(
     main,
   );
   const [line, seed = ''] = /^seed (\d+), .*$/m.exec(output) ?? [];
-  if (line === undefined) return null;
+  if (line === undefined) {
+    if (/\d+ seeds from /.test(output)) return null;
+    throw new Error(`The simulator did not finish with "${bug}": ${output}`);
+  }
   if (healthySeeds.has(`${main} ${seed}`)) return line;
   const healthy = await simulate(['--from', seed, '--seeds', '1'], '', main);
   if (/^seed \d+, /m.test(healthy)) throw new Error(`It fails without "${bug}" too: ${healthy}`);

@@ -2,20 +2,17 @@
 
 import { registerHooks } from 'node:module';
 
-import { SIDECAR_BUGS } from '../sidecar/bugs.ts';
-import { BUGS } from './bugs.ts';
+import { ALL_BUGS, editedSources } from './bug-sources.ts';
 
-const edits = { ...BUGS, ...SIDECAR_BUGS }[process.env['SIM_BUG'] ?? ''] ?? [];
+const name = process.env['SIM_BUG'] ?? '';
+const edits = ALL_BUGS[name];
+if (edits === undefined) throw new Error(`There is no deliberate bug "${name}". See bugs.ts.`);
+const sources = editedSources(edits);
 
 registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
-    const own = edits.filter(([file]) => url.endsWith(`/src/${file}`));
-    if (own.length === 0) return loaded;
-    const source = Buffer.from(loaded.source as Uint8Array).toString();
-    return {
-      ...loaded,
-      source: own.reduce((text, [, right, wrong]) => text.replace(right, wrong), source),
-    };
+    const source = sources.get(url);
+    return source === undefined ? loaded : { ...loaded, source };
   },
 });

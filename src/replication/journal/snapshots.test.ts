@@ -302,6 +302,7 @@ test('an existing snapshot stays usable while an identical one is created', () =
   store.finish(local, { position, config }, (_error, again) => (made = again));
   fixture.clock.drain();
   assert.deepEqual(made, snapshot);
+  assert.ok(seen.size > 0, 'finish() did not use the disk');
   for (const names of seen) assert.match(names, /\.db .*\.json/);
 });
 

@@ -365,11 +365,15 @@ test('a lost connection does not start an election while a lease may be valid', 
   cluster.get('n2').raft.connectionClosed('n1');
   cluster.partition(['n1'], ['n2', 'n3']);
   const end = cluster.now + 2000;
+  let leasedMs = 0;
   while (cluster.now < end) {
     cluster.run(10);
+    if (!leasesOf(cluster).includes('n1')) continue;
+    leasedMs += 10;
     const others = cluster.leaders().filter(({ id }) => id !== 'n1');
-    if (leasesOf(cluster).includes('n1')) assert.deepEqual(others, []);
+    assert.deepEqual(others, []);
   }
+  assert.ok(leasedMs > ET / 2, `n1 had its lease for only ${leasedMs} ms`);
 });
 
 test('a lease starts when the leader sent its message, not when the reply arrived', () => {
