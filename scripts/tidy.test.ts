@@ -13,12 +13,11 @@ const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   changelog: { 'CHANGELOG.md': '# Changes' },
   comments: { 'src/apps/cli/main.ts': 'export const a = 1;' },
   dead: { 'src/base/pure/a.ts': '' },
-  functions: { 'sim/a.ts': `function f() {\n${'a();\n'.repeat(70)}}` },
   imports: { 'src/apps/cli/main.ts': "import '../../../sim/a.ts';" },
   packages: { 'package.json': '{ "bin": { "a": "bin/a.js" } }' },
   places: { 'README.md': ['..', 'shared'].join('/') },
   sizes: { 'sim/a.ts': 'a;\n'.repeat(501) },
-  words: { 'sim/a.ts': 'enum A {}' },
+  words: { 'sim/a.ts': 'private a;' },
 };
 
 test('checkAll() runs every check', () => {
@@ -29,7 +28,7 @@ test('checkAll() runs every check', () => {
 });
 
 test('checkAll() orders what it finds by file and line', () => {
-  const fault = 'enum A {}\nenum B {}\n';
+  const fault = 'private a;\nprivate b;\n';
   const places = findings({ 'sim/b.ts': fault, 'sim/a.ts': fault }).map((text) =>
     text.slice(0, 'sim/a.ts:1'.length),
   );
@@ -37,13 +36,19 @@ test('checkAll() orders what it finds by file and line', () => {
 });
 
 test('checkAll() honors a suppression comment on the same line or the line above', () => {
-  assert.deepEqual(findings({ 'sim/a.ts': 'enum A {} // tidy-allow words: the wire says so' }), []);
-  assert.deepEqual(findings({ 'sim/a.ts': '// tidy-allow words: the wire\nenum A {}' }), []);
-  assert.equal(findings({ 'sim/a.ts': '// tidy-allow words: the wire\n\nenum A {}' }).length, 2);
-  assert.equal(findings({ 'sim/a.ts': '// tidy-allow sizes: the wire\nenum A {}' }).length, 2);
+  assert.deepEqual(
+    findings({ 'sim/a.ts': 'private a; // tidy-allow words: the wire says so' }),
+    [],
+  );
+  assert.deepEqual(findings({ 'sim/a.ts': '// tidy-allow words: the wire\nprivate a;' }), []);
+  assert.equal(findings({ 'sim/a.ts': '// tidy-allow words: the wire\n\nprivate a;' }).length, 2);
+  assert.equal(findings({ 'sim/a.ts': '// tidy-allow sizes: the wire\nprivate a;' }).length, 2);
 });
 
 test('checkAll() reports a suppression comment that gives no reason or is unused', () => {
-  assert.match(findings({ 'sim/a.ts': '// tidy-allow words\nenum A {}' }).join(), /needs a reason/);
+  assert.match(
+    findings({ 'sim/a.ts': '// tidy-allow words\nprivate a;' }).join(),
+    /needs a reason/,
+  );
   assert.match(findings({ 'sim/a.ts': '// tidy-allow words: a' }).join(), /suppresses no finding/);
 });

@@ -2,7 +2,6 @@ import { checkBugs } from './bugs.ts';
 import { checkChangelog } from './changelog.ts';
 import { checkComments } from './comments.ts';
 import { checkDead } from './dead.ts';
-import { checkFunctions } from './functions.ts';
 import { checkImports } from './imports.ts';
 import { checkPackages } from './packages.ts';
 import { checkPlaces } from './places.ts';
@@ -22,7 +21,6 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   changelog: checkChangelog,
   comments: checkComments,
   dead: checkDead,
-  functions: checkFunctions,
   imports: checkImports,
   packages: checkPackages,
   places: checkPlaces,

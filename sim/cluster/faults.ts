@@ -89,6 +89,7 @@ export class Faults {
     });
   }
 
+  // oxlint-disable-next-line max-lines-per-function -- one case for each fault
   #begin(fault: Fault, machine: Machine): Repair {
     const { world, machines, members } = this.#cluster;
     const { conditions } = world.network;

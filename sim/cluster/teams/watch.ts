@@ -19,6 +19,7 @@ interface Committed {
 }
 
 /** Starts the watch. Returns a function that ends it. */
+// oxlint-disable-next-line max-lines-per-function -- the hooks share their state
 export function watchMoves(cluster: Cluster, states: States): () => void {
   const { world } = cluster;
   const drain = Reflect.get(Replica.prototype, 'drain');

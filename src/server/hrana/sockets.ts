@@ -101,6 +101,7 @@ export class HranaSockets {
     }
   }
 
+  // oxlint-disable-next-line max-lines-per-function -- the handlers share one connection
   #take({
     request,
     socket,
