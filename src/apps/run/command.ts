@@ -5,12 +5,28 @@ import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { hasOnlyZombies } from './zombies.ts';
 
 /**
  * Reads the id of a process group from this process. When the pipe closes without a second line,
  * this process has died, so the watchdog kills that group and removes the directory in $0.
+ *
+ * Meanwhile it looks every second whether this process is stopped, as by Ctrl-Z, and pauses the
+ * group for that long. Otherwise the command would go on beside the copy that replaces it.
  */
-const WATCHDOG = 'read -r group && { read -r _ || { kill -9 "-$group"; rm -rf "$0"; }; }';
+const WATCHDOG = `
+read -r group || exit
+sent=CONT
+while sleep 1 && kill -0 "$$"; do
+  read -r state < "/proc/$PPID/stat" || state=$(ps -o state= -p "$PPID")
+  case \${state##*") "} in T*) due=STOP ;; *) due=CONT ;; esac
+  [ "$due" = "$sent" ] || kill "-$due" "-$group"
+  sent=$due
+done &
+read -r _ || { kill -9 "-$group"; rm -rf "$0"; }
+trap '' TERM
+kill -TERM "-$$"
+wait`;
 
 /** How long the command's other processes may take to end after the first has. */
 const STRAGGLERS_MS = 2000;
@@ -85,8 +101,9 @@ export class Command {
     const [code, signal] = (await once(this.#child, 'exit')) as [number | null, NodeJS.Signals];
     // A shell that the command has started with may have passed no signal on.
     const killAt = this.#killAt < Infinity ? this.#killAt : performance.now() + STRAGGLERS_MS;
+    const group = this.#child.pid as number;
     let hasOthers = this.#signalGroup('SIGTERM');
-    while (hasOthers && performance.now() < killAt) {
+    while (hasOthers && !hasOnlyZombies(group) && performance.now() < killAt) {
       await setTimeout(LOOK_MS);
       hasOthers = this.#signalGroup(0);
     }

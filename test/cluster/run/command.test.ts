@@ -1,6 +1,7 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
@@ -34,6 +35,17 @@ test('signals reach the command, and none of its processes outlives the node', a
   await program.prints(/hung up/);
   program.signal('SIGKILL');
   await until('the child to end', () => !isAlive(Number(child)) || null);
+});
+
+test('the command is paused for as long as its node is', async () => {
+  await using machines = await Machines.make(1);
+  const program = machines.start(0, [], ['sh', '-c', 'sleep 600 & echo "child $!"; wait']);
+  const [, child] = await program.prints(/child (\d+)/);
+  const isPaused = () => execFileSync('ps', ['-o', 'stat=', '-p', child]).includes('T');
+  program.signal('SIGSTOP');
+  await until('the child to pause', () => isPaused() || null);
+  program.signal('SIGCONT');
+  await until('the child to continue', () => !isPaused() || null);
 });
 
 test('SIGINT reaches a program behind a shell that passes no signal on', async () => {
