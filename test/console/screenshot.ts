@@ -1,5 +1,5 @@
-// node test/console/screenshot.ts: writes docs/console.png, the picture of the console in the
-// README. It shows a real cluster of three nodes under a light load, and needs Chromium.
+// node test/console/screenshot.ts: writes docs/console.png, the picture of the console in
+// docs/console.md. It shows a real cluster of three nodes under a light load, and needs Chromium.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

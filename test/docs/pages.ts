@@ -29,7 +29,7 @@ export interface Page {
 }
 
 const BLOCK =
-  /^( *)(`{3,}|~{3,})(\w*) ?(.*)\n([^]*?)^\1\2$(\s+<sub>Not run by the tests: .{10,}<\/sub>)?/gm;
+  /^( *)(`{3,}|~{3,})(\w*) ?(.*)\n([^]*?)^\1\2$(\s+(?:<!-- |<sub>)Not run by .+?: .{16,})?/gm;
 
 /** Reads all Markdown files. */
 export function readPages(): readonly Page[] {

@@ -21,7 +21,7 @@ const SEPARATOR = '-- next block --';
  * A page that contains this link assumes the cluster and the table from getting-started.md. The
  * test creates them before it runs the page's examples.
  */
-const NEEDS_CLUSTER = '[example cluster](getting-started.md';
+const NEEDS_CLUSTER = /\[example cluster\]\((?:docs\/)?getting-started\.md/;
 const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
 
@@ -40,7 +40,7 @@ export async function runPage(page: Page, packages?: string): Promise<void> {
   const blocks = page.blocks
     .filter(({ kind }) => kind !== 'marked')
     .map((block) => ({ ...block, code: replacePorts(block.code, firstPort) }));
-  if (page.prose.includes(NEEDS_CLUSTER)) await startCluster(stack, directory, firstPort);
+  if (NEEDS_CLUSTER.test(page.prose)) await startCluster(stack, directory, firstPort);
   const steps = stepsOf(blocks);
   await runScript(steps.map(scriptOf).join('\n'), directory, firstPort);
   for (const [at, step] of steps.entries()) {

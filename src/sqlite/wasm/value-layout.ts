@@ -1,7 +1,7 @@
 /**
  * The memory layout of a row in SQLite: an array of `struct sqlite3_value`. Reading it directly
- * saves two or three calls per value. The layout is not a public interface, so `self-test.ts`
- * checks it against the public functions before it is used.
+ * saves two or three calls per value. The layout is not a public interface, so `testValueLayout`
+ * in sqlite.ts checks it against the public functions before it is used.
  */
 
 import { TYPE } from '../result/row-source.ts';
