@@ -104,6 +104,13 @@ groups:
         annotations:
           summary: 'The replication chain of database {{ $labels.database }} is missing {{ $value }} of its members'
           runbook: docs/runbook/QuorliteChainMemberMissing.md
+      - alert: QuorliteFileUnprotected
+        expr: quorlite_unprotected_files > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The application on {{ $labels.instance }} has {{ $value }} files that are not protected'
+          runbook: docs/runbook/QuorliteFileUnprotected.md
       - alert: QuorliteClockWrong
         expr: abs(quorlite_clock_offset_seconds) > 2 or increase(quorlite_clock_steps_back_total[1h]) > 0
         for: 1m

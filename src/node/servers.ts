@@ -108,6 +108,7 @@ function reportsOf(
   { application, backups, archive, sinks, discovery, databases }: Parts,
   { sidecar }: NodeSettings,
 ) {
+  const { unprotected } = application;
   return {
     sections: (): Readonly<Record<string, unknown>> => ({
       ...(backups?.status ? { auto_backups: backups.status } : {}),
@@ -115,6 +116,7 @@ function reportsOf(
       ...(discovery === null ? {} : { disco: discovery.status() }),
       ...(sinks.status === null ? {} : { sinks: sinks.status }),
       ...(application.status === null ? {} : { application: application.status }),
+      ...(unprotected.all.length === 0 ? {} : { unprotected_files: unprotected.all }),
       ...sidecar?.sections(),
     }),
     isActive: (): boolean => application.isActive,
@@ -125,6 +127,11 @@ function reportsOf(
       writeHistoryMetrics(out, databases.history, archive?.status ?? null);
       writeClockMetrics(out, databases.clock);
       writePlacementMetrics(out, databases.placement.counts());
+      out.gauge(
+        'quorlite_unprotected_files',
+        'Files of the application whose content the cluster does not have.',
+        unprotected.all.length,
+      );
       sidecar?.writeMetrics(out);
     },
   };

@@ -75,6 +75,11 @@ export class Command {
     this.exited = this.#wait();
   }
 
+  /** The id of the first process. */
+  get pid(): number {
+    return this.#child.pid as number;
+  }
+
   /** Sends a signal to the first process. */
   signal(name: NodeJS.Signals): void {
     this.#child.kill(name);

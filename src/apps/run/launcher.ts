@@ -10,12 +10,14 @@ import { type Link, LINK_VARIABLE } from '../../server/driver/protocol.ts';
 import { DriverServer } from '../../server/driver/server.ts';
 import { Command } from './command.ts';
 import { type DatabaseSources, databasesOf } from './databases.ts';
+import type { SqliteWatcher } from './watcher/sqlite-watcher.ts';
 
 /** What is started, and with which files. */
 export interface Launch extends DatabaseSources {
   readonly words: readonly string[];
   /** Patterns of the absolute paths that stay ordinary files. */
   readonly excluded: readonly string[];
+  readonly watcher: SqliteWatcher;
   /** Aborted when the node is to stop. If its reason is SIGINT, the copy gets that signal. */
   readonly signal: AbortSignal;
 }
@@ -36,7 +38,7 @@ export class Launcher {
 
   /** Each copy has a socket of its own, so a process that has escaped reaches no later term. */
   async start(term: Term): Promise<Copy> {
-    const { files, local, words, excluded, signal } = this.#launch;
+    const { files, local, words, excluded, watcher, signal } = this.#launch;
     await files.prepare(local);
     const scratch = mkdtempSync(path.join(tmpdir(), 'quorlite-'));
     const link = { socket: `${scratch}/node`, outdated: `${scratch}/outdated`, local: excluded };
@@ -54,13 +56,15 @@ export class Launcher {
       rmSync(scratch, { recursive: true, force: true });
     };
     const environment = environmentOf(link);
+    const startedMs = Date.now();
     const command = await Command.start({ words, environment, scratch }).catch((error: unknown) => {
       cleanUp();
       throw error;
     });
     this.#running = command;
+    const ends = [command.exited.finally(cleanUp), watcher.follow(command, startedMs)] as const;
     return {
-      exited: command.exited.finally(cleanUp).then((code) => (isMisled ? null : code)),
+      exited: Promise.all(ends).then(([code]) => (isMisled ? null : code)),
       stop: (graceMs) => command.stopLike(signal, graceMs),
     };
   }

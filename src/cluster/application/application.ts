@@ -1,3 +1,4 @@
+import type { Logger } from '../../base/pure/logger.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { STEP_MS } from '../catalog/parts.ts';
@@ -5,6 +6,7 @@ import type { DatabaseRegistry } from '../catalog/registry.ts';
 import { ApplicationFiles, type LocalFiles } from './files.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 import { Term } from './term.ts';
+import { UnprotectedFiles } from './unprotected.ts';
 import { Watch } from './watch.ts';
 
 /** The parts of a cluster's member. */
@@ -19,6 +21,7 @@ interface Entered {
  * the catalog, and is asked for the application's files.
  */
 export class Application {
+  readonly unprotected: UnprotectedFiles;
   readonly #local: LocalFiles | null;
   readonly #entered = Promise.withResolvers<Entered>();
   readonly #stopping = new AbortController();
@@ -27,7 +30,8 @@ export class Application {
   #hold: Promise<void> | null = null;
 
   /** `local` is null if the node runs no application. */
-  constructor(local: LocalFiles | null) {
+  constructor(local: LocalFiles | null, logger: Logger) {
+    this.unprotected = new UnprotectedFiles(logger);
     this.#local = local;
   }
 

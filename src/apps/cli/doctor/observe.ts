@@ -1,3 +1,4 @@
+import type { UnprotectedFile } from '../../../cluster/application/unprotected.ts';
 import type { ArchiveStatus } from '../../../cluster/archive/archiver.ts';
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import type { Reported } from '../../sidecar/health.ts';
@@ -9,6 +10,7 @@ interface Status {
   readonly node: { readonly current_time: string };
   readonly http: { readonly auth: string };
   readonly store: { readonly node_id: string; readonly election_timeout: string };
+  readonly unprotected_files?: readonly UnprotectedFile[];
   readonly sidecar?: Reported;
   /** Release 0.3 does not check its archive, and leaves out `isHealthy` and `losses`. */
   readonly archive?: Omit<ArchiveStatus, 'isHealthy' | 'losses'> & Partial<ArchiveStatus>;

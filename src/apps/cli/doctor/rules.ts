@@ -1,3 +1,4 @@
+import type { UnprotectedFile } from '../../../cluster/application/unprotected.ts';
 import { AGREED_MS } from '../../../cluster/clock/agreement.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { problemsOf, type Reported } from '../../sidecar/health.ts';
@@ -50,7 +51,12 @@ export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
 }
 
 /** Checks one node's metrics and clock offset. */
-export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): readonly Finding[] {
+export function judgeNode({
+  status,
+  metrics,
+  offsetMs,
+  roundTripMs,
+}: Observation): readonly Finding[] {
   const one = (name: string): number => samplesOf(metrics, name)[0]?.value ?? 0;
   if (one('members') === 0) {
     return [
@@ -76,6 +82,7 @@ export function judgeNode({ metrics, offsetMs, roundTripMs }: Observation): read
       'warning',
       `Check the disconnected members and the firewall. ${runbook('MemberMissing')}`,
     ]),
+    ...(status.unprotected_files ?? []).map(judgeFile),
     ...samplesOf(metrics, 'raft_has_leader').map(({ database, value }) =>
       judge('leader', `The node knows no leader of database ${database}`, [
         value === 0,
@@ -139,6 +146,11 @@ export function judgeSettings(nodes: readonly Observation[]): readonly Finding[]
     ...judgeEqual('configuration', '--election-timeout', timeouts),
     ...judgeEqual('configuration', 'Authentication', logins),
   ];
+}
+
+function judgeFile({ path, reason, remedy }: UnprotectedFile): Finding {
+  const advice = `${remedy}. ${runbook('FileUnprotected')}`;
+  return judge('files', `${path} is not protected: ${reason}`, [true, 'warning', advice]);
 }
 
 function judgeClock(aheadS: number, stepsBack: number): readonly Finding[] {

@@ -1,15 +1,24 @@
+import { realpathSync } from 'node:fs';
 import path from 'node:path';
 
 import { abortable } from '../../../base/system/abortable.ts';
 import { checkName } from '../../../cluster/catalog/names.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
 import { checkSettings } from '../../../node/check.ts';
+import { isLocal } from '../../../sdk/driver/store/link.ts';
 import { Launcher } from '../../run/launcher.ts';
 import { DiskFiles } from '../../run/local-files.ts';
+import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
 import { createLogger } from '../logger.ts';
 import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
+
+const REMEDY =
+  'Use --volume for its folder. Without that, only better-sqlite3 and node:sqlite are ' +
+  'replicated, in Node processes that keep the given NODE_OPTIONS: write ' +
+  'NODE_OPTIONS="$NODE_OPTIONS ..." in scripts. Where nothing can be mounted, quorlite sidecar ' +
+  'serves other drivers. If the file may be lost, name it in --exclude';
 
 /** `quorlite run`: resolves with the exit code once the command and the node have stopped. */
 export async function runCommand(options: RunOptions, words: readonly string[]): Promise<number> {
@@ -31,7 +40,15 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     const { files } = entered;
     // A file that does not belong here is reported now, and not when this node must take over.
     await files.prepare(local);
-    const launching = new Launcher({ files, local, names, words, excluded, signal });
+    const data = realpathSync(settings.directory);
+    await using watcher = await SqliteWatcher.start({
+      directory: process.cwd(),
+      isIgnored: (file) => file === data || isLocal({ local: excluded }, file),
+      remedy: REMEDY,
+      report: application.unprotected,
+      logger,
+    });
+    const launching = new Launcher({ files, local, names, words, excluded, watcher, signal });
     launcher = launching;
     const supervision = {
       start: launching.start.bind(launching),

@@ -39,7 +39,7 @@ export function findLink(): Link {
 }
 
 /** Whether the user has excluded the absolute path `file` from replication. */
-export function isLocal({ local }: Link, file: string): boolean {
+export function isLocal({ local }: Pick<Link, 'local'>, file: string): boolean {
   return local.some((pattern) => pattern === file || path.matchesGlob(file, pattern));
 }
 
