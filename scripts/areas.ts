@@ -9,9 +9,11 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   base: 'pure disk+system net',
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
+  volume: 'core fuse',
   database: 'state changes history replicas machine requests+pages relay session load workers .',
   cluster:
-    'discovery objects catalog+placement+history+clock+users+sinks+backups+archive application',
+    'discovery objects catalog+placement+history+clock+users+sinks+backups+archive ' +
+    'application+volume',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade . deprecated',
@@ -29,4 +31,5 @@ export const PURE: readonly string[] = [
   'sqlite/text',
   'sqlite/request',
   'sqlite/result',
+  'volume/core',
 ];

@@ -1,0 +1,145 @@
+import { NO_BYTES } from '../../base/pure/bytes.ts';
+import { CommitFinder } from './commit-finder.ts';
+import type { VolumeContext } from './context.ts';
+import { FileError, type Inode } from './inode.ts';
+import type { ByteRange } from './ports.ts';
+import { ask, PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
+import { HEADER_BYTES, isZero } from './sqlite-format.ts';
+
+/** The first bytes of this many files stay in memory. Each write needs those of its file. */
+const HEADS_MAX = 1024;
+
+/**
+ * The bytes of files, wherever they are: in the store's blocks, in a database, or in a scratch
+ * file. Stored blocks have no local copy, because the kernel caches them.
+ */
+export class Contents {
+  /** The files whose pages are a database. */
+  readonly finders: Map<Inode, CommitFinder> = new Map();
+  readonly #context: VolumeContext;
+  readonly #heads = new Map<Inode, Uint8Array>();
+
+  constructor(context: VolumeContext) {
+    this.#context = context;
+  }
+
+  /** Finds the database of a file, and with that its size. Call it before any other method. */
+  *attach(inode: Inode): Steps {
+    if (inode.database === null || this.finders.has(inode)) return;
+    const pageCount = yield* ask({ kind: 'page count', token: inode.database.token });
+    if (pageCount === null) return yield* this.#context.outbox.notice(inode, 'missing database');
+    inode.size = pageCount * PAGE_BYTES;
+    this.finders.set(inode, new CommitFinder(this.#context, inode, pageCount));
+  }
+
+  /** Returns null for a file of plain bytes. @throws {FileError} if its database is missing */
+  finderOf(inode: Inode): CommitFinder | null {
+    if (inode.database === null) return null;
+    const finder = this.finders.get(inode);
+    if (finder === undefined) throw new FileError('EIO');
+    return finder;
+  }
+
+  /** Returns fewer bytes at the end of the file. Changes in the outbox must be sent first. */
+  *read(inode: Inode, { position, length }: ByteRange): Steps<Uint8Array> {
+    const finder = this.finderOf(inode);
+    const range = { position, length: Math.min(length, inode.size - position) };
+    if (range.length <= 0) return NO_BYTES;
+    if (finder !== null) return yield* finder.main.read(range);
+    if (inode.home !== 'store') return this.#context.scratch.read(inode.ino, range);
+    return yield* ask({ kind: 'bytes', ino: inode.ino, ...range });
+  }
+
+  /** Returns the first `HEADER_BYTES` of a file, filled up with zeros. A write changes them. */
+  *head(inode: Inode): Steps<Uint8Array> {
+    const known = this.#heads.get(inode);
+    if (known !== undefined) return known;
+    const head = new Uint8Array(HEADER_BYTES);
+    head.set(yield* this.read(inode, { position: 0, length: HEADER_BYTES }));
+    const [oldest = inode] = this.#heads.keys();
+    if (this.#heads.size === HEADS_MAX) this.#heads.delete(oldest);
+    this.#heads.set(inode, head);
+    return head;
+  }
+
+  *write(inode: Inode, position: number, data: Uint8Array): Steps {
+    const { outbox, scratch } = this.#context;
+    const finder = this.finderOf(inode);
+    if (finder !== null) yield* finder.main.write(position, data);
+    else if (inode.home !== 'store') scratch.write(inode.ino, position, data);
+    else outbox.add({ kind: 'write', ino: inode.ino, position, data });
+    if (position < HEADER_BYTES)
+      this.#heads.get(inode)?.set(data.subarray(0, HEADER_BYTES - position), position);
+    this.#setSize(inode, Math.max(inode.size, position + data.length));
+  }
+
+  *resize(inode: Inode, size: number): Steps {
+    const { outbox, scratch } = this.#context;
+    const { ino, size: oldSize } = inode;
+    const finder = this.finderOf(inode);
+    if (finder !== null) yield* finder.main.resize(size);
+    else if (inode.home !== 'store') scratch.resize(ino, size);
+    else if (size < oldSize) outbox.add({ kind: 'cut', ino, size, oldSize });
+    this.#heads.get(inode)?.fill(0, size);
+    this.#setSize(inode, size);
+  }
+
+  /** @throws {FileError} unless the file may get this size */
+  checkRoom(inode: Inode, size: number): void {
+    const { limits, usage, scratch } = this.#context;
+    const growth = size - inode.size;
+    if (growth <= 0) return;
+    if (size > limits.fileBytes) throw new FileError(inode.database === null ? 'EFBIG' : 'ENOSPC');
+    const isFull = hasBlocks(inode) && usage.bytes + growth > limits.bytes;
+    if (isFull || scratch.freeBytes() <= 0) throw new FileError('ENOSPC');
+  }
+
+  /** Copies a file to the store's blocks, ahead of the outbox. No program sees them yet. */
+  *copyToBlocks(inode: Inode): Steps {
+    const { ino, size } = inode;
+    for (let position = 0; position < size; position += PIECE_BYTES) {
+      const data = yield* this.read(inode, { position, length: PIECE_BYTES });
+      if (!isZero(data))
+        yield { kind: 'changes', changes: [{ kind: 'write', ino, position, data }] };
+    }
+  }
+
+  /** Copies a file from the store's blocks to its scratch file, from the byte `start` on. */
+  *copyToScratch(inode: Inode, start: number): Steps {
+    for (let position = start; position < inode.size; position += PIECE_BYTES) {
+      const data = yield* this.read(inode, { position, length: PIECE_BYTES });
+      this.#context.scratch.write(inode.ino, position, data);
+    }
+  }
+
+  /** Deletes the content of a file where it is now. */
+  discard(inode: Inode): void {
+    const { outbox, scratch, usage } = this.#context;
+    const { ino, size, database } = inode;
+    this.#heads.delete(inode);
+    if (hasBlocks(inode)) {
+      if (size > 0) outbox.add({ kind: 'cut', ino, size: 0, oldSize: size });
+      usage.bytes -= size;
+    } else scratch.remove(ino);
+    if (database === null) return;
+    outbox.add({ kind: 'release', token: database.token });
+    this.finders.delete(inode);
+    inode.database = null;
+    usage.databases--;
+  }
+
+  #setSize(inode: Inode, size: number): void {
+    const { outbox, usage, nowNs } = this.#context;
+    if (hasBlocks(inode)) {
+      usage.bytes += size - inode.size;
+      outbox.save(inode);
+    }
+    inode.size = size;
+    inode.touch(nowNs());
+  }
+}
+
+/** Whether the store keeps an inode's content as plain bytes. */
+export function hasBlocks({ home, database }: Inode): boolean {
+  return home === 'store' && database === null;
+}

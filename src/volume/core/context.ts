@@ -1,0 +1,12 @@
+import type { Outbox } from './outbox.ts';
+import type { VolumePorts } from './ports.ts';
+import type { DatabaseToken, Usage, VolumeLimits } from './protocol.ts';
+
+/** What the parts of one volume share. */
+export interface VolumeContext extends VolumePorts {
+  readonly outbox: Outbox;
+  readonly limits: VolumeLimits;
+  /** What the store holds. */
+  readonly usage: { -readonly [K in keyof Usage]: number };
+  readonly newToken: () => DatabaseToken;
+}

@@ -1,0 +1,134 @@
+/**
+ * Every file begins as bytes. Between two transactions, a SQLite file becomes a database, and its
+ * journal and WAL become local. Whatever is not understood turns all three into bytes again, which
+ * is slower but always right. Programs see neither step, and each takes effect at once in the
+ * store.
+ */
+
+import { CommitFinder } from './commit-finder.ts';
+import { type Contents, hasBlocks } from './contents.ts';
+import type { VolumeContext } from './context.ts';
+import type { Inode, Slot } from './inode.ts';
+import { PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
+import { isHot, isSqlite, unstoredHeaderOf, usablePageCount, WAL } from './sqlite-format.ts';
+import type { Tree } from './tree.ts';
+
+/** The database to which a journal or a WAL belongs. */
+export interface Binding {
+  readonly finder: CommitFinder;
+  readonly role: 'wal' | 'journal';
+}
+
+/** Converts files between bytes and databases. */
+export class Conversions {
+  readonly bindings: Map<Inode, Binding> = new Map();
+  readonly #context: VolumeContext;
+  readonly #contents: Contents;
+  readonly #tree: Tree;
+
+  constructor(context: VolumeContext, contents: Contents, tree: Tree) {
+    this.#context = context;
+    this.#contents = contents;
+    this.#tree = tree;
+  }
+
+  bind(companion: Inode, binding: Binding): void {
+    binding.finder.companions.set(binding.role, companion);
+    this.bindings.set(companion, binding);
+  }
+
+  unbind(companion: Inode, { finder, role }: Binding): void {
+    finder.companions.delete(role);
+    this.bindings.delete(companion);
+  }
+
+  /** Returns the files that SQLite would take for the WAL and the journal of a name. */
+  *companionsAt({ parent, name }: Slot): Steps<Map<Binding['role'], Inode>> {
+    const companions = new Map<Binding['role'], Inode>();
+    for (const role of ['wal', 'journal'] as const) {
+      const found = yield* this.#tree.find({ parent, name: `${name}-${role}` });
+      if (found !== null) companions.set(role, found);
+    }
+    return companions;
+  }
+
+  /** Makes the file at `slot` a database, if it can be one. `newWal` has just got its header. */
+  *toDatabase(slot: Slot, newWal: Inode | null): Steps {
+    const { outbox, usage, limits } = this.#context;
+    yield* outbox.flush();
+    const inode = yield* this.#tree.find(slot);
+    if (inode === null || !inode.isFile || !hasBlocks(inode)) return;
+    const header = yield* this.#contents.head(inode);
+    const companions = yield* this.companionsAt(slot);
+    if (!isSqlite(header) || !(yield* this.#areIdle(companions, newWal))) return;
+    const pageCount = usablePageCount(header);
+    if (
+      pageCount === null ||
+      pageCount * PAGE_BYTES > inode.size ||
+      usage.databases >= limits.databases
+    )
+      return yield* outbox.notice(inode, 'kept as bytes');
+    const finder = yield* this.#fill(inode, pageCount);
+    for (const [role, companion] of companions) {
+      yield* this.#tree.localize(companion);
+      this.bind(companion, { finder, role });
+    }
+    yield* outbox.flush();
+    const range = { position: 0, length: WAL.headerBytes };
+    if (newWal !== null && !(yield* finder.onWalWritten(newWal, range)))
+      yield* this.toBytes(finder);
+  }
+
+  /** Stores a database and its companions as the bytes that they have now. */
+  *toBytes(finder: CommitFinder): Steps {
+    const { outbox, usage } = this.#context;
+    const { inode } = finder;
+    yield* this.#contents.copyToBlocks(inode);
+    yield* this.publishCompanions(finder);
+    this.#contents.discard(inode);
+    usage.bytes += inode.size;
+    outbox.save(inode);
+    outbox.mustWait = true;
+    yield* outbox.flush();
+  }
+
+  /** Makes the companions of a database ordinary files, with the outbox's next changes. */
+  *publishCompanions(finder: CommitFinder): Steps {
+    for (const [role, companion] of finder.companions) {
+      yield* this.#tree.publish(companion);
+      this.unbind(companion, { finder, role });
+    }
+  }
+
+  /** Whether these companions add nothing to their main file. */
+  *#areIdle(companions: ReadonlyMap<Binding['role'], Inode>, newWal: Inode | null): Steps<boolean> {
+    for (const [role, companion] of companions) {
+      if (!companion.isFile || !hasBlocks(companion) || companion.links > 1) return false;
+      if (role === 'wal' && companion.size > 0 && companion !== newWal) return false;
+      if (role === 'journal' && isHot(yield* this.#contents.head(companion))) return false;
+    }
+    return newWal === null || companions.get('wal') === newWal;
+  }
+
+  *#fill(inode: Inode, pageCount: number): Steps<CommitFinder> {
+    const { outbox, usage, newToken } = this.#context;
+    const header = unstoredHeaderOf(yield* this.#contents.head(inode));
+    const token = newToken();
+    const end = pageCount * PAGE_BYTES;
+    yield { kind: 'create', token, path: inode.path };
+    for (let position = 0; position < end; position += PIECE_BYTES) {
+      const length = Math.min(PIECE_BYTES, end - position);
+      const data = yield* this.#contents.read(inode, { position, length });
+      yield { kind: 'fill', token, data, isLast: position + length === end };
+    }
+    yield* this.#contents.copyToScratch(inode, end);
+    this.#contents.discard(inode);
+    inode.database = { token, header };
+    usage.databases++;
+    outbox.save(inode);
+    outbox.add({ kind: 'moved' });
+    const finder = new CommitFinder(this.#context, inode, pageCount);
+    this.#contents.finders.set(inode, finder);
+    return finder;
+  }
+}

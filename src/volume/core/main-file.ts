@@ -1,0 +1,93 @@
+import { must } from '../../base/pure/assert.ts';
+import type { Inode } from './inode.ts';
+import { pageAt, PageSet, pagesIn, piecesOf } from './page-set.ts';
+import type { ByteRange, Scratch } from './ports.ts';
+import { ask, type DatabaseLink, PAGE_BYTES, type Steps } from './protocol.ts';
+import { restoreHeader } from './sqlite-format.ts';
+
+/**
+ * The bytes of a SQLite file whose pages are a database. The two differ during a transaction, and
+ * while a WAL has commits. So each page is either in the scratch file, or equal in both. Nothing is
+ * copied before it is needed.
+ */
+export class MainFile {
+  readonly #inode: Inode;
+  readonly #scratch: Scratch;
+  /** The scratch file has these pages, and all after `#lastShared`. */
+  readonly #own = new PageSet();
+  #lastShared: number;
+
+  constructor(inode: Inode, scratch: Scratch, pageCount: number) {
+    this.#inode = inode;
+    this.#scratch = scratch;
+    this.#lastShared = pageCount;
+  }
+
+  get link(): DatabaseLink {
+    return must(this.#inode.database, () => `Inode ${this.#inode.ino} has no database`);
+  }
+
+  *read(range: ByteRange): Steps<Uint8Array> {
+    const data = yield* this.readPages([...pagesIn(range)]);
+    const start = range.position % PAGE_BYTES;
+    return data.subarray(start, start + range.length);
+  }
+
+  /** Returns pages, whose numbers ascend. Those for which `newer` has content get that instead. */
+  *readPages(
+    numbers: readonly number[],
+    newer: (page: number) => Uint8Array | null = () => null,
+  ): Steps<Uint8Array> {
+    const found = numbers.map((page) => newer(page) ?? this.#readOwn(page));
+    const shared = numbers.filter((_, at) => found[at] === null);
+    if (shared.length === numbers.length) return yield* this.fetch(shared);
+    const fetched = yield* this.fetch(shared);
+    const data = new Uint8Array(numbers.length * PAGE_BYTES);
+    let next = 0;
+    for (const [at, page] of found.entries())
+      data.set(page ?? pageAt(fetched, next++), at * PAGE_BYTES);
+    return data;
+  }
+
+  *write(position: number, data: Uint8Array): Steps {
+    const pages = [...pagesIn({ position, length: data.length })];
+    if (position % PAGE_BYTES !== 0 || data.length % PAGE_BYTES !== 0) yield* this.preserve(pages);
+    this.#scratch.write(this.#inode.ino, position, data);
+    this.#own.addAll(pages);
+  }
+
+  *resize(size: number): Steps {
+    yield* this.preserve(pagesIn({ position: size, length: 0 }));
+    this.#lastShared = Math.min(this.#lastShared, Math.floor(size / PAGE_BYTES));
+    this.#scratch.resize(this.#inode.ino, size);
+  }
+
+  /** Copies pages to the scratch file, so that the database can change them. */
+  *preserve(pages: Iterable<number>): Steps {
+    for (const { numbers } of piecesOf(pages, (page) => this.#isShared(page))) {
+      const data = yield* this.fetch(numbers);
+      for (const [at, page] of numbers.entries())
+        this.#scratch.write(this.#inode.ino, (page - 1) * PAGE_BYTES, pageAt(data, at));
+      this.#own.addAll(numbers);
+    }
+  }
+
+  /** Returns pages as the database has them. */
+  *fetch(numbers: readonly number[]): Steps<Uint8Array> {
+    if (numbers.length === 0) return new Uint8Array();
+    const { token, header } = this.link;
+    const data = yield* ask({ kind: 'pages', token, numbers });
+    if (numbers[0] === 1) restoreHeader(data, header);
+    return data;
+  }
+
+  #readOwn(page: number): Uint8Array | null {
+    if (this.#isShared(page)) return null;
+    const range = { position: (page - 1) * PAGE_BYTES, length: PAGE_BYTES };
+    return this.#scratch.read(this.#inode.ino, range);
+  }
+
+  #isShared(page: number): boolean {
+    return page <= this.#lastShared && !this.#own.has(page);
+  }
+}

@@ -1,0 +1,137 @@
+import { hasBlocks } from './contents.ts';
+import type { VolumeContext } from './context.ts';
+import { FileError, type Home, type Inode, MODE, pathOf, type Slot } from './inode.ts';
+import type { Steps } from './protocol.ts';
+import type { SqliteFiles } from './sqlite-files.ts';
+import { isExcluded, type NewInode, type Tree } from './tree.ts';
+
+/** What a rename does with an inode that has the new name; see renameat2(2). */
+export type RenameMode = 'replace' | 'keep' | 'exchange';
+
+/** The calls that change names. Each waits for the cluster if it changes a stored one. */
+export class Names {
+  readonly #context: VolumeContext;
+  readonly #tree: Tree;
+  readonly #sqlite: SqliteFiles;
+
+  constructor(context: VolumeContext, tree: Tree, sqlite: SqliteFiles) {
+    this.#context = context;
+    this.#tree = tree;
+    this.#sqlite = sqlite;
+  }
+
+  /** Makes an inode. The caller decides whether that waits. */
+  *create(slot: Slot, given: NewInode): Steps<Inode> {
+    yield* this.#checkFree(slot);
+    const type = given.mode & MODE.type;
+    const isLocal =
+      slot.parent.home !== 'store' || this.#isExcluded(pathOf(slot), type === MODE.directory);
+    const usual = isLocal ? 'excluded' : 'store';
+    const make = (home: Home | null): Inode => this.#tree.create(slot, given, home ?? usual);
+    return type === MODE.file ? yield* this.#sqlite.create(slot, make) : make(null);
+  }
+
+  *link(inode: Inode, to: Slot): Steps {
+    if (inode.links === 0) throw new FileError('ENOENT');
+    yield* this.#checkFree(to);
+    yield* this.#sqlite.beforeNaming(inode, to);
+    yield* this.#tree.publish(inode);
+    yield* this.#tree.publish(to.parent);
+    this.#tree.link(to, inode);
+    this.#context.outbox.mustWait = true;
+  }
+
+  /** Removes a file's name, or an empty directory. */
+  *remove(slot: Slot): Steps {
+    const { outbox, excluded } = this.#context;
+    const inode = yield* this.#existing(slot);
+    yield* this.#checkEmpty(inode);
+    outbox.mustWait ||= inode.home === 'store';
+    if (inode.home === 'excluded' || inode.isDirectory) excluded?.remove(pathOf(slot));
+    yield* this.#sqlite.unlink(slot, inode);
+    // A temporary file is deleted before it is written. No other machine needs its content.
+    const isTemporary = inode.links === 0 && inode.opens > 0 && inode.size === 0;
+    if (isTemporary && hasBlocks(inode)) yield* this.#tree.localize(inode);
+    this.#tree.collect(inode);
+  }
+
+  *rename(from: Slot, to: Slot, mode: RenameMode): Steps {
+    const inode = yield* this.#existing(from);
+    if (mode === 'exchange') return yield* this.#exchange(from, to);
+    const replaced = yield* this.#tree.find(to);
+    if (replaced === null || mode === 'keep') yield* this.#checkFree(to);
+    if (replaced === inode) return;
+    if (replaced !== null) yield* this.#checkEmpty(replaced);
+    const replacesDatabase = replaced !== null && replaced.database !== null;
+    yield* this.#sqlite.beforeNaming(inode, to);
+    yield* this.#publishUnlessExcluded(inode, pathOf(to));
+    if (inode.home === 'store') yield* this.#tree.publish(to.parent);
+    this.#context.outbox.mustWait ||= inode.home === 'store' || replaced?.home === 'store';
+    if (replaced !== null) {
+      yield* this.#sqlite.beforeRemoval(replaced);
+      this.#tree.unlink(to, replaced);
+      this.#tree.collect(replaced);
+    }
+    this.#context.excluded?.move(pathOf(from), pathOf(to));
+    this.#tree.unlink(from, inode);
+    this.#arrive(to, inode);
+    if (replacesDatabase) yield* this.#sqlite.onReplaced(to);
+  }
+
+  *#exchange(from: Slot, to: Slot): Steps {
+    const first = yield* this.#existing(from);
+    const second = yield* this.#existing(to);
+    yield* this.#sqlite.beforeNaming(first, to);
+    yield* this.#sqlite.beforeNaming(second, from);
+    yield* this.#publishUnlessExcluded(first, null);
+    yield* this.#publishUnlessExcluded(second, null);
+    this.#tree.unlink(from, first);
+    this.#tree.unlink(to, second);
+    this.#arrive(to, first);
+    this.#arrive(from, second);
+    this.#context.outbox.mustWait = true;
+  }
+
+  #arrive(slot: Slot, inode: Inode): void {
+    this.#tree.link(slot, inode);
+    const mayHaveDatabase = inode.isDirectory || inode.database !== null;
+    if (inode.home === 'store' && mayHaveDatabase) this.#context.outbox.add({ kind: 'moved' });
+  }
+
+  /**
+   * Stores all of `inode` and its descendants that may not stay local at the new `path`, if any.
+   */
+  *#publishUnlessExcluded(inode: Inode, path: string | null): Steps {
+    const { excluded, outbox } = this.#context;
+    if (inode.home === 'excluded' && path !== null && this.#isExcluded(path, inode.isDirectory))
+      return;
+    yield* this.#tree.publish(inode);
+    if (!inode.isDirectory || excluded === null || excluded.list(inode.path).size === 0) return;
+    for (const [name, child] of yield* this.#tree.entries(inode)) {
+      if (child.home === 'scratch') continue;
+      yield* this.#publishUnlessExcluded(child, path === null ? null : `${path}/${name}`);
+      yield* outbox.flush();
+    }
+  }
+
+  #isExcluded(path: string, isDirectory: boolean): boolean {
+    const { excluded } = this.#context;
+    return excluded !== null && isExcluded(excluded, path, isDirectory);
+  }
+
+  *#existing(slot: Slot): Steps<Inode> {
+    const inode = yield* this.#tree.find(slot);
+    if (inode === null) throw new FileError('ENOENT');
+    return inode;
+  }
+
+  *#checkFree(slot: Slot): Steps {
+    if (slot.parent.links === 0) throw new FileError('ENOENT');
+    if ((yield* this.#tree.find(slot)) !== null) throw new FileError('EEXIST');
+  }
+
+  *#checkEmpty(inode: Inode): Steps {
+    if (inode.isDirectory && (yield* this.#tree.entries(inode)).size > 0)
+      throw new FileError('ENOTEMPTY');
+  }
+}

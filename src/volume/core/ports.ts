@@ -1,0 +1,46 @@
+/** What a volume's core needs of its machine. All calls are synchronous. */
+
+import type { Attributes, InodeNumber } from './protocol.ts';
+
+/** One local file for each inode that needs it. None is synced, or read in a later term. */
+export interface Scratch {
+  /** Returns exactly `length` bytes. What was never written reads as zeros. */
+  read(ino: InodeNumber, range: ByteRange): Uint8Array;
+  write(ino: InodeNumber, position: number, data: Uint8Array): void;
+  resize(ino: InodeNumber, size: number): void;
+  remove(ino: InodeNumber): void;
+  /** How much the volume may still put on this machine's disk. */
+  freeBytes(): number;
+}
+
+/** A part of a file. */
+export interface ByteRange {
+  readonly position: number;
+  readonly length: number;
+}
+
+/**
+ * Keeps the excluded files on this machine, from term to term. Paths are relative to the volume.
+ */
+export interface ExcludedFiles {
+  /** Whether a pattern matches the path, or one of its directories. */
+  matches(path: string): boolean;
+  list(directory: string): ReadonlyMap<string, Omit<Attributes, 'ino'>>;
+  /** Makes the regular file at `path` the scratch file of an inode. */
+  adopt(path: string, ino: InodeNumber): void;
+  /** Puts a new inode at `path`. A regular file shares its content with its scratch file. */
+  create(path: string, attributes: Attributes): void;
+  update(path: string, attributes: Attributes): void;
+  move(from: string, to: string): void;
+  /** Removes whatever is at `path`, if anything. */
+  remove(path: string): void;
+}
+
+/** The ports of a volume's core. */
+export interface VolumePorts {
+  readonly scratch: Scratch;
+  /** Null if nothing is excluded. */
+  readonly excluded: ExcludedFiles | null;
+  /** The time since 1970. */
+  readonly nowNs: () => bigint;
+}

@@ -1,0 +1,172 @@
+/**
+ * What a volume's core tells and asks its store. The store commits messages in their order, so what
+ * survives a failure is a beginning of them. An answer includes the effect of all earlier messages.
+ */
+
+/** The number of an inode. */
+export type InodeNumber = number;
+
+/** The inode of the volume's own directory. */
+export const ROOT: InodeNumber = 1;
+
+/** The only page size with which a SQLite file becomes a database. */
+export const PAGE_BYTES = 4096;
+
+/** The most content in one message or answer. */
+export const PIECE_BYTES = 1_048_576;
+
+/** Names a database for as long as a file uses it, also through restores and renames. */
+export type DatabaseToken = string;
+
+/** Where the pages of a SQLite file are. */
+export interface DatabaseLink {
+  readonly token: DatabaseToken;
+  /** The bytes of page 1 that a database does not keep; see `unstoredHeaderOf`. */
+  readonly header: Uint8Array;
+}
+
+/** What `stat` tells of an inode. In names and targets, each character stands for one byte. */
+export interface Attributes {
+  readonly ino: InodeNumber;
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly links: number;
+  readonly size: number;
+  readonly device: number;
+  readonly atimeNs: bigint;
+  readonly mtimeNs: bigint;
+  readonly ctimeNs: bigint;
+  /** The target of a symbolic link, or null. */
+  readonly target: string | null;
+}
+
+/** An inode in the store. With a `database`, that has the content and the size. */
+export interface StoredInode extends Attributes {
+  readonly database: DatabaseLink | null;
+}
+
+/** A name in a directory. */
+export interface StoredEntry {
+  readonly name: string;
+  readonly inode: StoredInode;
+}
+
+/** A change of names, attributes or bytes. */
+export type FolderChange =
+  | { readonly kind: 'inode'; readonly inode: StoredInode }
+  | { readonly kind: 'remove'; readonly ino: InodeNumber }
+  | {
+      readonly kind: 'link';
+      readonly parent: InodeNumber;
+      readonly name: string;
+      readonly ino: InodeNumber;
+    }
+  | { readonly kind: 'unlink'; readonly parent: InodeNumber; readonly name: string }
+  | {
+      readonly kind: 'write';
+      readonly ino: InodeNumber;
+      readonly position: number;
+      readonly data: Uint8Array;
+    }
+  /** Deletes the bytes from `size` on. There are none from `oldSize` on. */
+  | {
+      readonly kind: 'cut';
+      readonly ino: InodeNumber;
+      readonly size: number;
+      readonly oldSize: number;
+    }
+  /** No file uses this database any more. */
+  | { readonly kind: 'release'; readonly token: DatabaseToken }
+  /** The path of a database may have changed. */
+  | { readonly kind: 'moved' };
+
+/** Something that the core tells its store. */
+export type Message =
+  /** All of these take effect together. */
+  | { readonly kind: 'changes'; readonly changes: readonly FolderChange[] }
+  /** Makes an empty database for the file at `path`. It counts once an inode names it. */
+  | { readonly kind: 'create'; readonly token: DatabaseToken; readonly path: string }
+  /** Appends pages to a database that no inode names yet. */
+  | {
+      readonly kind: 'fill';
+      readonly token: DatabaseToken;
+      readonly data: Uint8Array;
+      readonly isLast: boolean;
+    }
+  /** A part of a commit. The numbers ascend through all its parts. */
+  | {
+      readonly kind: 'commit';
+      readonly token: DatabaseToken;
+      readonly numbers: readonly number[];
+      readonly data: Uint8Array;
+      readonly isLast: boolean;
+    }
+  | ({ readonly kind: 'notice' } & Notice);
+
+/** Something about a file that its operator should know. */
+export interface Notice {
+  readonly path: string;
+  readonly subject: 'kept as bytes' | 'mapped' | 'missing database' | 'repaired';
+}
+
+/** Something that the core asks its store. */
+export type Question =
+  /** Some entries of a directory that follow the name `after`, in order. */
+  | { readonly kind: 'list'; readonly ino: InodeNumber; readonly after: string }
+  | {
+      readonly kind: 'bytes';
+      readonly ino: InodeNumber;
+      readonly position: number;
+      readonly length: number;
+    }
+  | { readonly kind: 'page count'; readonly token: DatabaseToken }
+  | { readonly kind: 'pages'; readonly token: DatabaseToken; readonly numbers: readonly number[] };
+
+/** The answer to each kind of question. */
+export interface Answers {
+  readonly list: { readonly entries: readonly StoredEntry[]; readonly hasMore: boolean };
+  readonly bytes: Uint8Array;
+  /** Null if the cluster lacks the database. */
+  readonly 'page count': number | null;
+  readonly pages: Uint8Array;
+}
+
+/** What the core yields. The bytes in it are valid only until the core is resumed. */
+export type StoreRequest = Message | { readonly kind: 'question'; readonly question: Question };
+
+/**
+ * Work of the core. Its driver passes each request to the store, and resumes it with any answer.
+ */
+export type Steps<T = void> = Generator<StoreRequest, T, unknown>;
+
+/** How much a volume holds, or may hold. */
+export interface Usage {
+  /** The sizes of all files that are not databases. */
+  readonly bytes: number;
+  readonly inodes: number;
+  readonly databases: number;
+}
+
+/** The limits of a volume. */
+export interface VolumeLimits extends Usage {
+  /** The size of one file. */
+  readonly fileBytes: number;
+  /** A commit with more pages writes its database anew. */
+  readonly commitPages: number;
+}
+
+/** What the core must know at the start of a term. */
+export interface VolumeStart {
+  readonly root: StoredInode;
+  readonly nextIno: InodeNumber;
+  readonly usage: Usage;
+  readonly limits: VolumeLimits;
+  /** A random text, with which the tokens of this term begin. */
+  readonly tokenPrefix: string;
+}
+
+/** Asks the store. */
+export function* ask<Q extends Question>(question: Q): Steps<Answers[Q['kind']]> {
+  return (yield { kind: 'question', question }) as Answers[Q['kind']];
+}

@@ -1,0 +1,164 @@
+/**
+ * Finds the commits in a WAL by the rule of SQLite's recovery: a commit counts if the salts and the
+ * checksums of all frames up to it are right. A commit mark alone says nothing, because a large
+ * transaction overwrites frames and corrects their checksums last, and the kernel splits writes.
+ * Locks and syncs say nothing either, because some modes have none.
+ */
+
+import { equalBytes } from '../../base/pure/bytes.ts';
+import type { PageSet } from './page-set.ts';
+import type { ByteRange } from './ports.ts';
+import { PAGE_BYTES } from './protocol.ts';
+import { frameBytesOf, viewOf, WAL } from './sqlite-format.ts';
+
+/** The bytes of a WAL. */
+export interface WalBytes {
+  size(): number;
+  read(range: ByteRange): Uint8Array;
+}
+
+/** A commit: how many frames the WAL has with it, and how many pages the database. */
+interface WalCommit {
+  readonly frames: number;
+  readonly pageCount: number;
+}
+
+type Checksum = readonly [number, number];
+
+const FRAME_BYTES = WAL.frameHeaderBytes + PAGE_BYTES;
+
+/** The valid frames that follow one header. */
+export class WalIndex {
+  readonly #wal: WalBytes;
+  readonly #header: Uint8Array;
+  /** The page of each valid frame. The last ones may not be committed. */
+  readonly #frames: number[] = [];
+  readonly #commits: WalCommit[] = [];
+  /** The newest committed frame of each page. */
+  readonly #newest = new Map<number, number>();
+  /** The checksum of the last valid frame, or of the header. */
+  #checksum: Checksum;
+
+  /** Returns an index without frames, or null unless the WAL has a valid header for our pages. */
+  static of(wal: WalBytes): WalIndex | null {
+    const header = wal.read({ position: 0, length: WAL.headerBytes });
+    if (frameBytesOf(header) !== FRAME_BYTES) return null;
+    const index = new WalIndex(wal, header);
+    return isSame(index.#add([0, 0], header.subarray(0, 24)), index.#checksum) ? index : null;
+  }
+
+  constructor(wal: WalBytes, header: Uint8Array) {
+    this.#wal = wal;
+    this.#header = header;
+    this.#checksum = checksumAt(header, 24);
+  }
+
+  /** The size of the database after the last commit, or null if there is none. */
+  get pageCount(): number | null {
+    return this.#commits.at(-1)?.pageCount ?? null;
+  }
+
+  /** Where the last commit ends in the WAL. */
+  get committedBytes(): number {
+    return startOf(this.#committedFrames);
+  }
+
+  /** The pages that any commit has changed. */
+  get pages(): Iterable<number> {
+    return this.#newest.keys();
+  }
+
+  /** The pages of the last commit. Other connections never see it if its writer has died. */
+  get lastPages(): Iterable<number> {
+    return this.#frames.slice(this.#commits.at(-2)?.frames ?? 0, this.#committedFrames);
+  }
+
+  has(page: number): boolean {
+    return this.#newest.has(page);
+  }
+
+  /** Returns the committed content of a page, or null if the WAL has none. */
+  read(page: number): Uint8Array | null {
+    const frame = this.#newest.get(page);
+    if (frame === undefined) return null;
+    return this.#wal.read({ position: startOf(frame) + WAL.frameHeaderBytes, length: PAGE_BYTES });
+  }
+
+  /** Follows a change from `position` on. Adds the pages whose committed content it has changed. */
+  onChanged(position: number, changed: PageSet): void {
+    const frame = Math.floor((position - WAL.headerBytes) / FRAME_BYTES);
+    if (frame > this.#frames.length) return;
+    if (frame < this.#committedFrames) this.#takeBack(frame, changed);
+    if (frame < this.#frames.length) this.#cut(frame);
+    while (this.#takeFrame(changed));
+  }
+
+  get #committedFrames(): number {
+    return this.#commits.at(-1)?.frames ?? 0;
+  }
+
+  /** Undoes the commits from `frame` on. A writer overwrites one whose writer died unannounced. */
+  #takeBack(frame: number, changed: PageSet): void {
+    const end = this.#committedFrames;
+    while (this.#committedFrames > frame) this.#commits.pop();
+    changed.addAll(this.#frames.slice(this.#committedFrames, end));
+    this.#newest.clear();
+    for (let at = 0; at < this.#committedFrames; at++)
+      this.#newest.set(this.#frames[at] as number, at);
+  }
+
+  #cut(frame: number): void {
+    this.#frames.length = frame;
+    const position = frame === 0 ? 24 : startOf(frame - 1) + 16;
+    this.#checksum = checksumAt(this.#wal.read({ position, length: 8 }), 0);
+  }
+
+  /** Adds the next frame if it is valid, and returns whether it was. */
+  #takeFrame(changed: PageSet): boolean {
+    const position = startOf(this.#frames.length);
+    if (position + FRAME_BYTES > this.#wal.size()) return false;
+    const frame = this.#wal.read({ position, length: FRAME_BYTES });
+    const page = viewOf(frame).getUint32(0);
+    if (page === 0 || !equalBytes(frame.subarray(8, 16), this.#header.subarray(16, 24)))
+      return false;
+    const ofHeader = this.#add(this.#checksum, frame.subarray(0, 8));
+    const checksum = this.#add(ofHeader, frame.subarray(WAL.frameHeaderBytes));
+    if (!isSame(checksum, checksumAt(frame, 16))) return false;
+    this.#checksum = checksum;
+    this.#frames.push(page);
+    const pageCount = viewOf(frame).getUint32(4);
+    if (pageCount > 0) this.#commit(pageCount, changed);
+    return true;
+  }
+
+  #commit(pageCount: number, changed: PageSet): void {
+    for (let at = this.#committedFrames; at < this.#frames.length; at++) {
+      const page = this.#frames[at] as number;
+      this.#newest.set(page, at);
+      changed.add(page);
+    }
+    this.#commits.push({ frames: this.#frames.length, pageCount });
+  }
+
+  #add([first, second]: Checksum, bytes: Uint8Array): Checksum {
+    const view = viewOf(bytes);
+    const isLittleEndian = (this.#header[3] as number) % 2 === 0;
+    for (let at = 0; at < bytes.length; at += 8) {
+      first = (first + view.getInt32(at, isLittleEndian) + second) | 0;
+      second = (second + view.getInt32(at + 4, isLittleEndian) + first) | 0;
+    }
+    return [first, second];
+  }
+}
+
+function startOf(frame: number): number {
+  return WAL.headerBytes + frame * FRAME_BYTES;
+}
+
+function checksumAt(bytes: Uint8Array, at: number): Checksum {
+  return [viewOf(bytes).getInt32(at), viewOf(bytes).getInt32(at + 4)];
+}
+
+function isSame(left: Checksum, right: Checksum): boolean {
+  return left[0] === right[0] && left[1] === right[1];
+}
