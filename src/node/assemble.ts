@@ -81,7 +81,7 @@ export async function assembleNode(
   const databases = makeDatabases({ logger, users, ports });
   const discovery = settings.discovery && (await import('./discovery.ts')).discoveryOf(settings);
   const archive = await archiveOf(settings, ports);
-  const application = new Application(settings.applicationFiles ?? null, logger);
+  const application = new Application(settings);
   const releases = archive?.mayRestore
     ? [databases.hold('the cluster is being restored'), application.hold()]
     : [];

@@ -3,6 +3,7 @@ import type { LocalFiles } from '../cluster/application/files.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
+import type { LocalFolder } from '../cluster/volume/local-folder.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
@@ -62,6 +63,8 @@ export interface NodeSettings
   readonly discovery: DiscoveryOptions | null;
   /** The files of the application that runs on this node, if one does. */
   readonly applicationFiles?: LocalFiles;
+  /** The folders of that application, by the names of their volumes. */
+  readonly volumeFolders?: ReadonlyMap<string, LocalFolder>;
   /** An optional sidecar that replicates an application's SQLite file through this node. */
   readonly sidecar?: NodeExtension;
 }

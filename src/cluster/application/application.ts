@@ -3,17 +3,28 @@ import { abortable } from '../../base/system/abortable.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRegistry } from '../catalog/registry.ts';
+import type { LocalFolder } from '../volume/local-folder.ts';
+import { Volumes } from '../volume/volumes.ts';
+import { FileRecords } from './file-records.ts';
 import { ApplicationFiles, type LocalFiles } from './files.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 import { Term } from './term.ts';
 import { UnprotectedFiles } from './unprotected.ts';
 import { Watch } from './watch.ts';
 
+/** An application has `applicationFiles` under the drivers, and `volumeFolders` with volumes. */
+export interface ApplicationSettings {
+  readonly applicationFiles?: LocalFiles;
+  readonly volumeFolders?: ReadonlyMap<string, LocalFolder>;
+  readonly logger: Logger;
+}
+
 /** The parts of a cluster's member. */
 interface Entered {
   readonly parts: ClusterParts;
   readonly watch: Watch;
   readonly files: ApplicationFiles;
+  readonly volumes: Volumes;
 }
 
 /**
@@ -23,14 +34,16 @@ interface Entered {
 export class Application {
   readonly unprotected: UnprotectedFiles;
   readonly #local: LocalFiles | null;
+  readonly #folders: ReadonlyMap<string, LocalFolder> | null;
   readonly #entered = Promise.withResolvers<Entered>();
   readonly #stopping = new AbortController();
   #parts: ClusterParts | null = null;
   #supervisor: Supervisor | null = null;
   #hold: Promise<void> | null = null;
 
-  /** `local` is null if the node runs no application. */
-  constructor(local: LocalFiles | null, logger: Logger) {
+  constructor({ applicationFiles, volumeFolders, logger }: ApplicationSettings) {
+    const local = applicationFiles ?? null;
+    this.#folders = volumeFolders ?? (local && new Map());
     this.unprotected = new UnprotectedFiles(logger);
     this.#local = local;
   }
@@ -58,7 +71,9 @@ export class Application {
     const watch = new Watch(parts, this.#stopping.signal);
     this.#parts = parts;
     const files = new ApplicationFiles({ ...parts, databases }, this.#local);
-    this.#entered.resolve({ parts, watch, files });
+    const drivenFiles = () => new FileRecords(parts.table).all();
+    const volumes = new Volumes({ ...parts, databases }, { folders: this.#folders, drivenFiles });
+    this.#entered.resolve({ parts, watch, files, volumes });
     void watch.run();
   }
 
@@ -66,11 +81,11 @@ export class Application {
    * Resolves once the node is a member and knows the current catalog. `term` is for a copy that
    * runs beside others.
    */
-  async share(): Promise<{ readonly files: ApplicationFiles; readonly term: Term }> {
-    const { parts, files } = await this.#entered.promise;
+  async share(): Promise<Pick<Entered, 'files' | 'volumes'> & { readonly term: Term }> {
+    const { parts, files, volumes } = await this.#entered.promise;
     const { agent } = parts;
     while (!agent.isCurrent && !agent.isStopped) await agent.until(() => agent.isCurrent, STEP_MS);
-    return { files, term: new Term(parts, 0) };
+    return { files, volumes, term: new Term(parts, 0) };
   }
 
   /** See `Supervisor.run`. Call it once the node is a member. */

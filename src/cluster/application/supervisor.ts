@@ -3,7 +3,7 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { sleep } from '../../base/system/waiting.ts';
-import { RELEASE_FORMAT } from '../../database/state/entry.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { Catalog } from '../catalog/records.ts';
@@ -148,7 +148,7 @@ export class Supervisor {
     const { agent, clock, node, operations, table } = this.#parts;
     if (!agent.isCurrent) await agent.catchUp(STEP_MS);
     await operations.upgrade();
-    if (!(await agent.until(({ format }) => format >= RELEASE_FORMAT, STEP_MS)))
+    if (!(await agent.until(({ format }) => format >= FORMAT_OF.applications, STEP_MS)))
       throw new Error('a node may still run release 0.3: finish the upgrade');
     if (this.#options.runsEverywhere) return 0;
     const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;

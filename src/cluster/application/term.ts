@@ -35,7 +35,7 @@ export class Term {
 
   /** Opens the database `name`. */
   connect(name: string, onOutdated: () => void): PageConnection {
-    const locate = (timeoutMs: number): Promise<Located> => this.#locate(name, timeoutMs);
+    const locate = (timeoutMs: number): Promise<Located> => this.locate(name, timeoutMs);
     return new PageConnection({ ...this.#parts, locate, onOutdated, writer: this.number });
   }
 
@@ -44,7 +44,7 @@ export class Term {
    * that they have committed. @throws {QuorliteError} `forbidden` if the term is over
    */
   async enter(name: string, timeoutMs: number): Promise<void> {
-    await this.#locate(name, timeoutMs);
+    await this.locate(name, timeoutMs);
   }
 
   /** Makes this node the leader of the copy's databases that are in memory. */
@@ -65,7 +65,8 @@ export class Term {
     }
   }
 
-  async #locate(name: string, timeoutMs: number): Promise<Located> {
+  /** Like `enter`, and returns this node's copy. */
+  async locate(name: string, timeoutMs: number): Promise<Located> {
     const { agent, node, table } = this.#parts;
     if (!agent.named.has(name)) await agent.catchUp(timeoutMs);
     const { record, epoch } = agent.named.get(name) ?? {};

@@ -9,7 +9,7 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { SQLITE_SOUNDEX } from '../../database/requests/abilities.ts';
 import type { Database } from '../../database/requests/database.ts';
-import { RELEASE_FORMAT } from '../../database/state/entry.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { RENEW_CODES } from '../../sqlite/execute/stored-codes.ts';
 import { tablesWithOldCodes, UNMARKED } from '../../sqlite/functions/soundex.ts';
@@ -47,9 +47,11 @@ export class CodeRenewal {
     const machine = named && node.machines.get(named.record.id);
     const held = named && node.held.get(named.record.id);
     if (machine === undefined || held?.inside?.isReadyLeader !== true) return;
+    // The application's own SQLite has made the codes of a volume.
+    if (named?.record.header.isOfVolume) return;
     const latest = this.#attempts.get(machine);
     if (latest !== undefined && clock.now() < latest.dueMs) return await latest.ended;
-    if (node.host.leastFormat < RELEASE_FORMAT) return;
+    if (node.host.leastFormat < FORMAT_OF.soundex) return;
     const ended = this.#attempt(name, machine).catch((error: unknown) => {
       attempt.dueMs = clock.now() + RETRY_MS;
       const fields = { database: name, reason: messageOf(error) };

@@ -46,6 +46,7 @@ const SUBSETS: Readonly<Record<Subset, (record: DatabaseRecord) => boolean>> = {
   chains: ({ settings }) => settings.protocol === 'chain',
   fenced: ({ header }) => header.writer !== undefined,
   withSinks: ({ settings }) => Object.keys(settings.sinks).length > 0,
+  volumes: ({ settings }) => settings.volume !== undefined,
 };
 
 /** The parts of a catalog that a read only amends. */
@@ -58,6 +59,7 @@ const EMPTY: Pick<Catalog, Large> = {
   chains: new SortedMap(),
   fenced: new SortedMap(),
   withSinks: new SortedMap(),
+  volumes: new SortedMap(),
   operations: [],
   planned: new SortedMap(),
   users: new SortedMap(),
@@ -102,6 +104,7 @@ export function changed(
     chains: subset('chains'),
     fenced: subset('fenced'),
     withSinks: subset('withSinks'),
+    volumes: subset('volumes'),
     users: before.users.with(new Map([...gone<string>('users'), ...users])),
     cohorts: cohortsAfter(before.cohorts, replaced, records),
   };

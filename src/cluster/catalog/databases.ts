@@ -56,9 +56,11 @@ import type {
   SinkPosition,
   Where,
 } from './registry.ts';
+import { renameDatabase } from './rename.ts';
 import { CatalogTable } from './table.ts';
 import { configure, saveSinkPosition } from './transitions.ts';
 import { Upkeep } from './upkeep.ts';
+import { checkVolumeSettings } from './volume-rules.ts';
 
 /** Timeout for catching up with the leader, for example to look up an unknown database. */
 const FIND_MS = 5000;
@@ -309,6 +311,7 @@ export class NodeDatabases implements DatabaseRegistry {
       checkNames(patch.chain ?? {}, node.members, agent.catalog.layouts.get(record.id) ?? null);
       if (patch.chain !== undefined) checkMinimum(after.chain, node.members);
       checkCopies(name, { ...after, protocol: protocol ?? after.protocol }, record);
+      checkVolumeSettings(record, { ...after, protocol: protocol ?? after.protocol });
       if (after.copies > 0) await preparePlacement(this.#entered);
       if (protocol !== undefined && protocol !== record.settings.protocol)
         return this.#convert(name, { ...patch, protocol });
@@ -340,13 +343,7 @@ export class NodeDatabases implements DatabaseRegistry {
   async rename(name: string, to: string, _timeoutMs: number): Promise<void> {
     checkName(to);
     keepMain(name, 'rename');
-    const { operations } = this.#withData;
-    await operations.run([name, to], false, async () => {
-      const named = operations.get(name);
-      operations.keepFree(to);
-      const isForced = await operations.mustForce(named, false);
-      return { kind: 'rename', old: named.record, name: to, isForced, copy: null };
-    });
+    await renameDatabase(this.#withData.operations, name, to);
   }
 
   async drop(name: string, timeoutMs: number, force = false): Promise<readonly string[]> {

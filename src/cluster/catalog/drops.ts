@@ -4,6 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { warningsOf } from '../history/undos.ts';
 import type { LoadParts } from './loads.ts';
 import { erase, unplan } from './transitions.ts';
+import { keepVolume } from './volume-rules.ts';
 
 /** Gives up the restore of a name, if that is still planned. Returns whether it was. */
 export async function dropPlanned(
@@ -26,6 +27,8 @@ export async function dropDatabase(
   let warnings: readonly string[] = [];
   await operations.run([name], force, async () => {
     const named = operations.get(name);
+    const remedy = 'Delete its file instead. If the volume is not needed, use the option "force"';
+    if (!force) keepVolume(named.record, { verb: 'drop', remedy });
     const isForced = await operations.mustForce(named, force);
     warnings = warningsOf(name, await undos.reserve(named.record, 'undo'));
     return { kind: 'drop', old: named.record, name: null, isForced, copy: null };

@@ -106,6 +106,8 @@ export class Load implements Disposable {
     const { held, record } = operations.get(this.#name);
     // A copy would end the streams of the database, and its sinks would miss the script.
     if (record.header.limits.changes) return false;
+    // Its leader refuses the script, with the reason.
+    if (record.header.isOfVolume) return false;
     try {
       node.checkMayFound(record.settings.protocol === 'chain');
       await held.use((database) => database.caughtUp(STEP_MS));

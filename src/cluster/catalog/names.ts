@@ -12,6 +12,16 @@ const LENGTH_MAX = 64;
 /** Maximum number of existing names listed in an `unknown-database` error. */
 const TOLD_MAX = 20;
 
+/** Returns the database that has the names, attributes and bytes of a volume. */
+export function folderDatabaseOf(volume: string): string {
+  return `quorlite-volume-${volume}`;
+}
+
+/** Whether `name` is a result of `folderDatabaseOf`. */
+export function isFolderDatabase(name: string): boolean {
+  return name.startsWith(folderDatabaseOf(''));
+}
+
 /**
  * Validates a database name.
  * @throws {QuorliteError} `invalid-request`, explaining the naming rules

@@ -95,7 +95,7 @@ export interface ActiveCopy {
  * The parts of `databases` that need regular attention. A database is `unsettled` while it is being
  * made, or its log lacks its header.
  */
-export type Subset = 'unsettled' | 'chains' | 'fenced' | 'withSinks';
+export type Subset = 'unsettled' | 'chains' | 'fenced' | 'withSinks' | 'volumes';
 
 /** The whole catalog at one point in time. */
 export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, DatabaseRecord>>> {
@@ -195,7 +195,13 @@ export function recordOf(given: Row, isUpgraded: boolean): DatabaseRecord {
     stored,
     optimizedMs: row.optimized ?? null,
     vacuumedMs: row.vacuumed ?? null,
-    header: { revision, epoch, isSealed: row.sealed === 1, limits },
+    header: {
+      revision,
+      epoch,
+      isSealed: row.sealed === 1,
+      limits,
+      ...(settings.volume !== undefined && { isOfVolume: true }),
+    },
     applied: row.applied ?? 0,
     named: row.named ?? 0,
     // No other database can take the name `main`, and release 0.2 cannot read a generation.

@@ -232,8 +232,8 @@ export class TimeTravel {
       else warnings = warningsOf(name, await this.#reserveUndo(old, isForced));
       if (revived !== undefined && !this.#isLast(revived)) throw moved();
     };
-    const { sinks: _sinks, ...copied } = settingsAnew(model);
-    // Only a database that comes back takes its sinks along.
+    const { sinks: _sinks, volume: _volume, ...copied } = settingsAnew(model);
+    // Only a database that comes back takes its sinks and its volume along.
     const settings = isInPlace ? {} : revived === undefined ? copied : settingsAnew(revived);
     const lastIndex =
       revived === undefined

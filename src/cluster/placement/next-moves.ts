@@ -1,7 +1,7 @@
 /** The part of `nextActions` that places databases. It is a pure function too. */
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
-import { RELEASE_FORMAT } from '../../database/state/entry.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { type Cohort, cohortsIn, movingIn } from './cohorts.ts';
 import {
@@ -44,7 +44,7 @@ export type PlacementAction =
 /** Returns the steps that are due. */
 export function placementActions(catalog: Catalog, presence: Presence): PlacementAction[] {
   const isUnused = catalog.cohorts.size + catalog.teams.size + catalog.drains.size === 0;
-  if (isUnused || catalog.format < RELEASE_FORMAT) return [];
+  if (isUnused || catalog.format < FORMAT_OF.teams) return [];
   const landscape = landscapeOf(catalog, presence);
   // Each call asks for every member, or the measurement of its absence would begin again.
   for (const { incarnation } of presence.members) presence.absentMs(incarnation);

@@ -2,7 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { RELEASE_FORMAT } from '../../database/state/entry.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { DatabaseNode } from '../catalog/database-node.ts';
 import { MAIN } from '../catalog/names.ts';
@@ -89,10 +89,10 @@ export async function siteOfCopy(
 }
 
 async function prepare(parts: Parts): Promise<void> {
-  const isReady = ({ format }: Catalog): boolean => format >= RELEASE_FORMAT;
+  const isReady = ({ format }: Catalog): boolean => format >= FORMAT_OF.teams;
   if (await parts.agent.until(isReady, FORMAT_MS)) return await addPlacement(parts);
   const { host, members } = parts.node;
-  const old = members.filter((one) => (host.formatOf(one.incarnation) ?? 0) < RELEASE_FORMAT);
+  const old = members.filter((one) => (host.formatOf(one.incarnation) ?? 0) < FORMAT_OF.teams);
   const ids = old.map(({ id }) => id).toSorted();
   const text = 'Cannot use the setting "copies" before every node has run with this release';
   const remedy = `Upgrade and start ${ids.join(', ') || 'all nodes'}, or remove them`;

@@ -1,3 +1,5 @@
+// tidy-allow sizes: the state machine has one job, and its parts share most of its fields
+
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -25,7 +27,7 @@ import { KeptChanges } from '../changes/kept-changes.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { PageSource } from '../replicas/page-source.ts';
 import { NO_REPLIES, type PackedBody, packBody, partsOf, unpackBody } from '../state/entry.ts';
-import { deposed, failureOf, moved } from '../state/failure.ts';
+import { deposed, failureOf, moved, ownedByVolume } from '../state/failure.ts';
 import { type Header, headerAfter, isDeposed } from '../state/header.ts';
 import { keyWasUsed, Replies } from '../state/kept-replies.ts';
 import { LocalSqlite } from '../state/local-sqlite.ts';
@@ -178,12 +180,15 @@ export class DatabaseMachine implements Machine {
     if (known !== null) return { kind: 'done', result: known };
     if (!continues && !this.accepts(epoch)) return { kind: 'refused', error: moved() };
     if (isDeposed(given.writer, this.#header)) return { kind: 'refused', error: deposed() };
+    if (!continues && this.#bypassesVolume(given))
+      return { kind: 'refused', error: ownedByVolume() };
     if (!continues) this.#abandon();
     const work = onConnection(given, 'write', mayStayOpen);
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
     // statements could commit separately, run it on a worker thread, which commits them together.
     const isWhole = key !== null && mayCommitParts(work);
-    if (continues || isWhole || (mayStayOpen && leavesOpen({ work, continues }))) {
+    const staysOpen = mayStayOpen && leavesOpen({ work, continues });
+    if (continues || isWhole || staysOpen || work.isPages === true) {
       const mayBeShort = !isWhole && work.isScript !== true;
       return this.#exclusive({ work, from: null, mayBeShort, deadline, caller }, key);
     }
@@ -398,6 +403,12 @@ export class DatabaseMachine implements Machine {
     this.#options.main.close();
     this.#versions.close();
     this.#copies.close();
+  }
+
+  /** Whether `work` could change or lock a volume's database, unknown to the kernel's cache. */
+  #bypassesVolume({ writer, statements, rights, isPages, isScript }: Work): boolean {
+    if (this.#header?.isOfVolume !== true || writer !== undefined) return false;
+    return isPages === true || isScript === true || !this.onlyReads(statements, rights);
   }
 
   #facts(changed: Partial<State> = {}): CheckpointInfo {

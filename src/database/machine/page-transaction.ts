@@ -99,6 +99,10 @@ class PageTransaction {
   #take(request: PageRequest | null): Written {
     if (request === null) return NOTHING;
     if (request.kind === 'lock') return this.#lock(request.writer);
+    if (request.kind === 'whole') {
+      this.#addPages(request.pages);
+      return this.#commit();
+    }
     check(this.#isLocked, 'the write lock was not taken');
     this.#addRows(request);
     this.#addPages(request.pages);

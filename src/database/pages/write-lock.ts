@@ -43,10 +43,15 @@ export class WriteLock {
   /** Waits for the lock. @throws {QuorliteError} `forbidden` if `writer` has been deposed */
   static async take(
     bound: Bound,
-    options: { readonly writer: number; readonly timeoutMs: number; readonly clock: Clock },
+    options: {
+      readonly writer: number;
+      readonly timeoutMs: number;
+      readonly clock: Clock;
+      readonly isVolume?: true;
+    },
   ): Promise<WriteLock> {
     const { writer, timeoutMs, clock } = options;
-    const work = workOfPages({ kind: 'lock', writer });
+    const work = { ...workOfPages({ kind: 'lock', writer }), ...(options.isVolume && { writer }) };
     const request = { work, timeoutMs, forward: true, mayStayOpen: true };
     return new WriteLock(bound, await bound.database.execute(request, bound.epoch), clock);
   }

@@ -41,9 +41,12 @@ export const ENTRY_FORMAT = 3;
 
 /**
  * What this release announces as `Hello.entryFormat`. It is raised by every release that stores
- * something which the one before would misread: 3 is release 0.3, and 4 is release 0.4.
+ * something which the one before would misread: 3 is release 0.3, 4 is release 0.4, and so on.
  */
-export const RELEASE_FORMAT = 4;
+export const RELEASE_FORMAT = 5;
+
+/** The `RELEASE_FORMAT` that all members need before a feature is used. */
+export const FORMAT_OF = { applications: 4, soundex: 4, teams: 4, volumes: 5 } as const;
 
 /** The newest format of release 0.2. It has optional fields, but no header. */
 const ENTRY_FORMAT_FIELDS = 2;

@@ -31,3 +31,12 @@ export function moved(): QuorliteError {
 export function deposed(): QuorliteError {
   return new QuorliteError('forbidden', 'another copy of the application is active now');
 }
+
+/** Creates the error for a write to a volume's database that does not come through its mount. */
+export function ownedByVolume(): QuorliteError {
+  return new QuorliteError(
+    'forbidden',
+    'this database belongs to a volume, so only its application can write to it. ' +
+      'Write to its file, on the machine where the application runs',
+  );
+}

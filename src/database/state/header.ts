@@ -18,9 +18,11 @@ export interface Header {
   readonly limits: DatabaseLimits;
   /** The term of the application's active copy. Copies with other terms cannot write. */
   readonly writer?: number;
+  /** Set if the database belongs to a volume, and takes only writes that carry `writer`. */
+  readonly isOfVolume?: true;
 }
 
-const FLAG = { sealed: 1, changes: 2 } as const;
+const FLAG = { sealed: 1, changes: 2, volume: 4 } as const;
 
 /** Returns the header of a database that had `current`, and has got `given`. */
 export function headerAfter(current: Header | null, given: Header): Header | null {
@@ -37,11 +39,13 @@ export function isDeposed(writer: number | undefined, header: Header | null): bo
 }
 
 /** Encodes a header. docs/internals/formats.md has the layout. */
-export function encodeHeader({ revision, epoch, isSealed, limits, writer }: Header): Uint8Array {
+export function encodeHeader(header: Header): Uint8Array {
+  const { revision, epoch, isSealed, limits, writer } = header;
+  const volume = header.isOfVolume ? FLAG.volume : 0;
   const bytes = new ByteWriter(48)
     .varint(revision)
     .varint(epoch)
-    .u8((isSealed ? FLAG.sealed : 0) | (limits.changes ? FLAG.changes : 0))
+    .u8((isSealed ? FLAG.sealed : 0) | (limits.changes ? FLAG.changes : 0) | volume)
     .varint(limits.maxBytes)
     .varint(limits.statementTimeoutMs)
     .varint(limits.changesMaxBytes)
@@ -60,6 +64,7 @@ export function readHeader(reader: ByteReader): Header {
     changesMaxBytes: reader.varint(),
     changesMaxAgeMs: reader.varint(),
   };
-  const header = { revision, epoch, isSealed: (flags & FLAG.sealed) !== 0, limits };
+  const volume = (flags & FLAG.volume) !== 0 && ({ isOfVolume: true } as const);
+  const header = { revision, epoch, isSealed: (flags & FLAG.sealed) !== 0, limits, ...volume };
   return reader.left === 0 ? header : { ...header, writer: reader.varint() };
 }

@@ -49,6 +49,8 @@ export const TOPIC = {
   activeCopy: 40,
   /** Asks a node about the application's own SQLite files, or to load one. */
   applicationFiles: 41,
+  /** Asks a node what it has in the folder of a volume. */
+  volumeFolder: 50,
   /** Passes a request on to a node that has a copy of its database. */
   relay: 43,
   /** Sends back a piece of a long answer to `relay`. */

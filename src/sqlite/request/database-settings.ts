@@ -51,20 +51,17 @@ export interface DatabaseSettings {
    * take their values from `DEFAULT_SINK`.
    */
   readonly sinks: Readonly<Record<string, Partial<SinkSettings>>>;
+  /**
+   * The volume to which the database belongs: `NAME` for its names and bytes, and `NAME/TOKEN` for
+   * one of its SQLite files. Clients cannot set it.
+   */
+  readonly volume?: string;
 }
 
 /** The settings that affect how each request is executed. */
-export type DatabaseLimits = Omit<
+export type DatabaseLimits = Pick<
   DatabaseSettings,
-  | 'optimizeIntervalMs'
-  | 'vacuumIntervalMs'
-  | 'historyMs'
-  | 'shardLeader'
-  | 'sinks'
-  | 'protocol'
-  | 'chain'
-  | 'copies'
-  | 'foreignKeys'
+  'changes' | 'maxBytes' | 'statementTimeoutMs' | 'changesMaxBytes' | 'changesMaxAgeMs'
 >;
 
 /** Returns the settings that affect requests, and no other field. */
@@ -103,7 +100,14 @@ const RANGES: Readonly<
   Record<
     Exclude<
       keyof DatabaseSettings,
-      'changes' | 'shardLeader' | 'sinks' | 'protocol' | 'chain' | 'copies' | 'foreignKeys'
+      | 'changes'
+      | 'shardLeader'
+      | 'sinks'
+      | 'protocol'
+      | 'chain'
+      | 'copies'
+      | 'foreignKeys'
+      | 'volume'
     >,
     readonly [number, number]
   >

@@ -24,13 +24,16 @@ export interface PagePart {
 /** A request of such a transaction. `writer` is 0, or must equal `Header.writer`. */
 export type PageRequest =
   | { readonly kind: 'lock'; readonly writer: number }
-  | ({ readonly kind: 'part' } & PagePart);
+  | ({ readonly kind: 'part' } & PagePart)
+  /** A whole commit in one request. Only a database's sole writer can know its newest state. */
+  | { readonly kind: 'whole'; readonly pages: Uint8Array };
 
 const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
 
 /** Returns the work that carries `request`. */
 export function workOfPages(request: PageRequest): Work {
   if (request.kind === 'lock') return workOf('BEGIN', [BigInt(request.writer)]);
+  if (request.kind === 'whole') return workOf('APPLY', [request.pages]);
   const { pages, rows, isLast } = request;
   return workOf(isLast ? 'COMMIT' : 'CONTINUE', [pages, rows, BigInt(isLast)]);
 }
@@ -41,6 +44,7 @@ export function pagesOfWork({ isPages, statements }: Work): PageRequest | null {
   if (isPages !== true || statement === undefined) return null;
   const [first, rows, isLast] = statement.positional;
   if (typeof first === 'bigint') return { kind: 'lock', writer: Number(first) };
+  if (first instanceof Uint8Array && rows === undefined) return { kind: 'whole', pages: first };
   return {
     kind: 'part',
     pages: first instanceof Uint8Array ? first : NO_BYTES,

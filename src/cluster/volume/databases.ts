@@ -1,0 +1,187 @@
+/**
+ * The databases of a volume's SQLite files. An inode finds its database by a token in that one's
+ * settings, so names matter only to people, and follow the files in the background. A path keeps
+ * its name for good: no other file ever answers under it.
+ */
+
+import { must } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { type DatabaseSettings, NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { type DatabaseToken, ROOT } from '../../volume/core/protocol.ts';
+import { namesFor } from '../application/file-names.ts';
+import { createDatabase } from '../catalog/create.ts';
+import { isFolderDatabase, MAIN } from '../catalog/names.ts';
+import { STEP_MS } from '../catalog/parts.ts';
+import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+import { configure } from '../catalog/transitions.ts';
+import { warningsOf } from '../history/undos.ts';
+import { bytesOfName, nameOfBytes } from './folder-schema.ts';
+import { persist, type TermParts, VolumeGroup } from './group.ts';
+
+/** Only the application writes, so the cluster neither optimizes nor vacuums. */
+const UNTENDED = { optimizeIntervalMs: 0, vacuumIntervalMs: 0, maxBytes: 0 };
+
+/** The settings of a volume's new database. */
+export const VOLUME_SETTINGS: Partial<DatabaseSettings> = { ...NEW_SETTINGS, ...UNTENDED };
+
+/** Returns the token and each path of all databases, with the name of that path if it has one. */
+const PATHS = `WITH RECURSIVE up(token, parent, path) AS (
+    SELECT token, parent, name FROM inode CROSS JOIN entry USING (ino) WHERE token NOT NULL
+    UNION ALL SELECT token, entry.parent, CAST(name || '/' || path AS BLOB)
+    FROM up CROSS JOIN entry ON ino = up.parent)
+  SELECT token, path, name FROM up LEFT JOIN naming USING (path)
+  WHERE parent = ${ROOT} ORDER BY path`;
+
+/** Returns the databases of a volume's files that have a name, by token. */
+export function recordsOf(
+  { volumes }: Catalog,
+  volume: string,
+): Map<DatabaseToken, DatabaseRecord> {
+  const records = new Map<DatabaseToken, DatabaseRecord>();
+  for (const record of volumes.values())
+    if (record.name !== null && record.settings.volume?.startsWith(`${volume}/`) === true)
+      records.set(record.settings.volume.slice(volume.length + 1), record);
+  return records;
+}
+
+/** Makes, finds, renames and drops the databases of one volume, in one term. */
+export class VolumeDatabases {
+  readonly #parts: TermParts;
+  readonly #volume: string;
+  readonly #folder: VolumeGroup;
+  readonly #groups = new Map<DatabaseToken, VolumeGroup>();
+
+  constructor(parts: TermParts, volume: string, folder: VolumeGroup) {
+    this.#parts = parts;
+    this.#volume = volume;
+    this.#folder = folder;
+  }
+
+  /** Whether a group that this term has used is gone. */
+  isReplaced({ databases }: Catalog): boolean {
+    return [this.#folder, ...this.#groups.values()].some(({ id }) => !databases.has(id));
+  }
+
+  /** Returns null if the cluster lacks the database. */
+  async find(token: DatabaseToken): Promise<VolumeGroup | null> {
+    const known = this.#groups.get(token);
+    if (known !== undefined) return known;
+    const record =
+      this.#records().get(token) ?? (await persist(this.#parts, () => this.#current(token)));
+    if (record === null) return null;
+    const group = new VolumeGroup(this.#parts, record.id);
+    this.#groups.set(token, group);
+    return group;
+  }
+
+  /** Like `find`, for a database that was found or created before. */
+  get(token: DatabaseToken): VolumeGroup {
+    return must(this.#groups.get(token), () => `The database with the token ${token} is not open`);
+  }
+
+  /** Makes an empty database. The next term drops it, unless an inode names it by then. */
+  async create(token: DatabaseToken, path: string): Promise<void> {
+    const { agent } = this.#parts;
+    await this.#folder.change([['INSERT INTO token VALUES (?, 0)', token]]);
+    const wanted = await this.#nameOf(path);
+    const former = agent.named.get(wanted)?.record.settings;
+    const kept = former && {
+      historyMs: former.historyMs,
+      statementTimeoutMs: former.statementTimeoutMs,
+    };
+    const settings = { ...VOLUME_SETTINGS, ...kept, volume: `${this.#volume}/${token}` };
+    const creation = { like: null, settings, timeoutMs: STEP_MS };
+    let name = wanted;
+    await persist(this.#parts, async () => {
+      while ((await this.#current(token)) === null) {
+        if (agent.named.has(name)) name = interimName(token);
+        await createDatabase(this.#parts, name, creation);
+      }
+    });
+    await this.find(token);
+  }
+
+  /** Gives the volume a database that the application has used through the drivers. */
+  async adopt(name: string, token: DatabaseToken): Promise<void> {
+    const { operations, table } = this.#parts;
+    const patch = { ...UNTENDED, volume: `${this.#volume}/${token}` };
+    await persist(this.#parts, async () => {
+      while ((await this.#current(token)) === null)
+        await table.change(configure(operations.get(name).record, patch, true), STEP_MS);
+    });
+  }
+
+  /** Drops the databases that no file uses, and gives each other one the name of its path. */
+  async tidy(): Promise<void> {
+    for (const row of await this.#folder.select('SELECT token FROM token WHERE released')) {
+      const token = String(row['token']);
+      this.#groups.delete(token);
+      await this.#move(token, null);
+      await this.#folder.change([['DELETE FROM token WHERE token = ?', token]]);
+    }
+    const records = this.#records();
+    const files = Map.groupBy(await this.#folder.select(PATHS), (row) => String(row['token']));
+    for (const [token, paths] of files) {
+      const name = records.get(token)?.name;
+      if (name === undefined || name === MAIN || paths.some((row) => row['name'] === name))
+        continue;
+      await this.#move(token, await this.#nameOf(nameOfBytes(paths[0]?.['path'])));
+    }
+  }
+
+  /** Renames a database, or with null drops it. Its history keeps it for an undo. */
+  #move(token: DatabaseToken, name: string | null): Promise<void> {
+    const { operations, table, undos, logger } = this.#parts;
+    return persist(this.#parts, async () => {
+      const record = await this.#current(token);
+      if (record === null || record.name === name) return;
+      // The default database always exists, so it only stops belonging to the volume.
+      if (record.name === MAIN)
+        return void (await table.change(configure(record, { volume: null }, true), STEP_MS));
+      for (const [other, holder] of this.#records())
+        if (holder.name === name) await this.#move(other, interimName(other));
+      if (name === null)
+        for (const warning of warningsOf(String(record.name), await undos.reserve(record, 'undo')))
+          logger.warn?.(warning);
+      await operations.run([String(record.name)], false, () => {
+        const old = this.#records().get(token);
+        if (old === undefined) throw new QuorliteError('moved', 'the database is gone');
+        if (name !== null) operations.keepFree(name);
+        return { kind: name === null ? 'drop' : 'rename', old, name, isForced: false, copy: null };
+      });
+    });
+  }
+
+  /** Returns the name of a path, and chooses one if it has none that the volume can use. */
+  async #nameOf(path: string): Promise<string> {
+    const { agent } = this.#parts;
+    const key = bytesOfName(path);
+    const isUsable = (name: string): boolean => {
+      const holder = agent.named.get(name)?.record.settings;
+      const isOwn = holder === undefined || holder.volume?.startsWith(`${this.#volume}/`) === true;
+      return isOwn && name !== MAIN && !isFolderDatabase(name);
+    };
+    const [known] = await this.#folder.select('SELECT name FROM naming WHERE path = ?', key);
+    if (known !== undefined && isUsable(String(known['name']))) return String(known['name']);
+    const claim = `REPLACE INTO naming SELECT ?1, ?2
+      WHERE NOT EXISTS (SELECT 1 FROM naming WHERE name = ?2 AND path <> ?1) RETURNING name`;
+    for (const name of namesFor(`${this.#volume}/${key.toString()}`))
+      if (isUsable(name) && (await this.#folder.change([[claim, key, name]])).length > 0)
+        return name;
+    throw new Error(`No name is left for ${path}`);
+  }
+
+  async #current(token: DatabaseToken): Promise<DatabaseRecord | null> {
+    await this.#parts.agent.catchUp(STEP_MS);
+    return this.#records().get(token) ?? null;
+  }
+
+  #records(): Map<DatabaseToken, DatabaseRecord> {
+    return recordsOf(this.#parts.agent.catalog, this.#volume);
+  }
+}
+
+/** The name of a database while another one has that of its path. */
+function interimName(token: DatabaseToken): string {
+  return `quorlite-file-${token}`;
+}

@@ -1,0 +1,93 @@
+import { must } from '../../base/pure/assert.ts';
+import { type Answers, type Question, ROOT, type VolumeStart } from '../../volume/core/protocol.ts';
+import type { Change } from '../catalog/ask.ts';
+import { DELETED_BLOCKS_MAX, type FolderBatch } from './folder-batch.ts';
+import {
+  BLOCK_BITS,
+  BLOCK_BYTES,
+  blockAt,
+  bytesOfName,
+  inodeOf,
+  nameOfBytes,
+} from './folder-schema.ts';
+import type { VolumeGroup } from './group.ts';
+
+/** The most entries in one answer. */
+const ENTRIES_MAX = 2000;
+
+const BLOCKS_OF_INODE = `ino << ${BLOCK_BITS}, ((ino + 1) << ${BLOCK_BITS}) - 1`;
+
+/** Marks what the previous term has left: deleted files that were open, and unfinished copies. */
+const LEFTOVERS: readonly Change[] = [
+  [`INSERT INTO cut SELECT ${BLOCKS_OF_INODE} FROM inode WHERE links = 0`],
+  [`INSERT INTO cut SELECT ${BLOCKS_OF_INODE} FROM inode WHERE token NOT NULL`],
+  ['DELETE FROM inode WHERE links = 0'],
+  [
+    'UPDATE token SET released = 1 WHERE token NOT IN (SELECT token FROM inode WHERE token ' +
+      'NOT NULL)',
+  ],
+];
+
+/** Deletes some of the blocks that are cut off. It returns a row if more may be left. */
+const DELETE_CUT: readonly Change[] = [
+  [
+    `DELETE FROM block WHERE id IN
+     (SELECT id FROM cut CROSS JOIN block ON id BETWEEN low AND high LIMIT ${DELETED_BLOCKS_MAX})`,
+  ],
+  ['DELETE FROM cut WHERE NOT EXISTS (SELECT 1 FROM block WHERE id BETWEEN low AND high)'],
+  ['SELECT 1 FROM cut LIMIT 1'],
+];
+
+/** Reads and changes the names, attributes and bytes of a volume. */
+export class FolderTable {
+  readonly #group: VolumeGroup;
+
+  constructor(group: VolumeGroup) {
+    this.#group = group;
+  }
+
+  /** Deletes what no name leads to. Call it before any change of a term. */
+  async clean(): Promise<void> {
+    const left = await this.#group.change([...LEFTOVERS, ...DELETE_CUT]);
+    if (left.length > 0) await this.#deleteCut();
+  }
+
+  async summary(): Promise<Pick<VolumeStart, 'root' | 'nextIno' | 'usage'>> {
+    const [root] = await this.#group.select(`SELECT * FROM inode WHERE ino = ${ROOT}`);
+    const [totals] = await this.#group.select(`SELECT max(ino) + 1 AS nextIno, count(*) AS inodes,
+      count(token) AS databases, sum(iif(token IS NULL, size, 0)) AS bytes FROM inode`);
+    const { nextIno, ...usage } = totals as unknown as VolumeStart['usage'] & { nextIno: number };
+    return { root: inodeOf(must(root, () => 'The volume has no root')), nextIno, usage };
+  }
+
+  async commit(batch: FolderBatch): Promise<void> {
+    await this.#group.change(batch.statements());
+    if (batch.hasCuts) await this.#deleteCut();
+  }
+
+  async list({ ino, after }: Extract<Question, { kind: 'list' }>): Promise<Answers['list']> {
+    const sql = `SELECT name, inode.* FROM entry CROSS JOIN inode USING (ino)
+      WHERE parent = ? AND name > ? ORDER BY name LIMIT ${ENTRIES_MAX}`;
+    const rows = await this.#group.select(sql, BigInt(ino), bytesOfName(after));
+    const entries = rows.map((row) => ({ name: nameOfBytes(row['name']), inode: inodeOf(row) }));
+    return { entries, hasMore: rows.length === ENTRIES_MAX };
+  }
+
+  async read({ ino, position, length }: Extract<Question, { kind: 'bytes' }>): Promise<Uint8Array> {
+    const sql = 'SELECT id - ?1 AS step, data FROM block WHERE id BETWEEN ?1 AND ?2';
+    const range = [blockAt(ino, position), blockAt(ino, position + length - 1)];
+    const bytes = new Uint8Array(length);
+    for (const { step, data } of await this.#group.select(sql, ...range)) {
+      const start = Number(step) * BLOCK_BYTES - (position % BLOCK_BYTES);
+      bytes.set(
+        (data as Uint8Array).subarray(Math.max(0, -start), length - start),
+        Math.max(0, start),
+      );
+    }
+    return bytes;
+  }
+
+  async #deleteCut(): Promise<void> {
+    while ((await this.#group.change(DELETE_CUT)).length > 0);
+  }
+}

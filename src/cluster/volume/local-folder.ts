@@ -1,0 +1,39 @@
+/**
+ * The folder on a machine's own disk, below the mount. Paths in it have a character for each byte.
+ */
+
+import type { Attributes } from '../../volume/core/protocol.ts';
+
+/** What a folder holds. */
+export type FolderState =
+  /** A note says that its content is in the volume with this id. */
+  | { readonly kind: 'moved in'; readonly id: string }
+  /** Its own content. Equal files give equal fingerprints, and none give null. */
+  | { readonly kind: 'own'; readonly fingerprint: string | null };
+
+/** A name in a folder. Hard links have the same `ino`. A SQLite file includes its WAL. */
+export interface SourceEntry {
+  readonly path: string;
+  readonly attributes: Attributes;
+  /** Whether it is a SQLite file that can become a database as it is. */
+  readonly isDatabase: boolean;
+  /** Yields the content of a regular file, in pieces of `PIECE_BYTES` and a last one. */
+  readonly read: () => AsyncIterable<Uint8Array>;
+}
+
+/**
+ * The folder that is, or becomes, a volume. No method but `relativeOf` is called while it is
+ * mounted.
+ */
+export interface LocalFolder {
+  /** Where it is, for messages. */
+  readonly path: string;
+  /** Returns where in the folder a file of the drivers is, or null if it is elsewhere. */
+  relativeOf(driverPath: string): string | null;
+  /** `ignored` are the paths whose content the cluster has already. */
+  state(ignored: ReadonlySet<string>): Promise<FolderState>;
+  /** Yields the folder itself, with an empty path, and each directory before its entries. */
+  walk(ignored: ReadonlySet<string>): AsyncIterable<SourceEntry>;
+  /** Moves the content away, whole, and leaves the note. It continues after an interruption. */
+  setAside(id: string): Promise<void>;
+}

@@ -1,0 +1,178 @@
+import { posix } from 'node:path';
+
+import { must } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
+import { Inode, MODE } from '../../volume/core/inode.ts';
+import { type Attributes, type FolderChange, ROOT } from '../../volume/core/protocol.ts';
+import { isZero, statedBytes, unstoredHeaderOf } from '../../volume/core/sqlite-format.ts';
+import type { Change } from '../catalog/ask.ts';
+import { bytesOfName, FOLDER_FORMAT, FOLDER_TABLES } from './folder-schema.ts';
+import { volumeLimits } from './limits.ts';
+import type { LocalFolder, SourceEntry } from './local-folder.ts';
+import type { VolumeStore } from './store.ts';
+
+/** What is moved in. */
+export interface MoveInSource {
+  readonly folder: LocalFolder;
+  readonly fingerprint: string | null;
+  /** The databases that the application has used through the drivers, by their paths in it. */
+  readonly driven: ReadonlyMap<string, string>;
+}
+
+/**
+ * Loads a folder into a volume that has no id yet. It only reads the folder. The volume gets its
+ * id last, so after an interruption the next term begins again.
+ */
+export class MoveIn {
+  readonly #store: VolumeStore;
+  readonly #source: MoveInSource;
+  readonly #limits = volumeLimits();
+  readonly #usage = { bytes: 0, inodes: 0, databases: 0 };
+  readonly #directories = new Map<string, Inode>();
+  /** The files with several names, by their number in the folder. */
+  readonly #linked = new Map<number, Inode>();
+
+  constructor(store: VolumeStore, source: MoveInSource) {
+    this.#store = store;
+    this.#source = source;
+  }
+
+  /** Returns the id of the volume. @throws {QuorliteError} `configuration` */
+  async run(): Promise<string> {
+    const { folder, fingerprint, driven } = this.#source;
+    const ignored = new Set(driven.keys());
+    await this.#reset();
+    for await (const entry of folder.walk(ignored)) await this.#add(entry);
+    const after = await folder.state(ignored);
+    if (after.kind !== 'own' || after.fingerprint !== fingerprint)
+      throw this.#refusal('it has changed while it was read. Stop the programs that use it');
+    for (const [path, name] of driven) await this.#adopt(path, name);
+    await this.#store.durable();
+    const id = this.#store.newToken();
+    await this.#store.folder.change([
+      // Only from now on may an adopted database be dropped with its file.
+      ['INSERT OR IGNORE INTO token SELECT token, 0 FROM inode WHERE token NOT NULL'],
+      ['UPDATE volume SET id = ?', id],
+    ]);
+    return id;
+  }
+
+  async #reset(): Promise<void> {
+    const { fingerprint, driven } = this.#source;
+    await this.#store.folder.change([
+      ...FOLDER_TABLES,
+      ['DELETE FROM volume'],
+      ['INSERT INTO volume VALUES (?, NULL, ?)', BigInt(FOLDER_FORMAT), fingerprint],
+      ['DELETE FROM entry'],
+      ['UPDATE inode SET links = 0'],
+    ]);
+    await this.#store.clean();
+    await this.#store.settled();
+    for (const [path, name] of driven) {
+      const naming: Change = ['REPLACE INTO naming VALUES (?, ?)', bytesOfName(path), name];
+      await this.#store.folder.change([naming]);
+    }
+  }
+
+  async #add(entry: SourceEntry): Promise<void> {
+    const { path, attributes } = entry;
+    const known = this.#linked.get(attributes.ino);
+    if (known !== undefined) return await this.#link(path, known);
+    const inode = await this.#create(attributes);
+    if (!inode.isDirectory && attributes.links > 1) this.#linked.set(attributes.ino, inode);
+    if (entry.isDatabase && this.#usage.databases < this.#limits.databases)
+      await this.#fill(inode, entry);
+    else if (inode.isFile) await this.#copy(inode, entry);
+    await this.#link(path, inode);
+  }
+
+  /** Makes the file of a database that the cluster has, with any directories that it lacks. */
+  async #adopt(path: string, name: string): Promise<void> {
+    const { databases } = this.#store;
+    const parent = (await this.#directory(posix.dirname(path))).snapshot();
+    const inode = await this.#create({ ...parent, mode: MODE.file | 0o644 });
+    const token = this.#store.newToken();
+    await databases.adopt(name, token);
+    inode.database = { token, header: unstoredHeaderOf(emptyFirstPage()) };
+    await this.#link(path, inode);
+  }
+
+  async #directory(path: string): Promise<Inode> {
+    if (!this.#directories.has(path)) {
+      const parent = await this.#directory(posix.dirname(path));
+      await this.#link(path, await this.#create(parent.snapshot()));
+    }
+    return must(this.#directories.get(path), () => `${path} was not made`);
+  }
+
+  async #create(attributes: Attributes): Promise<Inode> {
+    const ino = ROOT + this.#usage.inodes;
+    this.#use('inodes', 1);
+    const size = attributes.target?.length ?? 0;
+    const inode = new Inode({ ...attributes, ino, size, links: 0, database: null }, 'store');
+    await this.#send({ kind: 'inode', inode: inode.snapshot() });
+    return inode;
+  }
+
+  async #link(path: string, inode: Inode): Promise<void> {
+    inode.links += inode.isDirectory ? 2 : 1;
+    if (inode.isDirectory) this.#directories.set(path || '.', inode);
+    await this.#send({ kind: 'inode', inode: inode.snapshot() });
+    if (inode.ino === ROOT) return;
+    const parent = await this.#directory(posix.dirname(path));
+    await this.#send({
+      kind: 'link',
+      parent: parent.ino,
+      name: posix.basename(path),
+      ino: inode.ino,
+    });
+    if (!inode.isDirectory) return;
+    parent.links++;
+    await this.#send({ kind: 'inode', inode: parent.snapshot() });
+  }
+
+  async #copy(inode: Inode, { read, attributes }: SourceEntry): Promise<void> {
+    this.#use('bytes', attributes.size);
+    for await (const data of read()) {
+      if (!isZero(data))
+        await this.#send({ kind: 'write', ino: inode.ino, position: inode.size, data });
+      inode.size += data.length;
+    }
+  }
+
+  async #fill(inode: Inode, { path, read }: SourceEntry): Promise<void> {
+    const token = this.#store.newToken();
+    let filled = 0;
+    this.#usage.databases++;
+    await this.#store.handle({ kind: 'create', token, path });
+    for await (const data of read()) {
+      if (filled === 0) {
+        inode.database = { token, header: unstoredHeaderOf(data) };
+        inode.size = statedBytes(data);
+      }
+      filled += data.length;
+      await this.#store.handle({ kind: 'fill', token, data, isLast: filled === inode.size });
+    }
+    if (filled !== inode.size) throw this.#refusal(`${path} is not as long as its header states`);
+  }
+
+  async #send(change: FolderChange): Promise<void> {
+    await this.#store.handle({ kind: 'changes', changes: [change] });
+  }
+
+  #use(what: 'bytes' | 'inodes', amount: number): void {
+    this.#usage[what] += amount;
+    if (this.#usage[what] > this.#limits[what])
+      throw this.#refusal(
+        `a volume has at most ${this.#limits[what]} ${what}. Use --exclude, or several volumes`,
+      );
+  }
+
+  #refusal(reason: string): QuorliteError {
+    return new QuorliteError(
+      'configuration',
+      `Cannot move ${this.#source.folder.path} in: ${reason}`,
+    );
+  }
+}

@@ -1,0 +1,107 @@
+import { must } from '../../base/pure/assert.ts';
+import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { PIECE_BYTES } from '../../volume/core/protocol.ts';
+
+/** A change that no call waits for is sent after this long, with those that follow it. */
+const LINGER_MS = 50;
+
+/** With more in the queue, the volume takes no further call. A commit waits behind all of it. */
+const QUEUE_MAX = { bytes: 4 * PIECE_BYTES, shipments: 16 };
+
+/** A transaction in the queue. */
+interface Queued<S> {
+  readonly shipment: S;
+  isUrgent: boolean;
+  readonly done: PromiseWithResolvers<void>;
+}
+
+/** The dependencies of a `Shipper`. */
+export interface ShipperOptions<S> {
+  readonly clock: Clock;
+  /** Resolves when a majority has the shipment. */
+  readonly send: (shipment: S) => Promise<void>;
+  /** Aborted with the first failure, from here or elsewhere. Nothing is sent afterwards. */
+  readonly ending: AbortController;
+}
+
+/**
+ * Sends the transactions of a volume one after another, whichever database each is for. So what
+ * survives a failure is always a beginning of them.
+ */
+export class Shipper<S extends { readonly bytes: number }> {
+  readonly #options: ShipperOptions<S>;
+  readonly #queue: Queued<S>[] = [];
+  /** Whether the first of the queue is on its way. */
+  #isSending = false;
+  #timer: Timer | null = null;
+
+  constructor(options: ShipperOptions<S>) {
+    const { signal } = options.ending;
+    this.#options = options;
+    signal.addEventListener('abort', () => {
+      this.#timer?.cancel();
+      for (const { done } of this.#queue.splice(0)) done.reject(signal.reason);
+    });
+  }
+
+  /** The last shipment, if it can still be added to. */
+  get open(): S | null {
+    return this.#queue.length > Number(this.#isSending) ? this.#last.shipment : null;
+  }
+
+  add(shipment: S): void {
+    const { clock, ending } = this.#options;
+    ending.signal.throwIfAborted();
+    const done = Promise.withResolvers<void>();
+    // The signal reports a failure for which no call waits.
+    done.promise.catch(() => {});
+    this.#queue.push({ shipment, isUrgent: false, done });
+    this.#timer ??= clock.after(LINGER_MS, () => {
+      this.#timer = null;
+      if (this.#queue.length > 0) void this.#hurry(this.#last);
+    });
+    this.#sendNext();
+  }
+
+  /** Resolves when a majority has all shipments so far, or the last one that `matters`. */
+  async durable(matters: (shipment: S) => boolean = () => true): Promise<void> {
+    this.#options.ending.signal.throwIfAborted();
+    const last = this.#queue.findLast(({ shipment }) => matters(shipment));
+    if (last !== undefined) await this.#hurry(last);
+  }
+
+  /** Resolves when the queue is within its limits. */
+  async room(): Promise<void> {
+    for (;;) {
+      const [first] = this.#queue;
+      const bytes = this.#queue.reduce((sum, { shipment }) => sum + shipment.bytes, 0);
+      const hasRoom = bytes <= QUEUE_MAX.bytes && this.#queue.length <= QUEUE_MAX.shipments;
+      if (first === undefined || hasRoom) return;
+      await this.#hurry(first);
+    }
+  }
+
+  get #last(): Queued<S> {
+    return must(this.#queue.at(-1), () => 'The queue is empty');
+  }
+
+  #hurry(queued: Queued<S>): Promise<void> {
+    queued.isUrgent = true;
+    this.#sendNext();
+    return queued.done.promise;
+  }
+
+  #sendNext(): void {
+    const { send, ending } = this.#options;
+    const [first, second] = this.#queue;
+    if (this.#isSending || first === undefined || (!first.isUrgent && second === undefined)) return;
+    this.#isSending = true;
+    const onSent = (): void => {
+      this.#isSending = false;
+      this.#queue.shift();
+      first.done.resolve();
+      this.#sendNext();
+    };
+    send(first.shipment).then(onSent, (error: unknown) => ending.abort(error));
+  }
+}

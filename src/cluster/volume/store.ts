@@ -1,0 +1,210 @@
+import { unreachable } from '../../base/pure/assert.ts';
+import { hexadecimal } from '../../base/pure/prng.ts';
+import { deposed } from '../../database/state/failure.ts';
+import { pageAt } from '../../volume/core/page-set.ts';
+import type {
+  DatabaseToken,
+  Message,
+  Notice,
+  Question,
+  StoreRequest,
+  VolumeStart,
+} from '../../volume/core/protocol.ts';
+import type { Term } from '../application/term.ts';
+import { folderDatabaseOf } from '../catalog/names.ts';
+import type { Catalog } from '../catalog/records.ts';
+import { VolumeDatabases } from './databases.ts';
+import { FolderBatch } from './folder-batch.ts';
+import { FolderTable } from './folder-table.ts';
+import { DatabaseReplaced, type TermParts, VolumeGroup, type VolumeParts } from './group.ts';
+import { volumeLimits } from './limits.ts';
+import { Filling, partOf } from './page-parts.ts';
+import { Shipper } from './shipper.ts';
+
+/** Which volume to open, and for whom. */
+export interface StoreOptions {
+  readonly name: string;
+  readonly term: Term;
+  readonly onNotice: (notice: Notice) => void;
+}
+
+/** A step for the database of a SQLite file. */
+interface DatabaseShipment {
+  readonly token: DatabaseToken;
+  readonly bytes: number;
+  readonly send: () => Promise<void>;
+}
+
+type Shipment = FolderBatch | DatabaseShipment;
+
+/** How often a store that waits for a change of the catalog looks whether it was closed. */
+const LOOK_MS = 1000;
+
+/** The cluster's side of one volume in one term: it commits what the core tells it, in order. */
+export class VolumeStore {
+  readonly name: string;
+  readonly folder: VolumeGroup;
+  readonly databases: VolumeDatabases;
+  /**
+   * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
+   */
+  readonly ended: AbortSignal;
+  readonly #ending = new AbortController();
+  readonly #parts: TermParts;
+  readonly #table: FolderTable;
+  readonly #shipper: Shipper<Shipment>;
+  readonly #onNotice: StoreOptions['onNotice'];
+  /** The parts of the commit whose last part has not arrived. */
+  #commit: Uint8Array[] = [];
+  #filling = new Filling();
+  #tidying: Promise<void> = Promise.resolve();
+  #isTidyDue = false;
+
+  /** The folder's database must exist. */
+  constructor(parts: VolumeParts, { name, term, onNotice }: StoreOptions) {
+    this.name = name;
+    this.ended = this.#ending.signal;
+    this.#parts = { ...parts, term, signal: this.ended };
+    this.#onNotice = onNotice;
+    this.folder = new VolumeGroup(
+      this.#parts,
+      parts.operations.get(folderDatabaseOf(name)).record.id,
+    );
+    this.databases = new VolumeDatabases(this.#parts, name, this.folder);
+    this.#table = new FolderTable(this.folder);
+    const send = (shipment: Shipment): Promise<void> => this.#send(shipment);
+    this.#shipper = new Shipper({ clock: parts.clock, send, ending: this.#ending });
+    void this.#watch();
+  }
+
+  /** Deletes what earlier terms have left unfinished. */
+  async clean(): Promise<void> {
+    await this.#table.clean();
+    this.#tidyLater();
+  }
+
+  /** Returns what a core starts from. It copies no content. */
+  async start(): Promise<VolumeStart> {
+    await this.clean();
+    return {
+      ...(await this.#table.summary()),
+      limits: volumeLimits(),
+      tokenPrefix: this.newToken(),
+    };
+  }
+
+  /** Returns a token that no other term can have. */
+  newToken(): DatabaseToken {
+    return hexadecimal(this.#parts.random, 16);
+  }
+
+  /** Takes the core's next request, whose bytes it keeps. One call may run at a time. */
+  async handle(request: StoreRequest): Promise<unknown> {
+    this.ended.throwIfAborted();
+    if (request.kind === 'question') return await this.#answer(request.question);
+    this.#take(request);
+    return await this.#shipper.room();
+  }
+
+  /** Resolves when a majority has all messages so far. */
+  durable(): Promise<void> {
+    return this.#shipper.durable();
+  }
+
+  /** Like `durable`, and also waits until the databases have the names of their files. */
+  async settled(): Promise<void> {
+    await this.durable();
+    await this.#tidying;
+  }
+
+  /** Sends nothing more. */
+  close(reason: unknown = new Error('the volume is closed')): void {
+    this.#ending.abort(reason);
+  }
+
+  #take(message: Message): void {
+    switch (message.kind) {
+      case 'changes': {
+        const { open } = this.#shipper;
+        const batch = open instanceof FolderBatch && !open.isFull ? open : new FolderBatch();
+        for (const change of message.changes) batch.add(change);
+        if (batch !== open) this.#shipper.add(batch);
+        return;
+      }
+      case 'create': {
+        const { token, path } = message;
+        this.#filling = new Filling();
+        return this.#shipper.add({
+          token,
+          bytes: 0,
+          send: () => this.databases.create(token, path),
+        });
+      }
+      case 'fill':
+        return this.#addCommit(message.token, [this.#filling.next(message.data, message.isLast)]);
+      case 'commit':
+        this.#commit.push(
+          partOf(message.numbers.map((page, at) => [page, pageAt(message.data, at)])),
+        );
+        if (!message.isLast) return;
+        this.#addCommit(message.token, this.#commit);
+        this.#commit = [];
+        return;
+      case 'notice':
+        return this.#onNotice(message);
+      default:
+        unreachable(message);
+    }
+  }
+
+  #addCommit(token: DatabaseToken, parts: readonly Uint8Array[]): void {
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    this.#shipper.add({ token, bytes, send: () => this.databases.get(token).commit(parts) });
+  }
+
+  /** The core lists a directory, and counts pages, before it changes them. Other reads may wait. */
+  async #answer(question: Question): Promise<unknown> {
+    switch (question.kind) {
+      case 'list':
+        return await this.#table.list(question);
+      case 'page count':
+        return (await (await this.databases.find(question.token))?.pageCount()) ?? null;
+      case 'bytes':
+        await this.#shipper.durable(
+          (one) => one instanceof FolderBatch && one.changesBytesOf(question.ino),
+        );
+        return await this.#table.read(question);
+      case 'pages':
+        await this.#shipper.durable((one) => 'token' in one && one.token === question.token);
+        return await this.databases.get(question.token).pages(question.numbers);
+      default:
+        return unreachable(question);
+    }
+  }
+
+  async #send(shipment: Shipment): Promise<void> {
+    if (!(shipment instanceof FolderBatch)) return await shipment.send();
+    await this.#table.commit(shipment);
+    if (shipment.movesDatabases) this.#tidyLater();
+  }
+
+  #tidyLater(): void {
+    if (this.#isTidyDue) return;
+    this.#isTidyDue = true;
+    const tidy = (): Promise<void> => {
+      this.#isTidyDue = false;
+      return this.databases.tidy();
+    };
+    this.#tidying = this.#tidying.then(tidy).catch((error: unknown) => this.close(error));
+  }
+
+  /** Ends the store as soon as the kernel's cache may differ from the cluster. */
+  async #watch(): Promise<void> {
+    const { agent, term } = this.#parts;
+    const isOutdated = (catalog: Catalog): boolean =>
+      term.isOver(catalog) || this.databases.isReplaced(catalog);
+    while (!this.ended.aborted && !agent.isStopped && !(await agent.until(isOutdated, LOOK_MS)));
+    if (agent.isStopped) this.close(new Error('its node has stopped'));
+    else this.close(term.isOver(agent.catalog) ? deposed() : new DatabaseReplaced());
+  }
+}

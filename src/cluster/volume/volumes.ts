@@ -1,0 +1,320 @@
+/**
+ * Decides whether a node may run the application on its volumes, and opens them.
+ *
+ * - A volume is made once, when all nodes have said what their folders hold, by a node that has the
+ *   files. It begins empty only if none has any.
+ * - A node mounts it only over a note with the volume's id. It leaves that note only in place of
+ *   no files, or of the very files that were moved in.
+ */
+
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import { NO_BOUNDS } from '../../database/requests/request.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import type { Notice } from '../../volume/core/protocol.ts';
+import type { Term } from '../application/term.ts';
+import { workOf } from '../catalog/ask.ts';
+import { createDatabase } from '../catalog/create.ts';
+import { folderDatabaseOf } from '../catalog/names.ts';
+import { STEP_MS } from '../catalog/parts.ts';
+import type { Row } from '../catalog/records.ts';
+import { Peers } from '../history/peers.ts';
+import { VOLUME_SETTINGS } from './databases.ts';
+import { FOLDER_FORMAT, type VolumeRow } from './folder-schema.ts';
+import { lastRowsOf, type VolumeParts } from './group.ts';
+import type { FolderState, LocalFolder } from './local-folder.ts';
+import { MoveIn, type MoveInSource } from './move-in.ts';
+import { VolumeStore } from './store.ts';
+
+/** What a node knows of its application. */
+export interface VolumeSources {
+  /** Its folders, by the names of their volumes. Null if the node runs no application. */
+  readonly folders: ReadonlyMap<string, LocalFolder> | null;
+  /** Returns the files that the application has used through the drivers. */
+  readonly drivenFiles: () => Promise<
+    readonly { readonly path: string; readonly database: string }[]
+  >;
+}
+
+/** For whom volumes are opened. */
+export interface VolumeOpening {
+  readonly term: Term;
+  /** Ends the opening. It means nothing to the stores that have been returned. */
+  readonly signal: AbortSignal;
+  readonly onNotice: (folder: LocalFolder, notice: Notice) => void;
+}
+
+/** What a node answers about a volume. */
+type FolderAnswer =
+  | FolderState
+  | { readonly kind: 'no application' }
+  | { readonly kind: 'not given' };
+
+/** Reading a large folder takes long. A node that dies ends the wait at once. */
+const SURVEY_MS = 21_600_000;
+
+/** The volumes of the application, as one node knows them. */
+export class Volumes {
+  readonly #parts: VolumeParts;
+  readonly #sources: VolumeSources;
+  readonly #peers: Peers<string>;
+  /** The id in each folder's note, once that is known to be its volume's. */
+  readonly #settled = new Map<string, string>();
+  /** Settles when the latest use of a folder has ended. It never rejects. */
+  #idle: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: VolumeParts, sources: VolumeSources) {
+    this.#parts = parts;
+    this.#sources = sources;
+    this.#peers = new Peers(parts.node, TOPIC.volumeFolder, async (name) =>
+      encodeText(JSON.stringify(await this.#answer(name))),
+    );
+  }
+
+  /**
+   * Sets aside this node's folders whose volumes exist. Returns the names of the other volumes.
+   *
+   * @throws {QuorliteError} `configuration` if an operator must act before this node can take over
+   */
+  async settle(): Promise<readonly string[]> {
+    const unmade: string[] = [];
+    this.#checkAllGiven();
+    for (const [name, folder] of this.#folders)
+      if (!(await this.#inTurn(() => this.#settle(name, folder)))) unmade.push(name);
+    return unmade;
+  }
+
+  /** Rejects, with the reason, while this node must leave the next term to others. */
+  async check(): Promise<void> {
+    const unmade = await this.settle();
+    for (const [name, folder] of this.#folders)
+      if (unmade.includes(name)) await this.#survey(name, folder);
+  }
+
+  /** Opens all volumes, and first moves in those that do not exist. The caller closes them. */
+  async open({ term, signal, onNotice }: VolumeOpening): Promise<VolumeStore[]> {
+    const stores: VolumeStore[] = [];
+    const close = (): void => stores.forEach((store) => store.close());
+    signal.addEventListener('abort', close);
+    try {
+      for (const [name, folder] of this.#folders) {
+        await this.#createDatabase(name);
+        signal.throwIfAborted();
+        const store = new VolumeStore(this.#parts, {
+          name,
+          term,
+          onNotice: (notice) => onNotice(folder, notice),
+        });
+        stores.push(store);
+        await this.#prepare(store, folder);
+      }
+      signal.throwIfAborted();
+      return stores;
+    } catch (error) {
+      close();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', close);
+    }
+  }
+
+  get #folders(): ReadonlyMap<string, LocalFolder> {
+    return this.#sources.folders ?? new Map();
+  }
+
+  /** Without one of the cluster's volumes, the application would start on an empty folder. */
+  #checkAllGiven(): void {
+    for (const { name, settings } of this.#parts.agent.catalog.volumes.values()) {
+      const { volume } = settings;
+      if (volume === undefined || name !== folderDatabaseOf(volume) || this.#folders.has(volume))
+        continue;
+      throw refusal(
+        `its files are in the volume ${volume}, which this node was not given. Add --volume ` +
+          `DIRECTORY=${volume}. If that volume is no longer needed, run: quorlite database ` +
+          `drop ${name} --force`,
+      );
+    }
+  }
+
+  /** Returns whether the volume exists. */
+  async #settle(name: string, folder: LocalFolder): Promise<boolean> {
+    if (this.#settled.has(name) && this.#parts.agent.named.has(folderDatabaseOf(name))) return true;
+    this.#settled.delete(name);
+    const state = await this.#stateOf(folder);
+    const { id = null, fingerprint } = (await this.#volumeRow(name)) ?? {};
+    if (state.kind === 'moved in' && state.id !== id) throw refusal(elsewhere(folder.path));
+    if (id === null) return false;
+    if (state.kind === 'own' && state.fingerprint !== null && state.fingerprint !== fingerprint)
+      throw refusal(
+        `${folder.path} on node ${this.#parts.node.id} has files that are not those from ` +
+          'which the ' +
+          `volume ${name} was made. Move them away, and leave the folder empty`,
+      );
+    await folder.setAside(id);
+    this.#settled.set(name, id);
+    return true;
+  }
+
+  async #prepare(store: VolumeStore, folder: LocalFolder): Promise<void> {
+    const { logger } = this.#parts;
+    const { name } = store;
+    let id = (await readVolumeRow((sql) => store.folder.select(sql)))?.id ?? null;
+    if (id === null) {
+      const source = await this.#survey(name, folder);
+      logger.info?.('Moving a folder into its volume', { path: folder.path, volume: name });
+      id = await new MoveIn(store, source).run();
+    }
+    if (this.#settled.get(name) === id) return;
+    this.#settled.delete(name);
+    if (!(await this.#inTurn(() => this.#settle(name, folder))))
+      throw refusal(elsewhere(folder.path));
+  }
+
+  /** Asks all nodes for their folders. Rejects unless this node's is the one to move in. */
+  async #survey(name: string, folder: LocalFolder): Promise<MoveInSource> {
+    const { agent, node } = this.#parts;
+    if (!(await agent.until(({ format }) => format >= FORMAT_OF.volumes, STEP_MS)))
+      throw new Error('a node is down, or still runs release 0.4: a new volume needs all nodes');
+    const ask = async (id: NodeId) => [id, await this.#fingerprintAt(id, name)] as const;
+    const found = new Map(await Promise.all([node.id, ...this.#peers.others].map(ask)));
+    const owners = [...found]
+      .filter(([, one]) => one !== null)
+      .sort(([a], [b]) => (a < b ? -1 : 1));
+    const ids = owners.map(([id]) => id).join(', ');
+    if (new Set(owners.map(([, one]) => one)).size > 1)
+      throw refusal(
+        `the nodes ${ids} have different files for the volume ${name}. Keep them on one ` +
+          'node, and move them out of the folder on the others',
+      );
+    const fingerprint = found.get(node.id) ?? null;
+    if (fingerprint === null && owners.length > 0)
+      throw new Error(`the files of the volume ${name} are moved in from ${ids}`);
+    if (fingerprint === null && ((await this.#volumeRow(name))?.fingerprint ?? null) !== null)
+      throw refusal(
+        `no node has the files any more that were being moved into the volume ${name}. Put ` +
+          `them back, or begin with none: quorlite database drop ${folderDatabaseOf(name)} --force`,
+      );
+    const driven = await this.#driven(folder);
+    for (const database of driven.values()) this.#checkAdoptable(database);
+    return { folder, fingerprint, driven };
+  }
+
+  async #fingerprintAt(node: NodeId, name: string): Promise<string | null> {
+    const answer =
+      node === this.#parts.node.id ? await this.#answer(name) : await this.#ask(node, name);
+    if (answer.kind === 'moved in') throw new Error(elsewhere(`the folder on node ${node}`));
+    if (answer.kind === 'not given')
+      throw refusal(
+        `node ${node} has no volume ${name}. Give all nodes the same volumes. If their ` +
+          `folders have different names, write --volume DIRECTORY=${name}`,
+      );
+    return answer.kind === 'own' ? answer.fingerprint : null;
+  }
+
+  async #ask(node: NodeId, name: string): Promise<FolderAnswer> {
+    try {
+      return JSON.parse(
+        decodeText(await this.#peers.ask(node, name, { timeoutMs: SURVEY_MS })),
+      ) as FolderAnswer;
+    } catch (cause) {
+      throw new Error(`node ${node} may have files for the volume ${name}: ${messageOf(cause)}`, {
+        cause,
+      });
+    }
+  }
+
+  async #answer(name: string): Promise<FolderAnswer> {
+    const folder = this.#folders.get(name);
+    if (folder === undefined)
+      return { kind: this.#sources.folders === null ? 'no application' : 'not given' };
+    return await this.#inTurn(async () => {
+      const id = this.#settled.get(name);
+      return id === undefined ? await this.#stateOf(folder) : { kind: 'moved in', id };
+    });
+  }
+
+  async #stateOf(folder: LocalFolder): Promise<FolderState> {
+    await this.#parts.agent.catchUp(STEP_MS);
+    return await folder.state(new Set((await this.#driven(folder)).keys()));
+  }
+
+  async #driven(folder: LocalFolder): Promise<Map<string, string>> {
+    const driven = new Map<string, string>();
+    for (const { path, database } of await this.#sources.drivenFiles()) {
+      const relative = folder.relativeOf(path);
+      if (relative !== null && this.#parts.agent.named.has(database))
+        driven.set(relative, database);
+    }
+    return driven;
+  }
+
+  #checkAdoptable(database: string): void {
+    const { changes, protocol } = this.#parts.operations.get(database).record.settings;
+    if (changes || protocol !== 'raft')
+      throw refusal(
+        `the database ${database} records its changes or is a chain, which a volume's ` +
+          'databases cannot. Change its settings first',
+      );
+  }
+
+  async #createDatabase(volume: string): Promise<void> {
+    const { agent } = this.#parts;
+    const name = folderDatabaseOf(volume);
+    if (agent.named.has(name)) return;
+    const settings = { ...VOLUME_SETTINGS, volume };
+    await createDatabase(this.#parts, name, { like: null, settings, timeoutMs: STEP_MS });
+    await agent.catchUp(STEP_MS);
+  }
+
+  async #volumeRow(volume: string): Promise<VolumeRow | null> {
+    const { agent, databases, operations } = this.#parts;
+    const name = folderDatabaseOf(volume);
+    // This catches up with the catalog, and fails while the cluster is being restored.
+    await databases.listPage({ limit: 1 }, STEP_MS);
+    operations.checkNotPlanned(name);
+    const record = agent.named.get(name)?.record;
+    if (record === undefined) return null;
+    if (record.settings.volume !== volume)
+      throw refusal(`the database ${name} is no volume. Rename it`);
+    const database = await databases.find(name);
+    const request = {
+      ...NO_BOUNDS,
+      level: 'linearizable',
+      timeoutMs: STEP_MS,
+      forward: true,
+    } as const;
+    return await readVolumeRow(async (sql) =>
+      lastRowsOf((await database.query({ ...request, work: workOf([[sql]], false) })).body),
+    );
+  }
+
+  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+    const result = this.#idle.then(step);
+    this.#idle = result.catch(() => {});
+    return result;
+  }
+}
+
+async function readVolumeRow(
+  select: (sql: string) => Promise<readonly Row[]>,
+): Promise<VolumeRow | null> {
+  if ((await select("SELECT 1 FROM sqlite_schema WHERE name = 'volume'")).length === 0) return null;
+  const row = (await select('SELECT * FROM volume'))[0] as unknown as VolumeRow;
+  if (row.format > FOLDER_FORMAT)
+    throw refusal('a newer release has written its volume. Upgrade this node');
+  return row;
+}
+
+function elsewhere(folder: string): string {
+  return (
+    `the note in ${folder} says that its files are in a volume that this cluster does not have. ` +
+    'Check --data and --join, or restore the cluster from its archive. To go on without ' +
+    'those files, delete the note'
+  );
+}
+
+function refusal(reason: string): QuorliteError {
+  return new QuorliteError('configuration', `Cannot run the application: ${reason}`);
+}
