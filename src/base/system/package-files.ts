@@ -15,6 +15,7 @@ const HERE = import.meta.url as string | undefined;
 export const PROGRAMS = {
   'cli/main': 'apps/cli/main',
   'run/hook': 'apps/run/hook',
+  'run/mount': 'volume/fuse/mount-process',
   'sdk/better-sqlite3/index': 'sdk/better-sqlite3/index',
   'sdk/node-sqlite/index': 'sdk/node-sqlite/index',
   'workers/directory': 'cluster/objects/directory-worker',
@@ -23,6 +24,7 @@ export const PROGRAMS = {
   'workers/sidecar': 'apps/sidecar/worker',
   'workers/sidecar-restore': 'apps/sidecar/restore-worker',
   'workers/sql': 'database/workers/worker',
+  'workers/volume': 'volume/fuse/kernel-thread',
 } as const;
 
 /**

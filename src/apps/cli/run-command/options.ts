@@ -33,6 +33,7 @@ export const supervisionOptions: OptionTable<SupervisionOptions> = {
 
 /** Options of `quorlite run`. */
 export interface RunOptions extends ServeOptions, SupervisionOptions {
+  readonly volume: readonly string[];
   readonly active: 'one' | 'all';
   readonly file: readonly string[];
   readonly exclude: readonly string[];
@@ -40,6 +41,11 @@ export interface RunOptions extends ServeOptions, SupervisionOptions {
 
 /** Option definitions for `run`, which include all options of `serve`. */
 export const runOptions: OptionTable<RunOptions> = {
+  volume: option(textList('dir[=name]'), {
+    group,
+    about: 'replicate this whole folder, for an application in any language; needs Linux and FUSE',
+    default: '',
+  }),
   active: option(oneOf(['one', 'all']), {
     group,
     about: 'run the command on one node at a time, or on all',
@@ -52,7 +58,7 @@ export const runOptions: OptionTable<RunOptions> = {
   }),
   exclude: option(textList('pattern'), {
     group,
-    about: 'leave these paths to the original module, on each machine; * and ** are wildcards',
+    about: 'keep these paths on each machine, not replicated; * and ** are wildcards',
     default: '',
   }),
   ...supervisionOptions,

@@ -8,10 +8,12 @@ import { checkSettings } from '../../../node/check.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
 import { Launcher } from '../../run/launcher.ts';
 import { DiskFiles } from '../../run/local-files.ts';
+import { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
 import { createLogger } from '../logger.ts';
 import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
+import { runOnVolumes } from './run-volumes.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 const REMEDY =
@@ -24,6 +26,8 @@ const REMEDY =
 export async function runCommand(options: RunOptions, words: readonly string[]): Promise<number> {
   if (options.role === 'witness') throw refusal('a witness has no data. Start it with serve');
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
+  if (options.volume.length > 0)
+    return await runOnVolumes(options, settingsOf(options, logger), words);
   const local = new DiskFiles(process.cwd(), logger);
   const names = new Map(options.file.map((given) => mappingOf(given, local)));
   const excluded = options.exclude.map((pattern) => path.resolve(pattern));
@@ -50,7 +54,16 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     });
     const launching = new Launcher({ files, local, names, words, excluded, watcher, signal });
     launcher = launching;
+    const { volumes } = entered;
+    using folders = FolderWatch.start({
+      volumes,
+      folders: [],
+      report: application.unprotected,
+      logger,
+    });
     const supervision = {
+      // The application must not start here if its files are in a volume.
+      check: () => folders.reporting(() => volumes.check()),
       start: launching.start.bind(launching),
       runsEverywhere: options.active === 'all',
       ...limitsOf(options),

@@ -1,0 +1,131 @@
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { abortable } from '../../../base/system/abortable.ts';
+import type { Supervision } from '../../../cluster/application/supervisor.ts';
+import type { AssembledNode } from '../../../node/assemble.ts';
+import { checkSettings } from '../../../node/check.ts';
+import type { NodeSettings } from '../../../node/node-settings.ts';
+import { isLocal } from '../../../sdk/driver/store/link.ts';
+import { DiskFolder } from '../../run/volume/disk-folder.ts';
+import { FolderWatch } from '../../run/volume/folder-watch.ts';
+import { findVisibility } from '../../run/volume/mounts.ts';
+import { VolumeLauncher } from '../../run/volume/volume-launcher.ts';
+import {
+  type GivenVolume,
+  patternIn,
+  prepareVolumes,
+  relativeIn,
+} from '../../run/volume/volume-options.ts';
+import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
+import { FLAGS, runNode } from '../serve/serve.ts';
+import type { RunOptions } from './options.ts';
+import { limitsOf, passSignals, refusal } from './supervised.ts';
+
+const REMEDY =
+  'Move it into a volume, or add --volume for its folder. If it may be lost, name it in --exclude';
+
+/**
+ * `quorlite run --volume`: resolves with the exit code once the command and the node have stopped.
+ */
+export async function runOnVolumes(
+  options: RunOptions,
+  settings: NodeSettings,
+  words: readonly string[],
+): Promise<number> {
+  const { logger } = settings;
+  const given = await volumesOf(options, settings);
+  const isPrivate = (await findVisibility()) === 'private';
+  if (isPrivate)
+    logger.info?.('Only the command will see its volumes. As root, the whole machine would');
+  let launcher: VolumeLauncher | null = null;
+  passSignals((name) => launcher?.signal(name));
+  const accompany = async (
+    { application }: AssembledNode,
+    signal: AbortSignal,
+  ): Promise<number> => {
+    const entered = await abortable(() => application.share(), signal).catch(() => null);
+    if (entered === null) return 0;
+    const { volumes } = entered;
+    const report = application.unprotected;
+    for (const { scratch } of given)
+      await fs.promises.rm(scratch, { recursive: true, force: true });
+    const isIgnored = ignoredBy(options, given);
+    await using watcher = await SqliteWatcher.start({
+      directory: process.cwd(),
+      isIgnored,
+      remedy: REMEDY,
+      report,
+      logger,
+    });
+    using folders = FolderWatch.start({
+      volumes,
+      folders: given.map((one) => one.path),
+      report,
+      logger,
+    });
+    const plan = { volumes: given, isPrivate };
+    await using launching = new VolumeLauncher({
+      words,
+      plan,
+      volumes,
+      folders,
+      watcher,
+      logger,
+      signal,
+    });
+    launcher = launching;
+    const supervision: Supervision = {
+      check: () => folders.reporting(() => volumes.check()),
+      begin: (term, over) => folders.reporting(() => launching.begin(term, over)),
+      start: () => launching.start(),
+      runsEverywhere: false,
+      ...limitsOf(options),
+    };
+    return await application.supervise(supervision, signal);
+  };
+  const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, logger)]));
+  return await runNode({ ...settings, volumeFolders }, () => {}, accompany);
+}
+
+async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<GivenVolume[]> {
+  const { archive, directory, logger } = settings;
+  if (options.active === 'all')
+    throw refusal('a volume has one active copy. Leave out --active all');
+  if (options.file.length > 0)
+    throw refusal(
+      '--file is for the drivers, which are off with --volume. Leave it out: its database ' +
+        'keeps its name',
+    );
+  checkSettings(settings, FLAGS);
+  const own = {
+    'the archive': archive?.startsWith('file:') === true ? fileURLToPath(archive) : null,
+    'the configuration (--config)': options.config,
+    'the file of users (--auth)': settings.auth,
+    'the certificate for other nodes': settings.tls?.cert,
+    'the certificate for clients': settings.http?.tls?.cert,
+    "the node's temporary folder (TMPDIR)": tmpdir(),
+  };
+  const volumes = await prepareVolumes({ ...options, data: directory, own });
+  for (const pattern of options.exclude)
+    if (volumes.every((volume) => patternIn(volume, pattern) === null))
+      logger.info?.('An excluded path is in no volume. It counts from the working directory', {
+        pattern,
+      });
+  return volumes;
+}
+
+/** Returns the test for the paths where no unprotected file is looked for. */
+function ignoredBy(
+  { data, exclude }: RunOptions,
+  volumes: readonly GivenVolume[],
+): (file: string) => boolean {
+  const directory = fs.realpathSync(data);
+  const local = exclude.map((pattern) => path.resolve(pattern));
+  return (file) =>
+    file === directory ||
+    volumes.some((one) => relativeIn(one, file) !== null) ||
+    isLocal({ local }, file);
+}

@@ -1,0 +1,157 @@
+import path from 'node:path';
+
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { sleep } from '../../../base/system/waiting.ts';
+import type { UnprotectedFiles } from '../../../cluster/application/unprotected.ts';
+import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
+import type { LocalFolder } from '../../../cluster/volume/local-folder.ts';
+import type { Volumes } from '../../../cluster/volume/volumes.ts';
+import type { Notice } from '../../../volume/core/protocol.ts';
+import { isMounted } from './mounts.ts';
+import { strayNames } from './note.ts';
+
+/** What a `FolderWatch` looks at, and where it reports. */
+export interface FolderWatchOptions {
+  readonly volumes: Volumes;
+  /** The absolute paths of the volumes' folders. */
+  readonly folders: readonly string[];
+  readonly report: UnprotectedFiles;
+  readonly logger: Logger;
+}
+
+const LOOK_MS = 1000;
+
+/** A look at a large folder is followed by a pause this many times as long, up to a limit. */
+const REST = { factor: 5, msMax: 30_000 };
+
+const STRAY = {
+  reason:
+    'it was put into the folder of a volume while that was not mounted, so the application ' +
+    'does not see it',
+  remedy: 'Move it away. Programs that use the folder must run where the volume is mounted',
+};
+
+const MISSING = {
+  reason: 'the cluster lacks its database, so it cannot be opened',
+  remedy:
+    'Bring that back with quorlite database restore, restore the archive to an earlier time, ' +
+    'or delete the file',
+};
+
+const WARNINGS = {
+  'kept as bytes':
+    'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
+    'A database needs a journal or a WAL, plain pages of 4096 bytes, and UTF-8',
+  mapped:
+    'A file is written through a shared mapping. Those changes are protected only after ' +
+    'msync or fsync',
+  repaired:
+    'A database differed from its file after a checkpoint, and was corrected. This is a bug ' +
+    'in quorlite: please report it',
+} as const;
+
+/** Tells the operator what keeps this node from taking over, and which files are not protected. */
+export class FolderWatch implements Disposable {
+  readonly #options: FolderWatchOptions;
+  readonly #stopping = new AbortController();
+  /** The files that each folder has beside its note. */
+  readonly #strays = new Map<string, readonly string[]>();
+  readonly #missing = new Set<string>();
+  #told = '';
+
+  /** Looks at the folders again and again, until it is disposed of. */
+  static start(options: FolderWatchOptions): FolderWatch {
+    const watch = new FolderWatch(options);
+    void watch.#run();
+    return watch;
+  }
+
+  constructor(options: FolderWatchOptions) {
+    this.#options = options;
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopping.abort();
+  }
+
+  /** Runs a step before the application's start. If an operator must act, it says so and pauses. */
+  async reporting(step: () => Promise<void>): Promise<void> {
+    const { report, folders, logger } = this.#options;
+    const startedAt = performance.now();
+    try {
+      await step();
+    } catch (error) {
+      const isOfDisk = error instanceof Error && 'syscall' in error;
+      if (!isOfDisk && !(error instanceof QuorliteError && error.code === 'configuration'))
+        throw error;
+      const remedy = messageOf(error);
+      if (remedy !== this.#told) logger.error?.(remedy);
+      this.#told = remedy;
+      report.add({
+        path: folders[0] ?? process.cwd(),
+        reason: 'this node cannot run the application',
+        remedy,
+      });
+      await this.#rest(startedAt);
+      throw error;
+    }
+  }
+
+  /** Reports the files that lie where no volume is mounted. */
+  async findStrays(): Promise<void> {
+    const { report, folders } = this.#options;
+    for (const folder of folders) {
+      if (isMounted(folder)) continue;
+      const names = await strayNames(folder);
+      if (names === null) continue;
+      const strays = names.map((name) => path.join(folder, bytesOfName(name).toString()));
+      for (const gone of new Set(this.#strays.get(folder)).difference(new Set(strays)))
+        report.remove(gone);
+      for (const stray of strays) report.add({ path: stray, ...STRAY });
+      this.#strays.set(folder, strays);
+    }
+  }
+
+  onNotice(folder: LocalFolder, { path: name, subject }: Notice): void {
+    const { report, logger } = this.#options;
+    const file = path.join(folder.path, bytesOfName(name).toString());
+    if (subject === 'missing database') {
+      this.#missing.add(file);
+      report.add({ path: file, ...MISSING });
+    } else logger[subject === 'repaired' ? 'error' : 'warn']?.(WARNINGS[subject], { path: file });
+  }
+
+  /** The next term finds again which databases are missing. */
+  onTermEnded(): void {
+    for (const file of this.#missing) this.#options.report.remove(file);
+    this.#missing.clear();
+  }
+
+  async #run(): Promise<void> {
+    const look = async (): Promise<void> => {
+      if ((await this.#options.volumes.settle()).length === 0) this.#clear();
+      await this.findStrays();
+    };
+    while (!this.#stopping.signal.aborted) {
+      const startedAt = performance.now();
+      // `reporting` tells of each failure that will not pass.
+      await this.reporting(look).then(
+        () => this.#rest(startedAt),
+        () => this.#rest(performance.now()),
+      );
+    }
+  }
+
+  #rest(startedAt: number): Promise<void> {
+    const restMs = Math.min(REST.msMax, REST.factor * (performance.now() - startedAt));
+    return sleep(SYSTEM_CLOCK, Math.max(LOOK_MS, restMs), this.#stopping.signal);
+  }
+
+  #clear(): void {
+    const { report, folders } = this.#options;
+    report.remove(folders[0] ?? process.cwd());
+    this.#told = '';
+  }
+}

@@ -1,0 +1,145 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import type { Socket } from 'node:net';
+import { fileURLToPath } from 'node:url';
+
+import { must } from '../../../base/pure/assert.ts';
+import { programFile } from '../../../base/system/package-files.ts';
+import type { VolumeStore } from '../../../cluster/volume/store.ts';
+import {
+  decodeFrame,
+  descriptorsOf,
+  encodeFrame,
+  FrameSplitter,
+  type MountPlan,
+  type MountRequest,
+} from '../../../volume/fuse/channel.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { unmount, UNSHARE } from './mounts.ts';
+
+/** Changes to the directory $0, and runs the command. A volume may have covered that directory. */
+const IN_DIRECTORY = 'cd "$0" && exec "$@"';
+
+/** The process that mounts the volumes of one term, as its node sees it. */
+export class Mount {
+  /** Aborted, with the reason, as soon as a volume cannot go on. */
+  readonly failed: AbortSignal;
+  readonly #failing = new AbortController();
+  readonly #plan: MountPlan;
+  readonly #child: ChildProcess;
+  readonly #mounted: Promise<unknown>;
+  readonly #exited: Promise<unknown>;
+  readonly #stores: VolumeStore[] = [];
+  #closing: Promise<void> | null = null;
+
+  /** Starts the process. Calls on its volumes wait until `serve`. */
+  constructor(plan: MountPlan) {
+    const own = [process.execPath, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
+    const [program = '', ...rest] = plan.isPrivate ? [...UNSHARE, ...own] : own;
+    const { NODE_OPTIONS: _ofApplication, ...inherited } = process.env;
+    this.failed = this.#failing.signal;
+    this.#plan = plan;
+    this.#child = spawn(program, rest, {
+      cwd: '/',
+      detached: true,
+      env: { ...inherited, ...SYSTEM_ENVIRONMENT },
+      stdio: ['pipe', 'pipe', 'inherit', ...plan.volumes.flatMap(() => ['pipe', 'pipe'] as const)],
+    });
+    // The exit reports a broken socket.
+    for (const socket of this.#child.stdio) socket?.on('error', () => {});
+    this.#mounted = new Promise((resolve) => this.#socket(1).once('data', resolve));
+    this.#exited = once(this.#child, 'exit').then(
+      () => this.#failing.abort(new Error('the process of its mount has ended')),
+      (error: unknown) => this.#failing.abort(error),
+    );
+  }
+
+  /** Connects each volume of the plan to its store, and resolves when all can be used. */
+  async serve(stores: readonly VolumeStore[]): Promise<void> {
+    this.#stores.push(...stores);
+    for (const [index, store] of stores.entries()) {
+      const { requests, replies } = descriptorsOf(index);
+      store.ended.addEventListener('abort', () => this.#failing.abort(store.ended.reason));
+      this.#socket(requests).write(encodeFrame(await store.start()));
+      relay(store, this.#socket(requests), this.#socket(replies)).catch((error: unknown) =>
+        store.close(error),
+      );
+    }
+    await Promise.race([this.#mounted, this.#exited]);
+    this.failed.throwIfAborted();
+  }
+
+  /**
+   * Returns a command line that runs `words` where the volumes are visible. A shell looks for the
+   * program, because `spawn` would block the node while that has to read it from a volume.
+   */
+  enter(words: readonly string[]): string[] {
+    const inside = ['/bin/sh', '-c', IN_DIRECTORY, process.cwd(), ...words];
+    if (!this.#plan.isPrivate) return inside;
+    const target = String(this.#child.pid);
+    return [
+      'nsenter',
+      '--target',
+      target,
+      '--user',
+      '--mount',
+      '--preserve-credentials',
+      ...inside,
+    ];
+  }
+
+  /** Makes sure that a process group is killed before any of its calls fails. */
+  guard(group: number, exited: Promise<unknown>): void {
+    this.#socket(0).write(`${group}\n`);
+    void exited.then(() => this.#socket(0).write('\n'));
+  }
+
+  /** Resolves when a majority has all changes so far, or a store has ended. */
+  async drain(): Promise<void> {
+    await Promise.allSettled(this.#stores.map((store) => store.settled()));
+  }
+
+  /**
+   * Kills the guarded group, and fails all calls. The mounts stay, so nothing writes below them.
+   */
+  abort(): void {
+    for (const store of this.#stores) store.close();
+    this.#child.kill('SIGKILL');
+  }
+
+  /** Aborts, and removes the mounts and their scratch files. */
+  close(): Promise<void> {
+    this.abort();
+    this.#closing ??= this.#exited.then(async () => {
+      for (const socket of this.#child.stdio) socket?.destroy();
+      for (const { path, scratch } of this.#plan.volumes) {
+        await unmount(path);
+        await fs.promises.rm(scratch, { recursive: true, force: true });
+      }
+    });
+    return this.#closing;
+  }
+
+  #socket(descriptor: number): Socket {
+    return must(this.#child.stdio[descriptor], () => `No socket ${descriptor}`) as Socket;
+  }
+}
+
+/** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
+async function relay(store: VolumeStore, requests: Socket, replies: Socket): Promise<void> {
+  const splitter = new FrameSplitter();
+  for await (const chunk of requests as AsyncIterable<Buffer>)
+    for (const frame of splitter.add(chunk)) {
+      const request = decodeFrame(frame) as MountRequest;
+      // If the store fails, the call never returns, and the command is killed.
+      if (request.kind === 'hold')
+        store.durable().then(
+          () => replies.write(request.reply),
+          () => {},
+        );
+      else if (request.kind === 'question')
+        requests.write(encodeFrame(await store.handle(request)));
+      else await store.handle(request);
+    }
+}

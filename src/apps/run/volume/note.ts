@@ -1,0 +1,125 @@
+/** The note that takes the place of a folder's files. docs/internals/formats.md has its text. */
+
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { syncDirectory } from '../../../base/disk/sync-directory.ts';
+import { pathUnder } from '../../../volume/fuse/disk-files.ts';
+
+/** What a note says. */
+export interface VolumeNote {
+  readonly volume: string;
+  readonly id: string;
+  /** Where the folder's files were moved, or null if it had none. */
+  readonly aside: string | null;
+}
+
+const NOTE = 'QUORLITE-VOLUME.txt';
+
+/** The name of the note until all files are moved, and its name while it is written. */
+const MOVING = `${NOTE}.moving`;
+const UNFINISHED = `${NOTE}.new`;
+
+const ASIDE = '.before-quorlite';
+
+const PATTERN =
+  /^quorlite keeps the files of this folder in the volume (\S+)\.\nVersion 1, id (\w+)\.\n/;
+const ASIDE_PATTERN = /^The files from before are in (".*")\./m;
+
+/** Returns the text of a note. */
+export function noteText({ volume, id, aside }: VolumeNote): string {
+  return (
+    `quorlite keeps the files of this folder in the volume ${volume}.\nVersion 1, id ${id}.\n` +
+    'They are here only while the application runs on this machine. Files that you put here\n' +
+    `now are not protected. To get a copy, run: quorlite volume export --volume ${volume} ` +
+    'DIRECTORY\n' +
+    (aside === null
+      ? ''
+      : `The files from before are in ${JSON.stringify(aside)}. They are outdated.\n`)
+  );
+}
+
+/** Returns the note of a folder, or null if it has none. */
+export function readNote(folder: string): VolumeNote | null {
+  const file = [MOVING, NOTE].map((name) => path.join(folder, name)).find(fs.existsSync);
+  const text = file === undefined ? '' : fs.readFileSync(file, 'utf8');
+  const [, volume, id] = PATTERN.exec(text) ?? [];
+  if (volume === undefined || id === undefined) return null;
+  return {
+    volume,
+    id,
+    aside: JSON.parse(ASIDE_PATTERN.exec(text)?.[1] ?? 'null') as string | null,
+  };
+}
+
+/**
+ * Whether a name in the folder is of quorlite or of the file system, and not of the application.
+ */
+export function isReserved(name: string): boolean {
+  return [NOTE, MOVING, UNFINISHED, 'lost+found'].includes(name) || name.startsWith(ASIDE);
+}
+
+/**
+ * Returns the names beside the note, or null if it is not there. It never blocks, even on a mount.
+ */
+export async function strayNames(folder: string): Promise<string[] | null> {
+  const names = await fs.promises.readdir(folder, 'latin1');
+  return names.includes(NOTE) ? names.filter((name) => !isReserved(name)) : null;
+}
+
+/** Notes, durably, that the files of a folder will be moved away, and where. */
+export async function beginNote(folder: string, of: Omit<VolumeNote, 'aside'>): Promise<void> {
+  const aside = (await ownNames(folder)).length === 0 ? null : makeAside(folder);
+  fs.writeFileSync(path.join(folder, UNFINISHED), noteText({ ...of, aside }), { flush: true });
+  fs.renameSync(path.join(folder, UNFINISHED), path.join(folder, MOVING));
+  syncDirectory(folder);
+}
+
+/**
+ * Moves the files away, if `beginNote` has asked for that, and returns where. The folder itself
+ * stays, because it may be a mount point, or be bound into a container.
+ */
+export async function finishNote(folder: string): Promise<string | null> {
+  if (!fs.existsSync(path.join(folder, MOVING))) return null;
+  const aside = readNote(folder)?.aside ?? null;
+  if (aside !== null) {
+    for (const name of await ownNames(folder))
+      if (!fs.existsSync(pathUnder(aside, name)))
+        await fs.promises.rename(pathUnder(folder, name), pathUnder(aside, name));
+    syncDirectory(aside);
+  }
+  fs.renameSync(path.join(folder, MOVING), path.join(folder, NOTE));
+  syncDirectory(folder);
+  return aside;
+}
+
+/** Makes a directory beside the folder. It stays inside if nothing can be moved out of that. */
+function makeAside(folder: string): string {
+  const inside = freeName(path.join(folder, ASIDE));
+  const beside = freeName(folder + ASIDE);
+  const { mode, uid, gid } = fs.statSync(folder);
+  fs.mkdirSync(inside, { mode });
+  if (process.geteuid?.() === 0) fs.chownSync(inside, uid, gid);
+  try {
+    fs.renameSync(inside, beside);
+  } catch (error) {
+    if (
+      ['EXDEV', 'EACCES', 'EPERM', 'EROFS'].includes(String((error as NodeJS.ErrnoException).code))
+    )
+      return inside;
+    throw error;
+  }
+  syncDirectory(path.dirname(folder));
+  return beside;
+}
+
+function freeName(wanted: string): string {
+  for (let number = 1; ; number++) {
+    const name = number === 1 ? wanted : `${wanted}-${number}`;
+    if (!fs.existsSync(name)) return name;
+  }
+}
+
+async function ownNames(folder: string): Promise<string[]> {
+  return (await fs.promises.readdir(folder, 'latin1')).filter((name) => !isReserved(name));
+}

@@ -1,0 +1,114 @@
+import fs from 'node:fs';
+
+import { must } from '../../../base/pure/assert.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import type { Copy } from '../../../cluster/application/supervisor.ts';
+import type { Term } from '../../../cluster/application/term.ts';
+import { DatabaseReplaced } from '../../../cluster/volume/group.ts';
+import type { Volumes } from '../../../cluster/volume/volumes.ts';
+import type { MountPlan } from '../../../volume/fuse/channel.ts';
+import { Command } from '../command.ts';
+import type { SqliteWatcher } from '../watcher/sqlite-watcher.ts';
+import type { FolderWatch } from './folder-watch.ts';
+import { Mount } from './mount.ts';
+
+/** What is started, and on which volumes. */
+export interface VolumeLaunch {
+  readonly words: readonly string[];
+  readonly plan: MountPlan;
+  readonly volumes: Volumes;
+  readonly folders: FolderWatch;
+  readonly watcher: SqliteWatcher;
+  readonly logger: Logger;
+  /** Aborted when the node is to stop. If its reason is SIGINT, the copy gets that signal. */
+  readonly signal: AbortSignal;
+}
+
+/** How long the last changes of a command that has ended may take. Nobody was promised them. */
+const DRAIN_MS = 5000;
+
+/** Starts copies of any application on its volumes. For each term, `begin` comes before `start`. */
+export class VolumeLauncher implements AsyncDisposable {
+  readonly #launch: VolumeLaunch;
+  #mount: Mount | null = null;
+  #running: Command | null = null;
+
+  constructor(launch: VolumeLaunch) {
+    this.#launch = launch;
+  }
+
+  /** Passes a signal on to the copy, if one runs. */
+  signal(name: NodeJS.Signals): void {
+    this.#running?.signal(name);
+  }
+
+  /** Opens and mounts the volumes. */
+  async begin(term: Term, signal: AbortSignal): Promise<void> {
+    const { plan, volumes, folders } = this.#launch;
+    await this.#mount?.close();
+    await folders.findStrays();
+    for (const { scratch } of plan.volumes) fs.mkdirSync(scratch, { recursive: true, mode: 0o700 });
+    const stores = await volumes.open({ term, signal, onNotice: folders.onNotice.bind(folders) });
+    const mount = new Mount(plan);
+    const abort = (): void => mount.abort();
+    this.#mount = mount;
+    signal.addEventListener('abort', abort);
+    try {
+      await mount.serve(stores);
+    } catch (error) {
+      await mount.close();
+      throw error;
+    } finally {
+      signal.removeEventListener('abort', abort);
+    }
+  }
+
+  async start(): Promise<Copy> {
+    const { words, watcher, signal } = this.#launch;
+    const mount = must(this.#mount, () => 'The volumes are not mounted');
+    const startedMs = Date.now();
+    const command = await Command.start({
+      words: mount.enter(words),
+      environment: process.env,
+      scratch: '',
+    });
+    this.#running = command;
+    mount.guard(command.pid, command.exited);
+    const kill = (): void => {
+      if (this.#running === command) command.stop('SIGKILL', 0);
+      // A process in a call that waits survives SIGKILL for as long as its mount does.
+      mount.abort();
+    };
+    if (mount.failed.aborted) kill();
+    mount.failed.addEventListener('abort', kill);
+    const ends = [this.#finish(command, mount), watcher.follow(command, startedMs)] as const;
+    const exited = Promise.all(ends).then(([code]) => code);
+    const stop = (graceMs: number): void => {
+      command.stopLike(signal, graceMs);
+      setTimeout(kill, graceMs).unref();
+    };
+    return { exited, stop };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#mount?.close();
+  }
+
+  /** Resolves with the command's exit code, or with null if it must only start again. */
+  async #finish(command: Command, mount: Mount): Promise<number | null> {
+    const { folders, logger } = this.#launch;
+    const code = await command.exited;
+    const failure: unknown = mount.failed.reason;
+    this.#running = null;
+    if (failure !== undefined)
+      logger.warn?.('The application was killed', { reason: messageOf(failure) });
+    const timer = setTimeout(() => mount.abort(), DRAIN_MS);
+    await mount.drain();
+    clearTimeout(timer);
+    await mount.close();
+    folders.onTermEnded();
+    const isDeposed = failure instanceof QuorliteError && failure.code === 'forbidden';
+    return isDeposed || failure instanceof DatabaseReplaced ? null : code;
+  }
+}

@@ -1,0 +1,272 @@
+/**
+ * Translates FUSE's requests into calls of a volume. The kernel keeps the locks, checks the
+ * permissions, and caches pages, names and attributes. Its write-back cache stays off, because that
+ * would hide commits.
+ */
+
+import { must } from '../../base/pure/assert.ts';
+import { FileError, MODE } from '../core/inode.ts';
+import type { RenameMode } from '../core/names.ts';
+import { type Attributes, PAGE_BYTES, PIECE_BYTES, type Steps } from '../core/protocol.ts';
+import { NAME_BYTES_MAX, type NewInode } from '../core/tree.ts';
+import type { AttributeChange, EntryName, Volume } from '../core/volume.ts';
+import { FuseReply, type FuseRequest, type Owner } from './messages.ts';
+
+/** A reply to the kernel. With `mustWait`, it is sent when a majority has all changes so far. */
+export interface Answered {
+  readonly reply: Uint8Array;
+  readonly mustWait: boolean;
+}
+
+const OPCODE = {
+  lookup: 1,
+  forget: 2,
+  getattr: 3,
+  setattr: 4,
+  readlink: 5,
+  symlink: 6,
+  mknod: 8,
+  mkdir: 9,
+  unlink: 10,
+  rmdir: 11,
+  rename: 12,
+  link: 13,
+  open: 14,
+  read: 15,
+  write: 16,
+  statfs: 17,
+  release: 18,
+  fsync: 20,
+  flush: 25,
+  init: 26,
+  opendir: 27,
+  readdir: 28,
+  releasedir: 29,
+  fsyncdir: 30,
+  create: 35,
+  interrupt: 36,
+  batchForget: 42,
+  fallocate: 43,
+  rename2: 45,
+} as const;
+
+/** A call that waits cannot be interrupted: its change is on its way. */
+const UNANSWERED: ReadonlySet<number> = new Set([
+  OPCODE.forget,
+  OPCODE.batchForget,
+  OPCODE.interrupt,
+]);
+
+/** ASYNC_READ, BIG_WRITES, PARALLEL_DIROPS, MAX_PAGES and CACHE_SYMLINKS. */
+const FEATURES = 1 | (1 << 5) | (1 << 18) | (1 << 22) | (1 << 23);
+
+const OPENED = { keepCache: 2, noFlush: 32 } as const;
+const SET = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32 } as const;
+
+/** By the flags of renameat2. */
+const RENAME_MODES: readonly RenameMode[] = ['replace', 'keep', 'exchange'];
+
+const ACCESS_MODE = 3;
+const WRITE_FROM_CACHE = 1;
+const KEEP_SIZE = 1;
+
+type Listing = readonly (readonly [string, Pick<Attributes, 'ino' | 'mode'>])[];
+
+/** The calls on one mount. */
+export class FuseCalls {
+  readonly #volume: Volume;
+  readonly #reply: FuseReply;
+  /** The entries of each open directory, as they were when its reader began. */
+  readonly #listings = new Map<number, Listing>();
+  #lastHandle = 0;
+
+  constructor(volume: Volume, soleOwner: Owner | null) {
+    this.#volume = volume;
+    this.#reply = new FuseReply(soleOwner);
+  }
+
+  /** Returns null if the request has no reply. */
+  *answer(request: FuseRequest): Steps<Answered | null> {
+    const outcome = yield* this.#volume.run(this.#call(request));
+    if (UNANSWERED.has(request.opcode)) return null;
+    if (outcome.kind === 'refused')
+      return { reply: this.#reply.finish(request, outcome.errno), mustWait: false };
+    return { reply: this.#reply.finish(request, null), mustWait: outcome.mustWait };
+  }
+
+  *#call(request: FuseRequest): Steps<unknown> {
+    const volume = this.#volume;
+    const reply = this.#reply;
+    const { ino } = request;
+    switch (request.opcode) {
+      case OPCODE.write:
+        return yield* this.#write(request);
+      case OPCODE.read:
+        return reply.raw(
+          yield* volume.read(ino, { position: request.u64(8), length: request.u32(16) }),
+        );
+      case OPCODE.getattr:
+        return reply.attributes(volume.attributes(ino));
+      case OPCODE.setattr:
+        return reply.attributes(yield* volume.setAttributes(ino, changeIn(request)));
+      case OPCODE.open:
+        yield* volume.open(ino);
+        return this.#opened((request.u32(0) & ACCESS_MODE) === 0 ? OPENED.noFlush : 0);
+      case OPCODE.flush:
+        return volume.flush(ino);
+      case OPCODE.fsync:
+      case OPCODE.fsyncdir:
+        return volume.sync(ino);
+      case OPCODE.release:
+        return yield* volume.release(ino);
+      case OPCODE.fallocate:
+        return yield* this.#allocate(request);
+      case OPCODE.readlink:
+        return reply.text(must(volume.attributes(ino).target, () => `Inode ${ino} is no link`));
+      case OPCODE.statfs:
+        return this.#space();
+      case OPCODE.init:
+        return this.#init(request);
+      default:
+        return yield* this.#callOnNames(request);
+    }
+  }
+
+  *#callOnNames(request: FuseRequest): Steps<unknown> {
+    const volume = this.#volume;
+    const reply = this.#reply;
+    switch (request.opcode) {
+      case OPCODE.lookup:
+        return reply.entry(yield* volume.lookup(nameIn(request, 0)));
+      case OPCODE.forget:
+        return volume.forget(request.ino, request.u64(0));
+      case OPCODE.batchForget:
+        for (let at = 8; at < 8 + 16 * request.u32(0); at += 16)
+          volume.forget(request.u64(at), request.u64(at + 8));
+        return null;
+      case OPCODE.create:
+        reply.entry(yield* volume.create(nameIn(request, 16), newInode(request, request.u32(4))));
+        return this.#opened(0);
+      case OPCODE.mkdir:
+      case OPCODE.mknod:
+      case OPCODE.symlink:
+        return reply.entry(yield* volume.make(...madeBy(request)));
+      case OPCODE.link:
+        return reply.entry(yield* volume.link(request.u64(0), nameIn(request, 8)));
+      case OPCODE.unlink:
+      case OPCODE.rmdir:
+        return yield* volume.remove(nameIn(request, 0));
+      case OPCODE.rename:
+      case OPCODE.rename2:
+        return yield* this.#rename(request);
+      case OPCODE.opendir:
+        return reply.u64(++this.#lastHandle).u64(0);
+      case OPCODE.readdir:
+        return yield* this.#list(request);
+      case OPCODE.releasedir:
+        return this.#listings.delete(request.u64(0));
+      default:
+        throw new FileError('ENOSYS');
+    }
+  }
+
+  #init(request: FuseRequest): void {
+    const reply = this.#reply;
+    reply.u32(7).u32(31).u32(request.u32(8));
+    reply.u32(request.u32(12) & FEATURES).u32(0);
+    // The largest write, the step of times in nanoseconds, and the most pages in a request.
+    reply
+      .u32(PIECE_BYTES)
+      .u32(1)
+      .u32(PIECE_BYTES / PAGE_BYTES);
+    reply.zeros(32);
+  }
+
+  #opened(flags: number): void {
+    this.#reply.u64(0).u64(OPENED.keepCache | flags);
+  }
+
+  *#write(request: FuseRequest): Steps {
+    const data = request.rest(40);
+    const isMapped = (request.u32(20) & WRITE_FROM_CACHE) !== 0;
+    yield* this.#volume.write(request.ino, { position: request.u64(8), data, isMapped });
+    this.#reply.u64(data.length);
+  }
+
+  /** A volume reserves no blocks, so this only makes a file longer. */
+  *#allocate(request: FuseRequest): Steps {
+    const size = request.u64(8) + request.u64(16);
+    if (request.u32(24) === KEEP_SIZE) return;
+    if (request.u32(24) !== 0) throw new FileError('EOPNOTSUPP');
+    if (size > this.#volume.attributes(request.ino).size)
+      yield* this.#volume.setAttributes(request.ino, { size });
+  }
+
+  *#rename(request: FuseRequest): Steps {
+    const hasFlags = request.opcode === OPCODE.rename2;
+    const mode = RENAME_MODES[hasFlags ? request.u32(8) : 0];
+    if (mode === undefined) throw new FileError('EINVAL');
+    const at = hasFlags ? 16 : 8;
+    const from = nameIn(request, at);
+    const to = { parent: request.u64(0), name: request.text(at + from.name.length + 1) };
+    yield* this.#volume.rename(from, to, mode);
+  }
+
+  *#list(request: FuseRequest): Steps {
+    const reply = this.#reply;
+    const handle = request.u64(0);
+    const start = request.u64(8);
+    const known = start === 0 ? undefined : this.#listings.get(handle);
+    const listing = known ?? (yield* this.#volume.list(request.ino));
+    this.#listings.set(handle, listing);
+    for (let at = start; at < listing.length; at++) {
+      const [name, { ino, mode }] = listing[at] as Listing[number];
+      const padding = -name.length & 7;
+      if (reply.length + 24 + name.length + padding > request.u32(16)) return;
+      reply.u64(ino).u64(at + 1);
+      reply.u32(name.length).u32(mode >> 12);
+      reply.text(name).zeros(padding);
+    }
+  }
+
+  #space(): void {
+    const { usedBytes, freeBytes, usedInodes, freeInodes } = this.#volume.space();
+    const reply = this.#reply;
+    const free = Math.floor(freeBytes / PAGE_BYTES);
+    reply.u64(Math.ceil(usedBytes / PAGE_BYTES) + free);
+    reply.u64(free).u64(free);
+    reply.u64(usedInodes + freeInodes).u64(freeInodes);
+    reply.u32(PAGE_BYTES).u32(NAME_BYTES_MAX).u32(PAGE_BYTES).zeros(28);
+  }
+}
+
+function nameIn(request: FuseRequest, at: number): EntryName {
+  return { parent: request.ino, name: request.text(at) };
+}
+
+function newInode({ caller }: FuseRequest, mode: number): NewInode {
+  return { ...caller, mode, device: 0, target: null };
+}
+
+/** Reads the arguments of `mkdir`, `mknod` or `symlink`. */
+function madeBy(request: FuseRequest): [EntryName, NewInode] {
+  if (request.opcode === OPCODE.mkdir)
+    return [nameIn(request, 8), newInode(request, MODE.directory | request.u32(0))];
+  if (request.opcode === OPCODE.mknod)
+    return [nameIn(request, 16), { ...newInode(request, request.u32(0)), device: request.u32(4) }];
+  const name = nameIn(request, 0);
+  const target = request.text(name.name.length + 1);
+  return [name, { ...newInode(request, MODE.symlink | 0o777), target }];
+}
+
+function changeIn(request: FuseRequest): AttributeChange {
+  const has = (field: keyof typeof SET): boolean => (request.u32(0) & SET[field]) !== 0;
+  return {
+    ...(has('size') && { size: request.u64(16) }),
+    ...(has('atime') && { atimeNs: request.timeNs({ seconds: 32, nanoseconds: 56 }) }),
+    ...(has('mtime') && { mtimeNs: request.timeNs({ seconds: 40, nanoseconds: 60 }) }),
+    ...(has('mode') && { mode: request.u32(68) }),
+    ...(has('uid') && { uid: request.u32(76) }),
+    ...(has('gid') && { gid: request.u32(80) }),
+  };
+}

@@ -1,0 +1,91 @@
+import fs from 'node:fs';
+import { posix } from 'node:path';
+
+import { MODE } from '../core/inode.ts';
+import type { ExcludedFiles } from '../core/ports.ts';
+import type { Attributes, InodeNumber } from '../core/protocol.ts';
+import type { MountedVolume } from './channel.ts';
+import { applyAttributes, attributesAt, pathUnder } from './disk-files.ts';
+import type { ScratchFiles } from './scratch-files.ts';
+
+/** Returns the test whether a path of a volume, or one of its directories, matches a pattern. */
+export function matcherOf(patterns: readonly string[]): ExcludedFiles['matches'] {
+  if (patterns.length === 0) return () => false;
+  const wildcards: Readonly<Record<string, string>> = {
+    '**/': '(?:.*/)?',
+    '**': '.*',
+    '*': '[^/]*',
+    '?': '[^/]',
+  };
+  const sources = patterns.map((pattern) =>
+    Buffer.from(pattern.replace(/\/\*\*?$/, ''))
+      .toString('latin1')
+      .replaceAll(/\*\*\/?|\W/g, (part) => wildcards[part] ?? `\\${part}`),
+  );
+  const expression = new RegExp(`^(?:${sources.join('|')})(?:/|$)`, 's');
+  return (path) => expression.test(path);
+}
+
+/**
+ * Keeps the excluded files of a volume under their own names, in a directory of the node. Sockets
+ * and pipes are left out, because they mean nothing in a later term.
+ */
+export class ExcludedDirectory implements ExcludedFiles {
+  readonly matches: ExcludedFiles['matches'];
+  readonly #root: string;
+  readonly #scratch: ScratchFiles;
+
+  constructor({ local, excluded }: MountedVolume, scratch: ScratchFiles) {
+    this.matches = matcherOf(excluded);
+    this.#root = local;
+    this.#scratch = scratch;
+  }
+
+  list(directory: string): ReadonlyMap<string, Attributes> {
+    if (this.#find(directory)?.isDirectory() !== true) return new Map();
+    const names = fs.readdirSync(this.#at(directory), 'latin1');
+    return new Map(names.map((name) => [name, attributesAt(this.#at(`${directory}/${name}`))]));
+  }
+
+  adopt(path: string, ino: InodeNumber): void {
+    fs.linkSync(this.#at(path), this.#scratch.pathOf(ino));
+  }
+
+  create(path: string, attributes: Attributes): void {
+    const { ino, mode, target } = attributes;
+    this.remove(path);
+    fs.mkdirSync(this.#at(posix.dirname(path)), { recursive: true });
+    if (target !== null) fs.symlinkSync(Buffer.from(target, 'latin1'), this.#at(path));
+    else if ((mode & MODE.type) === MODE.directory) fs.mkdirSync(this.#at(path));
+    else if ((mode & MODE.type) === MODE.file) {
+      this.#scratch.resize(ino, 0);
+      fs.linkSync(this.#scratch.pathOf(ino), this.#at(path));
+    }
+    this.update(path, attributes);
+  }
+
+  update(path: string, attributes: Attributes): void {
+    if (this.#find(path) !== undefined) applyAttributes(this.#at(path), attributes);
+  }
+
+  move(from: string, to: string): void {
+    this.remove(to);
+    if (this.#find(from) === undefined) return;
+    fs.mkdirSync(this.#at(posix.dirname(to)), { recursive: true });
+    fs.renameSync(this.#at(from), this.#at(to));
+  }
+
+  remove(path: string): void {
+    const found = this.#find(path);
+    if (found?.isDirectory() === true) fs.rmSync(this.#at(path), { recursive: true });
+    else if (found !== undefined) fs.unlinkSync(this.#at(path));
+  }
+
+  #find(path: string): fs.Stats | undefined {
+    return fs.lstatSync(this.#at(path), { throwIfNoEntry: false });
+  }
+
+  #at(path: string): Buffer {
+    return pathUnder(this.#root, path);
+  }
+}

@@ -1,0 +1,62 @@
+// Answers the kernel's requests for one volume, one at a time. A reply that must wait for the
+// cluster goes through the node to the main thread, so other calls go on meanwhile.
+
+import { workerData } from 'node:worker_threads';
+
+import type { Steps, VolumeStart } from '../core/protocol.ts';
+import { Volume } from '../core/volume.ts';
+import { type Answered, FuseCalls } from './calls.ts';
+import { BlockingChannel, type MountedVolume } from './channel.ts';
+import { readRequest, writeReply } from './device.ts';
+import { ExcludedDirectory } from './excluded-directory.ts';
+import { BUFFER_BYTES, FuseRequest, type Owner } from './messages.ts';
+import { ScratchFiles } from './scratch-files.ts';
+
+/** What the thread is started with. */
+export interface KernelThreadData {
+  readonly volume: MountedVolume;
+  readonly device: number;
+  readonly requests: number;
+  readonly soleOwner: Owner | null;
+  /** How many replies the node holds. */
+  readonly held: Int32Array;
+}
+
+const { volume, device, requests, soleOwner, held } = workerData as KernelThreadData;
+const channel = new BlockingChannel(requests);
+const scratch = new ScratchFiles(volume.scratch);
+const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
+const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
+const calls = new FuseCalls(core, soleOwner);
+const buffer = Buffer.alloc(BUFFER_BYTES);
+
+/** Whether a change was sent after the last held reply. */
+let hasNewChanges = false;
+
+for (;;) {
+  const answered = drive(calls.answer(new FuseRequest(readRequest(device, buffer))));
+  if (answered !== null) deliver(answered);
+  channel.flush();
+}
+
+function drive<T>(steps: Steps<T>): T {
+  for (let step = steps.next(); ;) {
+    if (step.done === true) return step.value;
+    const isQuestion = step.value.kind === 'question';
+    channel.send(step.value);
+    hasNewChanges ||= !isQuestion;
+    step = steps.next(isQuestion ? channel.receive() : undefined);
+  }
+}
+
+function deliver({ reply, mustWait }: Answered): void {
+  const isDurable = !hasNewChanges && Atomics.load(held, 0) === 0;
+  if (!mustWait || isDurable) return writeReply(device, reply);
+  hasNewChanges = false;
+  Atomics.add(held, 0, 1);
+  channel.send({ kind: 'hold', reply });
+}
+
+function nowNs(): bigint {
+  return BigInt(Date.now()) * 1_000_000n;
+}

@@ -1,0 +1,72 @@
+// Mounts the volumes of one term, and serves them until it is killed. It prints a line when they
+// are mounted. It must never touch them itself, and neither may the programs that it starts.
+
+import { execFileSync, spawn } from 'node:child_process';
+import fs from 'node:fs';
+import { Socket } from 'node:net';
+import { inspect } from 'node:util';
+import { Worker } from 'node:worker_threads';
+
+import { programFile } from '../../base/system/package-files.ts';
+import { descriptorsOf, FrameSplitter, type MountedVolume, type MountPlan } from './channel.ts';
+import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
+import type { KernelThreadData } from './kernel-thread.ts';
+
+/**
+ * Keeps the mounts alive until the command is killed. Otherwise the death of this process or of the
+ * node would fail the waiting calls, and a command that ignores the result of `close` would go on
+ * to acknowledge. The node writes the command's process group, and a second line when it has ended.
+ */
+const KEEPER = `trap '' TERM HUP INT; read -r group && { read -r _ || kill -9 "-$group"; }`;
+
+/** Most objects die with their request, so a larger young heap only takes memory. */
+const YOUNG_HEAP_MB = 8;
+
+/** After these errors the node has gone, or closes the mounts. */
+const ENDINGS: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET', 'ENODEV']);
+
+const plan = JSON.parse(process.argv.at(-1) as string) as MountPlan;
+process.on('uncaughtException', end);
+// A service manager may signal all processes at once, and the command still needs its files.
+for (const signal of ['SIGTERM', 'SIGHUP', 'SIGINT', 'SIGUSR1']) process.on(signal, () => {});
+const devices = plan.volumes.map(serve);
+spawn('/bin/sh', ['-c', KEEPER], {
+  stdio: [0, 'ignore', 'ignore', ...devices],
+  env: SYSTEM_ENVIRONMENT,
+});
+fs.writeSync(1, '\n');
+
+/** Returns the descriptor of the mount. A user namespace accepts only one that was opened in it. */
+function serve(volume: MountedVolume, index: number): number {
+  const { requests, replies } = descriptorsOf(index);
+  const device = fs.openSync('/dev/fuse', 'r+');
+  execFileSync('mount', mountArguments(volume.name, volume.path), {
+    stdio: ['ignore', 'ignore', 'inherit', device],
+    env: SYSTEM_ENVIRONMENT,
+  });
+  const { uid, gid } = fs.statSync(volume.scratch);
+  const held = new Int32Array(new SharedArrayBuffer(4));
+  const soleOwner = plan.isPrivate ? { uid, gid: process.getegid?.() ?? gid } : null;
+  const workerData: KernelThreadData = { volume, device, requests, soleOwner, held };
+  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_HEAP_MB };
+  new Worker(programFile('workers/volume'), { workerData, resourceLimits }).on('error', end);
+  const splitter = new FrameSplitter();
+  const socket = new Socket({ fd: replies, readable: true, writable: false });
+  socket.on('close', () => end(null));
+  socket.on('data', (chunk: Buffer) => {
+    for (const reply of splitter.add(chunk)) {
+      Atomics.sub(held, 0, 1);
+      writeReply(device, reply);
+    }
+  });
+  return device;
+}
+
+/** A normal exit would wait for ever for the threads, which block in `read`. */
+function end(error: NodeJS.ErrnoException | null): void {
+  try {
+    if (error !== null && !ENDINGS.has(error.code)) fs.writeSync(2, `${inspect(error)}\n`);
+  } finally {
+    process.kill(process.pid, 'SIGKILL');
+  }
+}
