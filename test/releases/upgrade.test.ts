@@ -9,6 +9,7 @@ import { pathToFileURL } from 'node:url';
 
 import { checkout, MissingCommitError } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
+import { RELEASE_FORMAT } from '../../src/database/state/entry.ts';
 import type * as client from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { MAIN, runProgram } from '../cluster/program.ts';
@@ -95,7 +96,7 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
     cluster.exits.map(({ code }) => code),
     [0, 0, 0],
   );
-  await assertNoWayBack(cluster, old);
+  await checkWayBack(cluster, old);
   t.diagnostic(`acknowledged writes: ${[acknowledged, ...counts].join(', ')}`);
 });
 
@@ -110,13 +111,22 @@ async function upgrade(cluster: FaultCluster, at: number): Promise<void> {
   assert.equal(await versionOf(node.url), version);
 }
 
-/** Asserts that a node of the old release stops with advice, and that the others go on. */
-async function assertNoWayBack(cluster: FaultCluster, old: string): Promise<void> {
+/**
+ * Returns a node to the old release. If the stored format has changed, it must stop with advice,
+ * and the others go on. Otherwise it must work.
+ */
+async function checkWayBack(cluster: FaultCluster, old: string): Promise<void> {
   const node = cluster.node(2);
   await node.stop(TIMEOUT_MS);
   rmSync(`${node.spec.directory}.js`);
   symlinkSync(join(old, 'dist/cli/main.js'), `${node.spec.directory}.js`);
   node.start();
+  const before = await import(pathToFileURL(join(old, 'src/database/state/entry.ts')).href);
+  if (before.RELEASE_FORMAT === RELEASE_FORMAT) {
+    await cluster.ready(0, 1, 2);
+    assert.equal((await runProgram(['verify', cluster.urls.join(), '--full'])).code, 0);
+    return;
+  }
   await until('the old release to exit', async () => cluster.exits[4] ?? null, TIMEOUT_MS);
   assert.match(JSON.stringify(cluster.lines.slice(-20)), /older quorlite .* Update the node/);
   await cluster.ready(0, 1);
