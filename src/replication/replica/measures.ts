@@ -26,6 +26,8 @@ export class Measures {
   snapshotsSent = 0;
   /** The number of snapshots received from other nodes and installed. */
   copiesInstalled = 0;
+  /** The same, without those of the group that defines the cluster. */
+  dataCopiesInstalled = 0;
   /** How many times a node asked to join the cluster, or an existing member reconnected. */
   joins = 0;
   /** How many times a member reconnected with unchanged addresses. */

@@ -33,7 +33,8 @@ export function variablesOf(sources: MonitoringSources): Readonly<Record<string,
     },
     store: {
       num_snapshots: node?.measures.compactions ?? 0,
-      num_restores: node?.measures.copiesInstalled ?? 0,
+      // rqlite has no catalog, so a node that joins it restores one snapshot.
+      num_restores: node?.measures.dataCopiesInstalled ?? 0,
       // Always 0: at startup a node reuses its database instead of restoring a snapshot.
       num_restores_start: 0,
       num_restores_start_skipped: node?.hadData === true ? 1 : 0,

@@ -13,7 +13,7 @@ import type { Machine } from '../../replica/machine.ts';
 import type { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
-import { isWitness } from '../node-ports.ts';
+import { CLUSTER_GROUP, isWitness } from '../node-ports.ts';
 import { CatchUp } from './catch-up.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { decodeAnswer, decodePiece, encodeAnswer, encodePiece } from './snapshot-wire.ts';
@@ -107,7 +107,7 @@ export class SnapshotTraffic {
         this.#onUnusable(error);
         return;
       }
-      this.#measures.copiesInstalled++;
+      this.#countInstalled();
       this.#replica.repair.replaceState(snapshot.path, (index) => {
         this.#receiver.finishing(false);
         this.#logger.info?.('Finished the installation of a snapshot', { index });
@@ -303,11 +303,16 @@ export class SnapshotTraffic {
         done('ignored');
         return;
       }
-      this.#measures.copiesInstalled++;
+      this.#countInstalled();
       this.#replica.repair.replaceState(path, () => {
         this.#prune();
         done('installed');
       });
     });
+  }
+
+  #countInstalled(): void {
+    this.#measures.copiesInstalled++;
+    if (this.#group !== CLUSTER_GROUP) this.#measures.dataCopiesInstalled++;
   }
 }
