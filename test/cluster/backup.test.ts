@@ -109,7 +109,11 @@ test('quorlite backup writes a file, or to standard output', async () => {
   const url = ['--url', cluster.urls.join(',')];
   for (let times = 0; times < 2; times++) {
     const saved = await runProgram(['backup', ...url, file]);
-    assert.deepEqual(saved, { code: 0, stdout: '', stderr: '' });
+    assert.deepEqual(saved, {
+      code: 0,
+      stdout: '',
+      stderr: `Saved the database main to ${file}\n`,
+    });
   }
   assert.equal(contentOf(await load(await readFile(file), 'binary'))[0], 'ok');
   const { stdout } = await runProgram(['backup', ...url, '--format', 'sql', '--tables', 'search']);

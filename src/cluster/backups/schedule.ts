@@ -16,6 +16,8 @@ import type { BackupCounts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import type { DatabaseRegistry } from '../catalog/registry.ts';
 import { contentOf, folderOf, type ObjectStore, type Range } from '../objects/object-store.ts';
+import { BackupCoverage } from './coverage.ts';
+import { EMPTY_BYTES_MAX } from './empty-database.ts';
 import { belongsTo, prefixed, recordName, timed } from './object-name.ts';
 import { openBackupStore } from './open-store.ts';
 import type { BackupPlan } from './plan.ts';
@@ -30,9 +32,6 @@ const REQUEST_TIMEOUT_MS = 30_000;
 /** The delay before a failed backup is retried. It doubles with each further failure. */
 const PAUSE_MS = 1000;
 const PAUSE_MS_MAX = 300_000;
-
-/** The size of an empty database, which is one page. A database with a table is larger. */
-const EMPTY_BYTES_MAX = 4096;
 
 /** The options of a `BackupSchedule`. */
 export interface ScheduleOptions {
@@ -51,6 +50,8 @@ interface Job {
   newest: BackupRecord | null;
   failures: number;
   error: string;
+  /** Says that the database is empty while others have data. Otherwise ''. */
+  warning: string;
   /** When a backup was last stored or found to be current, in milliseconds since 1970. */
   goodMs?: number;
   /** When the next backup is due, on the `performance.now()` clock. */
@@ -68,12 +69,16 @@ interface Job {
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #target: ObjectStore;
+  readonly #wanted: readonly string[];
+  readonly #coverage: BackupCoverage;
   readonly #requests = new AbortController();
   readonly #jobs = new Map<string, Job>();
   readonly #counts = { stored: 0, failed: 0, unchanged: 0, known: 0 };
 
   constructor(options: ScheduleOptions) {
     this.#options = options;
+    this.#wanted = options.plan.databases ?? ['main'];
+    this.#coverage = new BackupCoverage(options.databases, this.#wanted, options.logger);
     this.#target = openBackupStore(options.plan.place, this.#requests.signal);
   }
 
@@ -90,12 +95,13 @@ export class BackupSchedule {
    */
   get status(): Readonly<Record<string, unknown>> {
     const { intervalMs, compress } = this.#options.plan;
-    const databases = [...this.#jobs].map(([name, { newest, error, dueAt }]) => {
+    const databases = [...this.#jobs].map(([name, { newest, error, warning, dueAt }]) => {
       const next = new Date(Date.now() + dueAt - performance.now());
       const status = {
         last_upload_time: newest?.time ?? null,
         last_upload_index: newest?.index ?? 0,
         last_error: error,
+        warning,
         next_upload_time: next.toISOString(),
       };
       return [name, status];
@@ -129,8 +135,8 @@ export class BackupSchedule {
 
   /** Keeps one job for each database that this node must back up. */
   #list(): void {
-    const { plan, databases, self } = this.#options;
-    const wanted = plan.databases ?? ['main'];
+    const { databases, self } = this.#options;
+    const wanted = this.#wanted;
     const leader = databases.main.leader()?.id;
     const all = wanted.includes('*') ? databases.known().map(({ name }) => name) : wanted;
     const headOf = (name: string): string | undefined => databases.knownAs(name)?.chain?.order[0];
@@ -145,6 +151,7 @@ export class BackupSchedule {
     try {
       await this.#update(name, job, signal);
       job.goodMs = Date.now();
+      job.warning = await this.#coverage.check(name, job.warning);
       job.failures = 0;
       job.error = '';
     } catch (error) {
@@ -169,7 +176,7 @@ export class BackupSchedule {
 
   /** Backs up one database, unless the newest stored backup already contains its last change. */
   async #update(name: string, job: Job, signal: AbortSignal): Promise<void> {
-    const { plan, databases } = this.#options;
+    const { plan, databases, logger } = this.#options;
     const database = await databases.find(name);
     const now = database.status();
     // `caughtUp()` reopens a database that was closed for being idle, so call it only if the
@@ -189,6 +196,8 @@ export class BackupSchedule {
     if (job.newest?.source !== source || job.newest.index !== changedIndex) {
       job.newest = await this.#store(stored, { database, source }, signal);
       this.#counts.stored++;
+      const { object, index } = job.newest;
+      logger.info?.('Stored a backup', { database: name, object, index });
     } else if (isFirst) this.#counts.known++;
     else this.#counts.unchanged++;
   }
@@ -218,7 +227,6 @@ export class BackupSchedule {
     await putFile(this.#target, object, file);
     const record = { object, source, index, time: time.toISOString() };
     await this.#target.put(recordName(name), contentOf(encodeText(JSON.stringify(record))));
-    logger.info?.('Stored a backup', { object, index });
     return record;
   }
 }
@@ -231,5 +239,5 @@ async function putFile(store: ObjectStore, name: string, source: string): Promis
 }
 
 function newJob(): Job {
-  return { status: null, newest: null, failures: 0, error: '', dueAt: 0 };
+  return { status: null, newest: null, failures: 0, error: '', warning: '', dueAt: 0 };
 }

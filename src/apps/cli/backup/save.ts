@@ -8,7 +8,7 @@ import { Progress } from '../progress.ts';
 
 /** Saves the database to a file, showing progress, or writes it to a stream. */
 export async function save(
-  port: Port,
+  port: Pick<Port, 'backup'>,
   options: BackupOptions,
   target: string | Writable,
 ): Promise<void> {

@@ -1,13 +1,20 @@
+import { EMPTY_BYTES_MAX } from '../../../cluster/backups/empty-database.ts';
 import type { Verification } from '../../../sdk/remote/administration.ts';
 import { connectTo } from '../connect.ts';
 import type { VerifyOptions } from '../options.ts';
+import { warnIfEmpty } from '../warn-if-empty.ts';
 
 /** `quorlite verify`: resolves with 0 if all nodes report the same hash, otherwise with 1. */
 export async function verify(options: VerifyOptions): Promise<number> {
   await using port = await connectTo(options, options.db);
   const { timeout: timeoutMs, full } = options;
   const verdict = judge(await port.administration.verify({ timeoutMs, full }));
+  // Scripts read the lines of standard output, so the name goes to standard error.
+  console.error(`Compared the database ${options.db}`);
   process.stdout.write(verdict.text);
+  const isLarge = async (): Promise<boolean> =>
+    Number(await port.administration.get('/status?key=store.sqlite3.db_size')) > EMPTY_BYTES_MAX;
+  if (verdict.equal) await warnIfEmpty(port, options.db, isLarge);
   return verdict.equal ? 0 : 1;
 }
 
