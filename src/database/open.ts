@@ -76,6 +76,7 @@ export interface OpenDatabaseOptions {
   readonly writeTimeoutMs: number;
   readonly limits: DatabaseMachineOptions['limits'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
+  readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
   readonly sqlite: SharedSqlite;
   readonly pool: WorkerPool;
   readonly sql: SqlPort;
@@ -110,6 +111,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     writeTimeoutMs,
     limits,
     makeRecorder: options.makeRecorder,
+    handOverChanges: options.handOverChanges,
     freeBytes: () => disk.freeBytes(directory),
     sqlite,
     makeLongWork: (versions) => longWorkOf(pool, { versions, main, directory: dirname(spillPath) }),

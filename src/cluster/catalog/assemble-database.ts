@@ -25,7 +25,7 @@ export interface DatabaseHost {
   /** Missing if the database never sleeps. */
   readonly usage?: Usage | undefined;
   readonly status: () => DatabaseStatus;
-  /** Returns null if the database is on all nodes. */
+  /** Returns null if the catalog does not list the database. */
   readonly former: () => FormerNodes | null;
 }
 
@@ -75,7 +75,7 @@ export function assembleDatabase(
     }),
     rpc,
     cluster: () => host.config,
-    isPlaced: () => former() !== null,
+    isPlaced: () => former()?.nodes.kind === 'placed',
     requests: host.requests,
     transfers,
     clock,

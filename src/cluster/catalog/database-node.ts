@@ -12,7 +12,12 @@ import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
-import { openDatabase, poolOf, THREADED_SQL } from '../../database/open.ts';
+import {
+  openDatabase,
+  type OpenDatabaseOptions,
+  poolOf,
+  THREADED_SQL,
+} from '../../database/open.ts';
 import { abilitiesOf } from '../../database/requests/abilities.ts';
 import type { FormerNodes } from '../../database/requests/changes.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
@@ -70,7 +75,7 @@ export class DatabaseNode {
   readonly copiedScriptBytes: number;
   readonly history: HistoryStore;
   readonly formerChanges: FormerChanges;
-  /** A replaceable callback for the nodes that a group has left. Null if it is on all nodes. */
+  /** A replaceable callback for the nodes with a group's earlier changes. Null if unknown. */
   formerOf: (group: GroupId) => FormerNodes | null = () => null;
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
@@ -154,10 +159,9 @@ export class DatabaseNode {
           const given = stored ?? opened().#limits.get(group) ?? DEFAULT_SETTINGS;
           return records && !given.changes ? { ...given, changes: true } : given;
         };
-        const makeRecorder = (main: MainFile): Recorder | null =>
-          group === CLUSTER_GROUP ? null : new Recorder(opened().history, group, main);
         opened().history.reinstate(group, place.directory);
-        const machine = await openDatabase({ ...place, ...common, limits, makeRecorder });
+        const past = opened().#pastOf(group, place.directory);
+        const machine = await openDatabase({ ...place, ...common, ...past, limits });
         machines.set(group, machine);
         return machine;
       },
@@ -450,6 +454,18 @@ export class DatabaseNode {
     this.history.close();
     this.clock.stop();
     await this.uploads.work.close();
+  }
+
+  /** Connects a database to the node's stores of earlier states and earlier changes. */
+  #pastOf(
+    group: GroupId,
+    directory: string,
+  ): Pick<OpenDatabaseOptions, 'makeRecorder' | 'handOverChanges'> {
+    return {
+      makeRecorder: (main: MainFile) =>
+        group === CLUSTER_GROUP ? null : new Recorder(this.history, group, main),
+      handOverChanges: () => this.formerChanges.keep(group, directory),
+    };
   }
 
   #assemble(group: Group): ReplicatedDatabase {

@@ -30,11 +30,12 @@ export class Mover {
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    parts.node.formerChanges.onKept = (): void => this.#lookAfter(0);
   }
 
   /** Starts the steps that are due. Call it after each change of the catalog. */
   look(): void {
-    const { agent, node, clock } = this.#parts;
+    const { agent, node } = this.#parts;
     if (this.#isStopped || !agent.isCurrent) return;
     const arriving = movingIn(agent.catalog).filter(
       ({ placement }) => placement?.goal?.includes(node.incarnation) === true,
@@ -46,16 +47,24 @@ export class Mover {
       .filter((one) => this.#isUnneeded(one))
       .take(VACATING_MAX))
       this.#start(id, () => this.#vacate(id));
-    node.formerChanges.sweep((group) => agent.catalog.databases.get(group)?.settings ?? null);
+    node.formerChanges.sweep((group) => {
+      const settings = agent.catalog.databases.get(group)?.settings ?? null;
+      return settings !== null && node.keepsChanges ? { ...settings, changes: true } : settings;
+    });
     this.#timer?.cancel();
     const isWaiting = agent.surplus.size > 0 || !node.formerChanges.isEmpty;
     if (arriving.length > 0 || isWaiting)
-      this.#timer = clock.after(arriving.length > 0 ? MOVING_MS : WAITING_MS, () => this.look());
+      this.#lookAfter(arriving.length > 0 ? MOVING_MS : WAITING_MS);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+  }
+
+  #lookAfter(pauseMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#parts.clock.after(pauseMs, () => this.look());
   }
 
   #start(id: GroupId, step: () => Promise<void>): void {

@@ -142,15 +142,16 @@ export class Remotes {
     const { node } = this.#parts;
     const { catalog } = this.#agent;
     const record = catalog.databases.get(group);
-    if (record === undefined || (record.placement === null && record.placed === 0)) return null;
+    if (record === undefined) return null;
     const { placement } = record;
     // The catalog forgets the former nodes of a database that goes back to all.
     const ids =
       placement === null
         ? node.members.map(({ id }) => id)
         : idsIn([...placement.former, ...mayHave(placement)], node.members);
+    const isPlaced = placement !== null || record.placed > 0;
     return {
-      ids,
+      nodes: isPlaced ? { kind: 'placed', ids } : { kind: 'members' },
       ask: (question, done) => {
         const body = new ByteWriter(16).u53(group).raw(question.body).view();
         if (question.to !== node.id)

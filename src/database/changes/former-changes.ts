@@ -1,7 +1,8 @@
 /**
- * The changed rows of databases that have moved away from this node. Their new nodes begin with a
- * copy, which has no changes, so a consumer that is behind gets them from here. Each stay of a
- * database has a folder `GROUP-INDEX`, named after the entry at which its changes end.
+ * The changed rows that this node recorded before a database moved away, or before it installed a
+ * snapshot. A snapshot has no changes, and in time every node may have begun anew with one, so a
+ * consumer that is behind gets them from here. Each unbroken run of changes has a folder
+ * `GROUP-INDEX`, named after the entry at which it ends.
  */
 
 import { isExpired } from '../../base/pure/clock.ts';
@@ -18,6 +19,8 @@ const SWEPT_MAX = 20;
 
 /** The folders of all such databases. Files that cannot be read count as not kept. */
 export class FormerChanges {
+  /** A replaceable callback for a new folder, which needs `sweep` from then on. */
+  onKept: () => void = () => {};
   readonly #place: HistoryPlace & { readonly logger: Logger };
   /** The folders of each group. A sweep moves the groups that it visits to the end. */
   readonly #folders = new Map<GroupId, Set<string>>();
@@ -35,12 +38,12 @@ export class FormerChanges {
     return this.#folders.size === 0;
   }
 
-  /** Takes the files of a database from its `directory`. A full disk must not stop the move. */
+  /** Takes the files of a database from its `directory`. A full disk only causes a warning. */
   keep(group: GroupId, directory: string): void {
     try {
       this.#take(group, directory);
     } catch (error) {
-      const text = 'This node has given up the changes of a database that has moved away';
+      const text = 'This node has given up the earlier changes of a database';
       this.#place.logger.warn?.(text, { group, reason: messageOf(error) });
     }
   }
@@ -53,6 +56,7 @@ export class FormerChanges {
     const folder = `${path}/${group}-${files.through}`;
     disk.makeDirectory(folder);
     this.#add(group, folder);
+    this.onKept();
     files.moveTo(folder);
     for (const one of [folder, path, path.slice(0, path.lastIndexOf('/'))]) disk.syncDirectory(one);
   }
@@ -86,29 +90,35 @@ export class FormerChanges {
     if (clock.now() < this.#sweepAt) return;
     this.#sweepAt = clock.now() + SWEEP_MS;
     for (const [group, folders] of this.#folders.entries().take(SWEPT_MAX).toArray()) {
-      const limits = limitsOf(group);
       this.#folders.delete(group);
-      for (const folder of folders) if (this.#prune(folder, limits)) this.#add(group, folder);
+      for (const folder of this.#prune(folders, limitsOf(group))) this.#add(group, folder);
     }
   }
 
-  /** Returns whether the folder remains. */
-  #prune(folder: string, limits: DatabaseLimits | null): boolean {
+  /** Returns the folders that remain. They share one limit on their size, newest first. */
+  #prune(folders: ReadonlySet<string>, limits: DatabaseLimits | null): string[] {
     const { disk, clock } = this.#place;
-    const files = this.#open(folder);
-    try {
-      if (limits?.changes === true) {
-        const { changesMaxBytes, changesMaxAgeMs: ageMs } = limits;
-        files?.prune(changesMaxBytes || Infinity, (ms) => ageMs > 0 && isExpired(clock, ms, ageMs));
-        if (files?.after !== null) return true;
+    const ageMs = limits?.changesMaxAgeMs ?? 0;
+    const isOld = (stampMs: number): boolean => ageMs > 0 && isExpired(clock, stampMs, ageMs);
+    let leftBytes = limits?.changes === true ? limits.changesMaxBytes || Infinity : 0;
+    const remains = (folder: string): boolean => {
+      try {
+        if (leftBytes > 0) {
+          const files = new ChangeFiles({ ...this.#place, path: folder });
+          const { bytes } = files;
+          files.prune(leftBytes, isOld);
+          leftBytes -= bytes;
+          if (files.after !== null) return true;
+        }
+        for (const name of disk.list(folder)) disk.remove(`${folder}/${name}`);
+        disk.remove(folder);
+        return false;
+      } catch {
+        // The next sweep tries again.
+        return true;
       }
-      for (const name of disk.list(folder)) disk.remove(`${folder}/${name}`);
-      disk.remove(folder);
-      return false;
-    } catch {
-      // The next sweep tries again.
-      return true;
-    }
+    };
+    return [...folders].toSorted((a, b) => endOf(b) - endOf(a)).filter(remains);
   }
 
   #filesOf(group: GroupId): ChangeFiles[] {
@@ -126,4 +136,9 @@ export class FormerChanges {
   #add(group: GroupId, folder: string): void {
     this.#folders.set(group, (this.#folders.get(group) ?? new Set<string>()).add(folder));
   }
+}
+
+/** Returns the log index in the name of a folder. */
+function endOf(folder: string): Index {
+  return Number(folder.slice(folder.lastIndexOf('-') + 1));
 }

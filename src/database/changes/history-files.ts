@@ -90,6 +90,11 @@ export class ChangeFiles {
     return this.#blocks.at(-1)?.through ?? null;
   }
 
+  /** The size of the stored changes. */
+  get bytes(): number {
+    return this.#blocks.reduce((sum, { length }) => sum + length, 0);
+  }
+
   /**
    * Returns the next change records after log index `index`, reading only one block. The list of
    * records can be empty. Returns null if that block is damaged or does not exist.
@@ -146,7 +151,7 @@ export class ChangeFiles {
    * files whose newest change `isOld`.
    */
   prune(maxBytes: number, isOld: (stampMs: number) => boolean): void {
-    let bytes = this.#blocks.reduce((sum, { length }) => sum + length, 0);
+    let { bytes } = this;
     while (this.#blocks.length > 0) {
       const path = this.#blocks[0]?.path;
       const oldest = this.#blocks.filter((block) => block.path === path);

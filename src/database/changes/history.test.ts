@@ -3,8 +3,11 @@ import { test } from 'node:test';
 
 import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { runTask } from '../../base/disk/task.ts';
+import { silentLogger } from '../../base/pure/logger.ts';
 import { below, Sfc32 } from '../../base/pure/prng.ts';
 import { TestClock, testDisk } from '../../replication/journal/harness.suite.ts';
+import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { FormerChanges } from './former-changes.ts';
 import { ChangeHistory, type HistoryLimits } from './history.ts';
 import type { ChangeRecord } from './record.ts';
 
@@ -175,4 +178,30 @@ test('save() keeps the newest changes, however small the size limit is', () => {
     if (index < 20) assert(history.after <= Math.max(0, index - 4), 'most of the limit is used');
   }
   assert(history.after >= 18);
+});
+
+test('changes that snapshots have overtaken are handed over, and share one limit', () => {
+  const disk = testDisk(clock);
+  const former = new FormerChanges({ disk, clock, logger: silentLogger, path: '/data/moved' });
+  const openAt = (index: number): ChangeHistory =>
+    new ChangeHistory({ disk, clock, path: '/data' }, index, () => former.keep(1, '/data'));
+  const starts = [0, 8, 100];
+  const kept = (): unknown[] => starts.map((index) => former.read(1, index)?.records[0]?.index);
+  const history = openAt(0);
+  for (const index of starts) {
+    history.skipTo(index);
+    history.add([recordOf(index + 1, 1000)], index + 1);
+    assert.equal(save(history), null);
+  }
+  assert.deepEqual(kept(), [1, 9, undefined]);
+  // The process has died between the installation of a snapshot and `skipTo`.
+  assert.equal(openAt(200).after, 200);
+  assert.deepEqual(kept(), [1, 9, 101]);
+  former.sweep(() => ({
+    ...DEFAULT_SETTINGS,
+    changes: true,
+    changesMaxBytes: 2000,
+    changesMaxAgeMs: 0,
+  }));
+  assert.deepEqual(kept(), [undefined, 9, 101]);
 });

@@ -27,7 +27,9 @@ export interface HistoryLimits {
  * history is discarded, and the history begins again with the next entry.
  */
 export class ChangeHistory {
-  readonly #files: ChangeFiles;
+  readonly #place: HistoryPlace;
+  readonly #handOver: () => void;
+  #files: ChangeFiles;
   /** The changes not yet written to files, from log index `#saved + 1` to `#through`. */
   #recent: ChangeRecord[] = [];
   /** The indexes, from `#saved` on, of records whose transaction continues in the next record. */
@@ -38,14 +40,17 @@ export class ChangeHistory {
   #restarts = 0;
 
   /**
-   * Opens the history. `index` is the last log entry that the database file includes.
+   * Opens the history. `index` is the last log entry that the database file includes. `handOver`
+   * may move the files elsewhere when a snapshot has overtaken them. What it leaves is deleted.
    *
    * @throws {QuorliteError} `disk`
    */
-  constructor(place: HistoryPlace, index: Index) {
+  constructor(place: HistoryPlace, index: Index, handOver: () => void = () => {}) {
+    this.#place = place;
+    this.#handOver = handOver;
     this.#files = new ChangeFiles(place);
     const found = this.#files.through ?? 0;
-    if (found < index) this.#files.clear();
+    if (found < index) this.#giveUpFiles();
     // The history files may already cover log entries after `index`. The database will apply those
     // entries again, but the `add` method will not record their changes a second time.
     this.#saved = Math.max(found, index);
@@ -75,6 +80,12 @@ export class ChangeHistory {
     if (this.#files.after !== null) this.#files.clear();
     this.#saved = index;
     this.#through = index;
+  }
+
+  /** Continues after a snapshot at `index`. The saved changes are handed over. */
+  skipTo(index: Index): void {
+    this.#giveUpFiles();
+    this.begin(index);
   }
 
   /** Returns about 1 MiB of the changes after `index`; null if they are no longer available. */
@@ -110,6 +121,13 @@ export class ChangeHistory {
     }
     this.#saved = Math.max(this.#saved, through);
     this.#files.prune(maxBytes, isOld);
+  }
+
+  #giveUpFiles(): void {
+    if (this.#files.after === null) return;
+    this.#handOver();
+    this.#files = new ChangeFiles(this.#place);
+    this.#files.clear();
   }
 
   #recentFrom(start: number): HistoryPart {

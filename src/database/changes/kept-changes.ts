@@ -8,6 +8,14 @@ import type { HistoryPart } from './history-files.ts';
 import { ChangeHistory } from './history.ts';
 import type { ChangeRecord } from './record.ts';
 
+/** What `KeptChanges` needs from its database. */
+export interface KeptChangesOptions {
+  readonly main: MainFile;
+  readonly clock: Clock;
+  /** Takes the files of changes that a snapshot has overtaken. Default: they are deleted. */
+  readonly handOverChanges?: (() => void) | undefined;
+}
+
 /** The rows changed by committed entries, kept for subscribers to the change stream. */
 export class KeptChanges {
   readonly #history: ChangeHistory;
@@ -19,8 +27,8 @@ export class KeptChanges {
   #isUnknown = false;
 
   /** The database file `main` must be open. @throws {QuorliteError} `disk` on an I/O error */
-  constructor(main: MainFile, clock: Clock, limits: () => DatabaseLimits) {
-    this.#history = new ChangeHistory(main.place, main.mark?.index ?? 0);
+  constructor({ main, clock, handOverChanges }: KeptChangesOptions, limits: () => DatabaseLimits) {
+    this.#history = new ChangeHistory(main.place, main.mark?.index ?? 0, handOverChanges);
     this.#clock = clock;
     this.#limits = limits;
   }
@@ -51,10 +59,10 @@ export class KeptChanges {
     this.#isUnknown = false;
   }
 
-  /** Starts a new, empty history after log index `index`. Called when the database is replaced. */
+  /** Starts a new, empty history after log index `index`. Called when a snapshot is installed. */
   begin(index: Index): void {
     this.#discard();
-    this.#history.begin(index);
+    this.#history.skipTo(index);
   }
 
   /** Whether the database records its changed rows. */

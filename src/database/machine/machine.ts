@@ -96,7 +96,7 @@ export class DatabaseMachine implements Machine {
     this.#settings = start.settings;
     this.#header = start.header;
     const limits = (): DatabaseLimits => options.limits(this.#header?.limits ?? null);
-    this.changes = new KeptChanges(main, clock, limits);
+    this.changes = new KeptChanges(options, limits);
     main.beforeCheckpoint = () => this.changes.save();
     this.recorder = options.makeRecorder?.(main) ?? null;
     this.#longWork = options.makeLongWork(this.#versions);

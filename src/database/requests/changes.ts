@@ -67,9 +67,12 @@ export interface ChangesOptions {
   readonly former?: () => FormerNodes | null;
 }
 
-/** The nodes from which a database has moved away. They keep its earlier changes. */
+/** The nodes that may keep a database's changes from before a snapshot or a move. */
 export interface FormerNodes {
-  readonly ids: readonly NodeId[];
+  /** Only a database that has been on a team can have left changes on other nodes than its own. */
+  readonly nodes:
+    | { readonly kind: 'members' }
+    | { readonly kind: 'placed'; readonly ids: readonly NodeId[] };
   /** Carries the question that a member would get. */
   readonly ask: Rpc['ask'];
 }
@@ -106,8 +109,11 @@ export class Changes {
       const { applied } = replica;
       const own = this.#readOwn(index);
       const part = own ?? (await this.#askOthers(index));
+      const hasAdvanced = part.through > index;
       index = Math.max(index, part.through);
       if (part.records.length > 0) return unpackSome({ records: part.records, through: index });
+      // What the other node has may end with entries that changed no rows.
+      if (own === null && hasAdvanced && index < applied) continue;
       if (index > replica.applied) await this.#checkExists(index);
       // Wait for an entry that is not applied yet. `index` can be lower than `applied`, for example
       // after an election. Waiting for `index + 1` would then return at once and cause a busy loop.
@@ -163,16 +169,18 @@ export class Changes {
   async #oldest(): Promise<Index> {
     const own = this.#options.kept?.after ?? Infinity;
     if (own === 0) return 0;
-    const others = await Promise.all(this.#others.map((to) => this.#ask(to, OLDEST)));
+    const ids = this.#others;
+    const others = await Promise.all(ids.map((to) => this.#ask(to, OLDEST)));
+    const silent = ids.filter((_, at) => others[at] === 'no-answer');
     const oldest = Math.min(own, ...startsIn(others));
-    return Number.isFinite(oldest) ? this.#oldestBefore(oldest) : 0;
+    return Number.isFinite(oldest) ? this.#oldestBefore(oldest, silent) : 0;
   }
 
   /**
    * Goes back from `reach` through the changes on former nodes, as long as they leave no gap. Those
    * nodes may keep older changes than the members have since deleted for their size.
    */
-  async #oldestBefore(reach: Index): Promise<Index> {
+  async #oldestBefore(reach: Index, silent: readonly NodeId[]): Promise<Index> {
     const former = this.#options.former?.() ?? null;
     if (former === null) return reach;
     const via: Pick<Rpc, 'ask'> = {
@@ -181,9 +189,10 @@ export class Changes {
         return former.ask({ ...question, body }, done);
       },
     };
-    const parts = await Promise.all(former.ids.map((to) => this.#ask(to, OLDEST, via)));
+    const ids = this.#idsOf(former, silent);
+    const parts = await Promise.all(ids.map((to) => this.#ask(to, OLDEST, via)));
     const oldest = Math.min(reach, ...startsIn(parts));
-    return oldest < reach ? this.#oldestBefore(oldest) : reach;
+    return oldest < reach ? this.#oldestBefore(oldest, silent) : reach;
   }
 
   /**
@@ -237,7 +246,7 @@ export class Changes {
   async #askOthers(index: Index): Promise<HistoryPart> {
     const silent: NodeId[] = [];
     let isAnyBehind = false;
-    for (const { to, via } of this.#keepers) {
+    for (const { to, via } of this.#keepers(silent)) {
       const part = await this.#ask(to, index, via);
       if (typeof part !== 'string') return part;
       if (part === 'no-answer' && !silent.includes(to)) silent.push(to);
@@ -263,12 +272,24 @@ export class Changes {
       .sort((a, b) => Number(b === leader) - Number(a === leader));
   }
 
-  /** All nodes that may have changes which this one lacks, each with the way to ask it. */
-  get #keepers(): readonly { readonly to: NodeId; readonly via: Pick<Rpc, 'ask'> }[] {
-    const { rpc } = this.#options;
+  /**
+   * Yields all nodes that may have changes which this one lacks, each with the way to ask it. The
+   * caller adds those that do not answer to `silent`.
+   */
+  *#keepers(
+    silent: readonly NodeId[],
+  ): Generator<{ readonly to: NodeId; readonly via: Pick<Rpc, 'ask'> }> {
+    for (const to of this.#others) yield { to, via: this.#options.rpc };
     const former = this.#options.former?.() ?? null;
-    const earlier = former?.ids.map((to) => ({ to, via: former })) ?? [];
-    return [...this.#others.map((to) => ({ to, via: rpc })), ...earlier];
+    if (former === null) return;
+    for (const to of this.#idsOf(former, silent)) yield { to, via: former };
+  }
+
+  /** Returns the nodes to ask for earlier changes. `silent` members have just failed to answer. */
+  #idsOf({ nodes }: FormerNodes, silent: readonly NodeId[]): readonly NodeId[] {
+    // A silent member of a team may only have lost its copy, and still answer for the changes.
+    if (nodes.kind === 'placed') return nodes.ids;
+    return [this.#options.self(), ...this.#others.filter((id) => !silent.includes(id))];
   }
 
   /** Requests changes from one node. Returns the changes, or the reason why there are none. */
