@@ -5,6 +5,10 @@ const hasHooks = typeof require('module').registerHooks === 'function';
 const [major, minor] = process.versions.node.split('.').map(Number);
 const tooOld = `it runs on Node ${process.versions.node}, and needs 22.15, 23.5 or newer`;
 
+// Tools such as Turborepo drop all variables but NODE_OPTIONS, so that has a copy of ours.
+const carried = /--conditions[= ]"?quorlite-([\da-f]+)/.exec(process.env.NODE_OPTIONS || '');
+if (carried) Object.assign(process.env, JSON.parse(Buffer.from(carried[1], 'hex').toString()));
+
 if (hasHooks) require(process.env.QUORLITE_HOOK);
 // These versions have node:sqlite, but no way to replace it.
 else if (major > 22 || (major === 22 && minor >= 5))

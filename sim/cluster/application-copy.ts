@@ -91,10 +91,11 @@ export class SimulatedCopy implements Copy {
   }
 
   async #open(database: string): Promise<Opened> {
-    const { node, machine } = this.parts;
+    const { node } = this.parts;
     const { files } = await node.application.share();
-    const opening = { path: `${database}.db`, database, isMapped: false, mayCreate: true };
-    await files.open(opening, machine.applicationFiles);
+    const file = await files.open(`${database}.db`, 'create');
+    if (file.kind !== 'database' || file.name !== database)
+      this.parts.world.violate('application', `${database}.db opens ${JSON.stringify(file)}`);
     const connection = this.#term.connect(database, () => {});
     const opened = { database, connection, image: new Uint8Array() };
     this.#opened.set(database, opened);

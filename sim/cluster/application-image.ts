@@ -1,7 +1,7 @@
 /** The SQLite of a simulated application. It works on a whole image of the database. */
 
 import { ByteWriter, equalBytes } from '../../src/base/pure/bytes.ts';
-import type { LocalFiles } from '../../src/cluster/application/files.ts';
+import type { FileEntry, LocalFiles } from '../../src/cluster/application/local-files.ts';
 import { textFrom } from '../../src/sqlite/execute/schema.ts';
 import { PAGE_BYTES } from '../../src/sqlite/pages/base-file.ts';
 import type { PagePart } from '../../src/sqlite/request/page-change.ts';
@@ -56,14 +56,24 @@ export function partsOf(before: Uint8Array, after: Uint8Array, size: number): Pa
 /** The application's files on one machine. */
 export function filesOf(hasFile: boolean): LocalFiles {
   const path = `${MOVED_IN.database}.db`;
-  const has = (asked: string): boolean => hasFile && asked === path;
-  const marked = new Set<string>();
+  const entries = new Map<string, FileEntry>(
+    hasFile ? [[path, { kind: 'sqlite', stamp: '1' }]] : [],
+  );
+  const list = (): Promise<string[]> =>
+    Promise.resolve(entries.get(path)?.kind === 'sqlite' ? [path] : []);
   return {
-    stampOf: (asked) => Promise.resolve(has(asked) ? 'stamp' : null),
-    filesIn: () => Promise.resolve(hasFile ? [path] : []),
+    names: new Map(),
+    isExcluded: () => false,
+    shorten: (asked) => asked,
+    locate: (asked) => asked,
+    entryAt: (asked) => Promise.resolve(entries.get(asked) ?? { kind: 'missing' }),
+    filesIn: list,
+    inventory: list,
     hashOf: () => Promise.resolve('hash'),
-    exists: (asked) => has(asked) || marked.has(asked),
-    mark: (asked) => void marked.add(asked),
+    write: () => Promise.reject(new Error('The simulated application copies no file')),
+    mark: (asked, { database, cluster }) =>
+      void entries.set(asked, { kind: 'placeholder', database, cluster }),
+    unmark: (asked) => void entries.delete(asked),
     read: async function* read() {
       yield await Promise.resolve(
         runOn(new Uint8Array(), `CREATE TABLE ${MOVED_IN.table} (a)`).image,

@@ -4,7 +4,7 @@ import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
-import type { LocalFiles } from '../../src/cluster/application/files.ts';
+import type { LocalFiles } from '../../src/cluster/application/local-files.ts';
 import { BROKEN_WRITER, LOST_OBJECTS } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
 import { type AssembledNode, assembleNode, type NodePorts } from '../../src/node/assemble.ts';

@@ -1,5 +1,5 @@
 import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
-import type { LocalFiles } from '../cluster/application/files.ts';
+import type { LocalFiles } from '../cluster/application/local-files.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';

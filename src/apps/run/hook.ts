@@ -6,6 +6,8 @@ import { fileURLToPath } from 'node:url';
 
 import { ORIGINALS, type Replaced } from '../../base/system/originals.ts';
 import { packageFile, programFile } from '../../base/system/package-files.ts';
+import { followFileCalls } from '../../sdk/driver/file-calls.ts';
+import { givenLink } from '../../sdk/driver/store/link.ts';
 
 /** The main file of better-sqlite3, whatever name a package manager or bundler has linked to it. */
 const MAIN_FILE = /\/better-sqlite3\/lib\/(?:index|database)\.js$/;
@@ -16,6 +18,9 @@ const OWN = [packageFile('src/').href, packageFile('dist/').href];
 /** The module that has last imported each replaced one. */
 const importers = new Map<string, string>();
 let wantsOriginal = false;
+
+const link = givenLink();
+if (link !== null) followFileCalls(link);
 
 registerHooks({
   resolve: (specifier, context, next) => {

@@ -1,19 +1,20 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
+import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 import { packageFile, programFile } from '../../base/system/package-files.ts';
+import type { ApplicationFiles } from '../../cluster/application/files.ts';
 import type { Copy } from '../../cluster/application/supervisor.ts';
 import type { Term } from '../../cluster/application/term.ts';
+import { makeLinkDirectory } from '../../server/driver/link-directory.ts';
 import { type Link, LINK_VARIABLE } from '../../server/driver/protocol.ts';
 import { DriverServer } from '../../server/driver/server.ts';
 import { Command } from './command.ts';
-import { type DatabaseSources, databasesOf } from './databases.ts';
+import { databasesOf } from './databases.ts';
 import type { SqliteWatcher } from './watcher/sqlite-watcher.ts';
 
 /** What is started, and with which files. */
-export interface Launch extends DatabaseSources {
+export interface Launch {
+  readonly files: ApplicationFiles;
   readonly words: readonly string[];
   /** Patterns of the absolute paths that stay ordinary files. */
   readonly excluded: readonly string[];
@@ -38,9 +39,9 @@ export class Launcher {
 
   /** Each copy has a socket of its own, so a process that has escaped reaches no later term. */
   async start(term: Term): Promise<Copy> {
-    const { files, local, words, excluded, watcher, signal } = this.#launch;
-    await files.prepare(local);
-    const scratch = mkdtempSync(path.join(tmpdir(), 'quorlite-'));
+    const { files, words, excluded, watcher, signal } = this.#launch;
+    await files.prepare();
+    const scratch = makeLinkDirectory();
     const link = { socket: `${scratch}/node`, outdated: `${scratch}/outdated`, local: excluded };
     let isMisled = false;
     const restart = async (): Promise<void> => {
@@ -48,7 +49,7 @@ export class Launcher {
       command.stop('SIGKILL', 0);
       await command.exited;
     };
-    const server = await DriverServer.listen(link, databasesOf(this.#launch, term, restart));
+    const server = await DriverServer.listen(link, databasesOf(files, term, restart));
     const cleanUp = (): void => {
       this.#running = null;
       // A call may wait for the cluster for long, and nobody is left to get its reply.
@@ -72,10 +73,16 @@ export class Launcher {
 
 function environmentOf(link: Link): NodeJS.ProcessEnv {
   const preload = JSON.stringify(fileURLToPath(packageFile('bin/preload.cjs')));
-  return {
-    ...process.env,
+  const variables = {
     [LINK_VARIABLE]: JSON.stringify(link),
     QUORLITE_HOOK: fileURLToPath(programFile('run/hook')),
-    NODE_OPTIONS: `--require ${preload} ${process.env['NODE_OPTIONS'] ?? ''}`.trim(),
+  };
+  // Some tools pass only NODE_OPTIONS on. An export condition that no package has carries the rest.
+  const carried = Buffer.from(JSON.stringify(variables)).toString('hex');
+  const options = `--require ${preload} --conditions=quorlite-${carried}`;
+  return {
+    ...process.env,
+    ...variables,
+    NODE_OPTIONS: `${options} ${process.env['NODE_OPTIONS'] ?? ''}`.trim(),
   };
 }

@@ -1,68 +1,108 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { readKeepingLocks } from '../../base/system/read-keeping-locks.ts';
-import type { LocalFiles } from '../../cluster/application/files.ts';
-import { isMarker, markerOf } from '../../server/driver/marker.ts';
+import type { FileEntry, LocalFiles, Marking } from '../../cluster/application/local-files.ts';
+import { placeholderText, readPlaceholder } from '../../cluster/application/placeholder.ts';
+import { isLocal } from '../../sdk/driver/store/link.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
+import { FOLDERS_MAX, foldersUnder, isLink, withoutLinks } from './watcher/folders.ts';
 
-/** The names of more files are not noted, and a node that is down may then have any of them. */
-const NEIGHBORS_MAX = 10_000;
+/** What the user has said about files. */
+export interface FileChoices {
+  readonly names: readonly (readonly [path: string, database: string])[];
+  /** Patterns of the absolute paths that stay ordinary files. */
+  readonly excluded: readonly string[];
+}
+
+/** What is known about a file for as long as it has the stamp. */
+interface Examined {
+  readonly stamp: string;
+  readonly isSqlite: boolean;
+  hash: string | null;
+}
+
+/** No more files are listed, or remembered. */
+const FILES_MAX = 10_000;
 
 /** SQLite's files have a whole number of pages, of at least this size. */
 const PAGE_BYTES_MIN = 512;
 
+/** Ends the name of a file that was loaded. */
+const SET_ASIDE = '.before-quorlite';
+
+const NO_CHOICES: FileChoices = { names: [], excluded: [] };
+
 /** The application's files on this machine's disk. */
 export class DiskFiles implements LocalFiles {
+  readonly names: ReadonlyMap<string, string>;
+  readonly #excluded: readonly string[];
   readonly #directory: string;
   readonly #logger: Logger;
-  /** What each file was when it had that stamp. */
-  readonly #kinds = new Map<string, { readonly stamp: string; readonly isMarker: boolean }>();
+  readonly #examined = new Map<string, Examined>();
 
   /** Paths are relative to `directory`. */
-  constructor(directory: string, logger: Logger) {
+  constructor(directory: string, logger: Logger, { names, excluded }: FileChoices = NO_CHOICES) {
     this.#directory = fs.realpathSync(directory);
     this.#logger = logger;
+    this.#excluded = excluded;
+    this.names = new Map(names.map(([file, name]) => [this.shorten(file), name]));
   }
 
-  /** Returns the form of a path that other nodes get: relative, if it is in the directory. */
+  isExcluded(file: string): boolean {
+    return isLocal({ local: this.#excluded }, this.#resolve(file));
+  }
+
+  /** A link that leads out of the directory is kept: its target may differ between machines. */
   shorten(file: string): string {
-    const absolute = withoutLinks(this.#resolve(file), this.#directory);
-    const relative = path.relative(this.#directory, absolute);
-    return relative.startsWith(`..${path.sep}`) ? absolute : relative;
+    const inside = path.join(this.#directory, '/');
+    const given = this.#resolve(file);
+    const inRealFolder = path.join(this.locate(path.dirname(given)), path.basename(given));
+    const found = [this.locate(given), inRealFolder, given].find((one) => one.startsWith(inside));
+    return found === undefined ? given : found.slice(inside.length);
   }
 
-  async stampOf(file: string): Promise<string | null> {
-    const absolute = this.#resolve(file);
-    const found = fs.statSync(absolute, { throwIfNoEntry: false });
-    if (found === undefined || (found.isFile() && found.size === 0)) return null;
-    const wal = fs.statSync(`${absolute}-wal`, { throwIfNoEntry: false });
-    const parts = wal === undefined || wal.size === 0 ? [found] : [found, wal];
-    const stamp = parts.map(({ size, mtimeMs }) => `${size} ${mtimeMs}`).join(' ');
-    let kind = this.#kinds.get(file);
-    if (kind?.stamp !== stamp) {
-      kind = { stamp, isMarker: isMarker(absolute) };
-      if (!kind.isMarker && !(found.isFile() && isDatabase(await headOf(absolute))))
-        throw new QuorliteError('invalid-request', `${absolute} is not a SQLite database`);
-      this.#kinds.set(file, kind);
-    }
-    return kind.isMarker ? null : stamp;
+  locate(file: string): string {
+    const real = withoutLinks(this.#resolve(file), () => false);
+    if (real !== null) return real;
+    throw new QuorliteError('invalid-request', `the symbolic links in ${file} form a loop`);
+  }
+
+  async entryAt(file: string): Promise<FileEntry> {
+    const real = this.locate(file);
+    const found = fs.statSync(real, { throwIfNoEntry: false });
+    if (found?.isFile() === false) return { kind: 'other' };
+    if (found === undefined || found.size === 0) return { kind: 'missing' };
+    const placeholder = readPlaceholder(real);
+    if (placeholder !== null) return { kind: 'placeholder', ...placeholder };
+    const { isSqlite, stamp } = await this.#examine(real);
+    return isSqlite ? { kind: 'sqlite', stamp } : { kind: 'other' };
   }
 
   /** Judges by size alone. A file that it names in vain only makes the cluster wait for it. */
   async filesIn(folder: string): Promise<readonly string[] | null> {
     const absolute = this.#resolve(folder);
     const names = fs.existsSync(absolute) ? await fs.promises.readdir(absolute) : [];
-    if (names.length > NEIGHBORS_MAX) return null;
-    const mayBeDatabase = (name: string): boolean => {
-      const found = fs.statSync(path.join(absolute, name), { throwIfNoEntry: false });
-      return found?.isFile() === true && found.size > 0 && found.size % PAGE_BYTES_MIN === 0;
-    };
-    return names.filter(mayBeDatabase).map((name) => path.join(folder, name));
+    if (names.length > FILES_MAX) return null;
+    const found = names.filter((name) => mayBeDatabase(path.join(absolute, name)));
+    return found.map((name) => path.join(folder, name));
+  }
+
+  async inventory(): Promise<readonly string[] | null> {
+    const files: string[] = [];
+    let folders = 0;
+    for await (const { given, entries } of foldersUnder(this.#directory, () => false)) {
+      const paths = entries.map(({ name }) => path.join(given, name));
+      files.push(...paths.filter(mayBeDatabase).map((file) => this.shorten(file)));
+      folders += entries.filter((entry) => !entry.isFile()).length;
+      if (folders >= FOLDERS_MAX || Math.max(files.length, entries.length) >= FILES_MAX)
+        return null;
+    }
+    return files;
   }
 
   read(file: string): AsyncIterable<Uint8Array> {
@@ -70,25 +110,69 @@ export class DiskFiles implements LocalFiles {
   }
 
   async hashOf(file: string): Promise<string> {
+    const examined = await this.#examine(this.locate(file));
+    if (examined.hash !== null) return examined.hash;
     const hash = createHash('sha256');
     for await (const piece of this.read(file)) hash.update(piece);
-    return hash.digest('hex');
+    examined.hash = hash.digest('hex');
+    return examined.hash;
   }
 
-  exists(file: string): boolean {
-    return fs.existsSync(this.#resolve(file));
+  async write(file: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+    const real = this.locate(file);
+    using temporary = temporaryBeside(real);
+    await fs.promises.writeFile(temporary.path, pieces, { flush: true, mode: modeOf(real) });
+    fs.renameSync(temporary.path, real);
+    syncFolderOf(real);
   }
 
-  mark(file: string, database: string): void {
-    const absolute = this.#resolve(file);
-    if ((fs.statSync(absolute, { throwIfNoEntry: false })?.size ?? 0) > 0) return;
-    try {
-      fs.mkdirSync(path.dirname(absolute), { recursive: true });
-      fs.writeFileSync(absolute, markerOf(database));
-    } catch (error) {
-      const fields = { path: absolute, reason: messageOf(error) };
-      this.#logger.warn?.('The application will not find a file for its database', fields);
+  mark(file: string, { database, cluster, replaces, setsAside }: Marking): void {
+    const real = this.locate(file);
+    const text = placeholderText(database, cluster);
+    const isReplaceable = stampOf(real) === null || readPlaceholder(real) !== null;
+    if (isReplaceable) {
+      fs.mkdirSync(path.dirname(real), { recursive: true });
+      fs.writeFileSync(real, text);
+      return;
     }
+    if (replaces.kind !== 'sqlite' || replaces.stamp !== stampOf(real))
+      throw new Error('another program is writing it');
+    using temporary = temporaryBeside(real);
+    fs.writeFileSync(temporary.path, text, { flush: true, mode: modeOf(real) });
+    if (setsAside) this.#setAside(real);
+    fs.renameSync(temporary.path, real);
+    syncFolderOf(real);
+    for (const ending of ['-wal', '-shm', '-journal']) fs.rmSync(real + ending, { force: true });
+  }
+
+  unmark(file: string): void {
+    const real = this.locate(file);
+    if (readPlaceholder(real) !== null) fs.rmSync(real);
+  }
+
+  /** Renames a database. Its WAL is copied first, so it is whole under either name. */
+  #setAside(real: string): void {
+    let aside = real + SET_ASIDE;
+    for (let number = 2; fs.existsSync(aside) || isLink(aside); number++)
+      aside = `${real}${SET_ASIDE}-${number}`;
+    fs.rmSync(`${aside}-wal`, { force: true });
+    if (fs.existsSync(`${real}-wal`)) {
+      fs.copyFileSync(`${real}-wal`, `${aside}-wal`, fs.constants.COPYFILE_FICLONE);
+      sync(`${aside}-wal`);
+      syncFolderOf(real);
+    }
+    fs.renameSync(real, aside);
+    this.#logger.info?.('Set aside a file that was loaded. It is no longer used', { path: aside });
+  }
+
+  async #examine(real: string): Promise<Examined> {
+    const stamp = String(stampOf(real));
+    const known = this.#examined.get(real);
+    if (known?.stamp === stamp) return known;
+    const examined = { stamp, isSqlite: isDatabase(await headOf(real)), hash: null };
+    if (this.#examined.size === FILES_MAX) this.#examined.clear();
+    this.#examined.set(real, examined);
+    return examined;
   }
 
   #resolve(file: string): string {
@@ -96,12 +180,44 @@ export class DiskFiles implements LocalFiles {
   }
 }
 
-/** Resolves the symbolic links in a path's folder, unless the path is in `directory` as it is. */
-function withoutLinks(file: string, directory: string): string {
-  const folder = path.dirname(file);
-  if (file.startsWith(directory + path.sep) || !fs.existsSync(folder)) return file;
-  const real = path.join(fs.realpathSync(folder), path.basename(file));
-  return real.startsWith(directory + path.sep) ? real : file;
+/** Returns a text that changes with a SQLite file and its WAL. Null if it is missing or empty. */
+export function stampOf(real: string): string | null {
+  const [file = null, wal = null] = [real, `${real}-wal`].map((one) => {
+    const found = fs.statSync(one, { throwIfNoEntry: false });
+    return found === undefined || found.size === 0
+      ? null
+      : `${found.ino} ${found.size} ${found.ctimeMs}`;
+  });
+  return file === null || wal === null ? file : `${file} ${wal}`;
+}
+
+function mayBeDatabase(file: string): boolean {
+  // Unlike `statSync`, this does not throw for a loop of links or a forbidden folder.
+  if (!fs.existsSync(file)) return false;
+  const found = fs.statSync(file, { throwIfNoEntry: false });
+  return found?.isFile() === true && found.size > 0 && found.size % PAGE_BYTES_MIN === 0;
+}
+
+function modeOf(file: string): number {
+  return fs.statSync(file).mode & 0o777;
+}
+
+function temporaryBeside(file: string): Disposable & { readonly path: string } {
+  const temporary = path.join(path.dirname(file), `.quorlite-${randomUUID()}`);
+  return { path: temporary, [Symbol.dispose]: () => fs.rmSync(temporary, { force: true }) };
+}
+
+function syncFolderOf(file: string): void {
+  sync(path.dirname(file));
+}
+
+function sync(file: string): void {
+  const descriptor = fs.openSync(file, 'r');
+  try {
+    fs.fsyncSync(descriptor);
+  } finally {
+    fs.closeSync(descriptor);
+  }
 }
 
 async function headOf(file: string): Promise<Buffer> {

@@ -44,9 +44,8 @@ async function start(): Promise<void> {
   const { files, term } = await withTimeout(limit, () => node.application.share()).catch(() => {
     throw new QuorliteError('no-leader', 'the other nodes of the cluster do not answer');
   });
-  await files.prepare(local);
-  const sources = { files, local, names: new Map<string, string>() };
-  const databases: DriverDatabases = databasesOf(sources, term, () => Promise.resolve());
+  await files.prepare();
+  const databases: DriverDatabases = databasesOf(files, term, () => Promise.resolve());
   const server = await DriverServer.listen(link, databases);
   void node.stopped.then(async (reason) => {
     logger.error?.('The node has stopped', { reason: messageOf(reason) });

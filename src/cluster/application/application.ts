@@ -6,7 +6,8 @@ import type { DatabaseRegistry } from '../catalog/registry.ts';
 import type { LocalFolder } from '../volume/local-folder.ts';
 import { Volumes } from '../volume/volumes.ts';
 import { FileRecords } from './file-records.ts';
-import { ApplicationFiles, type LocalFiles } from './files.ts';
+import { ApplicationFiles } from './files.ts';
+import type { LocalFiles } from './local-files.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 import { Term } from './term.ts';
 import { UnprotectedFiles } from './unprotected.ts';
@@ -70,9 +71,12 @@ export class Application {
   enter(parts: ClusterParts, databases: DatabaseRegistry): void {
     const watch = new Watch(parts, this.#stopping.signal);
     this.#parts = parts;
-    const files = new ApplicationFiles({ ...parts, databases }, this.#local);
-    const drivenFiles = () => new FileRecords(parts.table).all();
+    const drivenFiles = async () => (await new FileRecords(parts.table).all()).filter(({ state }) => state === 'ready');
     const volumes = new Volumes({ ...parts, databases }, { folders: this.#folders, drivenFiles });
+    const files = new ApplicationFiles(
+      { ...parts, databases, unprotected: this.unprotected },
+      this.#local,
+    );
     this.#entered.resolve({ parts, watch, files, volumes });
     void watch.run();
   }
@@ -84,6 +88,7 @@ export class Application {
   async share(): Promise<Pick<Entered, 'files' | 'volumes'> & { readonly term: Term }> {
     const { parts, files, volumes } = await this.#entered.promise;
     const { agent } = parts;
+    await this.#hold;
     while (!agent.isCurrent && !agent.isStopped) await agent.until(() => agent.isCurrent, STEP_MS);
     return { files, volumes, term: new Term(parts, 0) };
   }

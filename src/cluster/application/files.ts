@@ -1,256 +1,312 @@
 /**
- * Moves an application's SQLite files into the cluster. A file is loaded once, when the application
- * first opens its path on any node. An empty database is made only if no node has the file. Later,
- * a node may have only the very file that was loaded, or none. docs/internals/formats.md has the
- * tables.
+ * Gives each path of an application its database. What must hold:
+ *
+ * - The catalog decides which database a path has. A placeholder only has to agree with it.
+ * - A file is loaded once, when its path is first opened for writing, and is then set aside.
+ * - An empty database is made only if no node is known to have the file, or a placeholder for it.
+ * - Only the application's own calls replace or drop a database; see `file-changes.ts`. After any
+ *   other change of a file, opening it fails with the reason. Nothing else fails.
  */
 
-import { dirname } from 'node:path';
-
-import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { must } from '../../base/pure/assert.ts';
 import { isWorthRetry } from '../../base/pure/error-table.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
-import type { NodeId } from '../../base/pure/ids.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { retry } from '../../base/system/waiting.ts';
-import { TOPIC } from '../../replication/replica/topics.ts';
-import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { MAIN } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
-import type { DatabaseRegistry } from '../catalog/registry.ts';
-import { Peers } from '../history/peers.ts';
-import { type FileRecord, FileRecords, type Finding } from './file-records.ts';
+import { applyFileChange, type FileChange } from './file-changes.ts';
+import { FileDatabases, type FileParts } from './file-databases.ts';
+import { FileMarks } from './file-marks.ts';
+import { namesFor } from './file-names.ts';
+import { type FileRecord, type FileRecords, isInSettings } from './file-records.ts';
+import { FileConflict, strayPlaceholder } from './file-state.ts';
+import { type FileFinding, FileSurvey, notSqlite } from './file-survey.ts';
+import type { LocalFiles } from './local-files.ts';
+import type { Placeholder } from './placeholder.ts';
+import type { Term } from './term.ts';
 
-/** The application's files on this machine. A path is relative if it is in its directory. */
-export interface LocalFiles {
-  /**
-   * Returns a text that changes with the SQLite file at `path`. Returns null if it is missing,
-   * empty or a marker. @throws {QuorliteError} `invalid-request` if it is another kind of file
-   */
-  stampOf(path: string): Promise<string | null>;
-  /** Returns the paths of the SQLite files in `folder`, or null if they are too many. */
-  filesIn(folder: string): Promise<readonly string[] | null>;
-  read(path: string): AsyncIterable<Uint8Array>;
-  hashOf(path: string): Promise<string>;
-  exists(path: string): boolean;
-  /** Leaves a text at `path` that says where the data is, unless a file is there. */
-  mark(path: string, database: string): void;
-}
+/** How the application opens a file. Only `create` makes an empty database. */
+export type FileAccess = 'read' | 'write' | 'create';
 
-/** A path that the application opens. */
-export interface Opening {
-  readonly path: string;
-  readonly database: string;
-  /** Whether the user has chosen the database for this path. */
-  readonly isMapped: boolean;
-  readonly mayCreate: boolean;
-}
+/** Where the content of an opened path is. */
+export type OpenedFile =
+  /** The application only reads an ordinary file, which stays on this machine. */
+  | { readonly kind: 'local' }
+  /** If `isMisled`, the copy has started without the file, and may believe that it has no data. */
+  | { readonly kind: 'database'; readonly name: string; readonly isMisled: boolean };
 
-type FileParts = ClusterParts & { readonly databases: DatabaseRegistry };
+/** How long an open waits for a majority, and for a node that has its file. */
+const OPEN_MS = 10_000;
 
-type Question =
-  | { readonly kind: 'find'; readonly path: string }
-  | { readonly kind: 'load'; readonly path: string; readonly database: string };
-
-/** Reading a large file takes long. A node that dies ends the wait at once. */
-const READ_MS = 21_600_000;
-
-/** How long a new database waits for a node that may have its file. */
-const SURVEY_MS = 10_000;
-
-const NO_FILES: Omit<Finding, 'node'> = { stamp: null, hash: null, neighbors: [] };
+/** A placeholder is taken to be at its own path if it has one of this many names for that path. */
+const USUAL_NAMES = 3;
 
 /** The files of the application, as one node knows and offers them. */
 export class ApplicationFiles {
-  readonly #parts: FileParts;
-  readonly #local: LocalFiles | null;
+  readonly parts: FileParts;
+  readonly #given: LocalFiles | null;
+  readonly #databases: FileDatabases;
   readonly #records: FileRecords;
-  readonly #peers: Peers<Question>;
-  /** The stamp with which each path was last accepted. */
-  readonly #accepted = new Map<string, string | null>();
-  /** The latest step for each database. Steps for one database run one after another. */
+  readonly #marks: FileMarks;
+  readonly #survey: FileSurvey;
+  /** The latest step for each key. Steps with one key run one after another. */
   readonly #steps = new Map<string, Promise<unknown>>();
+  #hasInherited = false;
 
-  /** `local` is null on a node that runs no application. */
+  /** `local` is null on a node that runs no application. It only answers the others. */
   constructor(parts: FileParts, local: LocalFiles | null) {
-    this.#parts = parts;
-    this.#local = local;
-    this.#records = new FileRecords(parts.table);
-    this.#peers = new Peers(parts.node, TOPIC.applicationFiles, async (question) =>
-      encodeText(JSON.stringify(await this.#answer(question))),
-    );
-  }
-
-  /**
-   * Makes the database of a path exist. Returns true if the application has started without a file
-   * that another node had, and so may believe that it has no data.
-   *
-   * @throws {QuorliteError} `configuration` if files differ; `unknown-database`; `unavailable`
-   */
-  async open(opening: Opening, local: LocalFiles): Promise<boolean> {
-    const { path, database } = opening;
-    const isKnown = this.#accepted.get(path) === (await local.stampOf(path));
-    if (isKnown && local.exists(path) && this.#parts.agent.named.has(database)) return false;
-    const { clock, logger } = this.#parts;
-    if (isKnown && !local.exists(path))
-      logger.warn?.('The application has removed its file. Its data stays', { path, database });
-    const when = (error: unknown): boolean => isWorthRetry(error, 'soon');
-    const pauses = { clock, when, deadline: clock.now() + SURVEY_MS, pauseMs: 20, pauseMsMax: 500 };
-    return await this.#inTurn(`open ${database}`, () =>
-      retry(pauses, () => this.#open(opening, local)),
-    );
-  }
-
-  /**
-   * Leaves a marker for each database that the application has used, so that it finds its files.
-   *
-   * @throws {QuorliteError} `configuration` if this node has a file that was not loaded
-   */
-  async prepare(local: LocalFiles): Promise<void> {
-    const { agent, node } = this.#parts;
-    const byDatabase = Map.groupBy(await this.#records.all(), ({ database }) => database);
-    for (const [database, records] of byDatabase) {
-      const record = records.find((one) => one.node === node.id) ?? records[0];
-      if (record === undefined || !agent.named.has(database)) continue;
-      await this.#accept({ database, path: record.path }, records, local);
-    }
-  }
-
-  async #open(opening: Opening, local: LocalFiles): Promise<boolean> {
-    const { agent, node } = this.#parts;
-    const { path, database, isMapped } = opening;
-    await agent.catchUp(STEP_MS);
-    const before = await this.#records.of(database);
-    const own = before.find((record) => record.node === node.id);
-    if (own !== undefined && own.path !== path && !isMapped && local.exists(own.path))
-      throw refusal(
-        `${own.path} and ${path} would both be the database ${database}. ` +
-          `Give one of them another: --file ${path}=NAME`,
-      );
-    const isFirst = await this.#records.isEmpty();
-    const wasThere = local.exists(path);
-    const isLoaded = (await this.#isEmpty(database)) && (await this.#moveIn(opening, before));
-    const records = await this.#records.of(database);
-    const hash = await this.#accept(opening, records, local);
-    const stamp = this.#accepted.get(path) ?? null;
-    const known = records.find((record) => record.node === node.id);
-    if (known?.path !== path || (stamp !== null && known.stamp !== stamp))
-      await this.#save([{ database, node: node.id, path, stamp, hash }]);
-    return isLoaded && isFirst && !wasThere;
-  }
-
-  /** Checks this node's file against the one that was loaded, and returns the hash of that. */
-  async #accept(
-    { path, database }: Pick<Opening, 'path' | 'database'>,
-    records: readonly FileRecord[],
-    local: LocalFiles,
-  ): Promise<string | null> {
-    const { id } = this.#parts.node;
-    const stamp = await local.stampOf(path);
-    const loaded = records.find(({ hash }) => hash !== null);
-    const isKnown =
-      this.#accepted.get(path) === stamp ||
-      records.some((record) => record.node === id && record.stamp === stamp);
-    if (stamp === null) local.mark(path, database);
-    else if (!isKnown && (await local.hashOf(path)) !== loaded?.hash) {
-      const origin = loaded ? `from ${loaded.path} on node ${loaded.node}` : 'from elsewhere';
-      throw refusal(
-        `${path} on node ${id} is not in the database ${database}, whose content came ${origin}. ` +
-          'Move the file away. To use its content instead, first run: ' +
-          `quorlite load --db ${database} ${path}`,
-      );
-    }
-    this.#accepted.set(path, stamp);
-    return loaded?.hash ?? null;
-  }
-
-  async #isEmpty(name: string): Promise<boolean> {
-    const held = this.#parts.agent.named.get(name)?.held;
-    if (held === undefined) return true;
-    return await held.use(async (database) => {
-      await database.caughtUp(STEP_MS);
-      return database.status().databaseBytes === 0;
+    this.parts = parts;
+    this.#given = local;
+    this.#databases = new FileDatabases(parts);
+    this.#records = this.#databases.records;
+    this.#marks = new FileMarks(parts, this.#databases);
+    this.#survey = new FileSurvey(parts, local, {
+      load: (path, database) => this.#inTurn(`load ${database}`, () => this.#load(path, database)),
+      setAside: async (path) => {
+        await parts.agent.catchUp(STEP_MS);
+        const record = await this.#records.get(path);
+        if (record !== null) await this.#align(record);
+      },
     });
   }
 
-  /** Loads the file from a node that has it, or creates the database. Returns whether it loaded. */
-  async #moveIn(opening: Opening, before: readonly FileRecord[]): Promise<boolean> {
-    const { agent, databases, node } = this.#parts;
-    const { path, database, mayCreate } = opening;
-    const exists = agent.named.has(database);
-    // An empty database that the user has created says that no file is expected.
-    const isWanted = exists && (database !== MAIN || before.length > 0);
-    const findings = await this.#survey(opening, isWanted);
-    const owners = findings.filter(({ hash }) => hash !== null);
-    if (new Set(owners.map(({ hash }) => hash)).size > 1) {
-      const files = owners.map((one) => `${path} on node ${one.node} (SHA-256 ${one.hash})`);
-      throw refusal(`the nodes have different files: ${files.join(', ')}. Move all but one away`);
+  /** Makes this machine's files match the catalog, before a copy starts. Reports what does not. */
+  async prepare(): Promise<void> {
+    const { logger } = this.parts;
+    this.#marks.marked.clear();
+    this.#hasInherited = false;
+    try {
+      await this.#inherit();
+      await this.#survey.takeInventories();
+    } catch (error) {
+      logger.info?.("Cannot note the application's files yet", { reason: messageOf(error) });
     }
-    await this.#records.saveFolders(dirname(path), findings);
-    const [owner] = owners;
-    if (owner === undefined) {
-      if (!exists && !mayCreate)
-        throw new QuorliteError('unknown-database', `no node has the file ${path}`);
-      if (!exists) await databases.create(database, STEP_MS, UNTENDED).catch(ignoreTaken);
-      await agent.catchUp(STEP_MS);
-      return false;
+    const all = await this.#records.all();
+    for (const record of all) await this.#align(record);
+    const unmapped = all.filter((one) => one.state === 'ready' && !this.#local.names.has(one.path));
+    for (const [database, same] of Map.groupBy(unmapped, (record) => record.database)) {
+      const paths = same.map(({ path }) => path);
+      if (paths.length > 1) logger.warn?.('Several files share one database', { database, paths });
     }
-    await this.#save(owners.map((one) => ({ ...one, database, path })));
-    const question = { kind: 'load', path, database } as const;
-    if (owner.node === node.id) await this.#answer(question);
-    else await this.#peers.ask(owner.node, question, { timeoutMs: READ_MS });
-    await agent.catchUp(STEP_MS);
+  }
+
+  /** @throws {QuorliteError} `configuration` for a conflict; `unknown-database`; `unavailable` */
+  async open(given: string, access: FileAccess): Promise<OpenedFile> {
+    const { clock, unprotected } = this.parts;
+    const path = this.#local.shorten(given);
+    const when = (error: unknown): boolean => isWorthRetry(error, 'soon');
+    const pauses = { clock, when, deadline: clock.now() + OPEN_MS, pauseMs: 20, pauseMsMax: 500 };
+    try {
+      return await this.#inTurn(`open ${this.#local.locate(path)}`, () =>
+        retry(pauses, () => this.#open(path, access)),
+      );
+    } catch (error) {
+      if (error instanceof FileConflict) unprotected.add(error.file);
+      throw error;
+    }
+  }
+
+  /** Follows a call with which the copy of `term` has copied, renamed, written or deleted files. */
+  changed(change: FileChange, term: Term): Promise<void> {
+    const { parts } = this;
+    const context = {
+      parts,
+      term,
+      databases: this.#databases,
+      marks: this.#marks,
+      local: this.#local,
+    };
+    return this.#inTurn(`open ${change.to ?? change.from}`, () => applyFileChange(context, change));
+  }
+
+  get #local(): LocalFiles {
+    return must(this.#given, () => 'This node runs no application');
+  }
+
+  async #inherit(): Promise<void> {
+    if (this.#hasInherited) return;
+    await this.parts.agent.catchUp(STEP_MS);
+    await this.#databases.inherit();
+    this.#hasInherited = true;
+  }
+
+  /** Aligns a path that nobody is opening, so trouble with it is only reported. */
+  async #align(record: FileRecord): Promise<void> {
+    const { path } = record;
+    try {
+      if (!this.#local.isExcluded(path)) await this.#marks.align(record, this.#local);
+    } catch (error) {
+      this.parts.unprotected.add({
+        path,
+        reason: messageOf(error),
+        remedy: 'Repair the file, or move it away',
+      });
+    }
+  }
+
+  async #open(given: string, access: FileAccess): Promise<OpenedFile> {
+    const local = this.#local;
+    await this.#inherit();
+    const entry = await local.entryAt(given);
+    const isRead = access === 'read' && entry.kind === 'sqlite' && !local.names.has(given);
+    // Files that are in use open without a majority, so that reads go on.
+    const isInUse = entry.kind === 'placeholder' && this.#marks.marked.has(given);
+    if (!isRead && !isInUse) await this.parts.agent.catchUp(STEP_MS);
+    let record = await this.#records.get(given);
+    if (entry.kind === 'placeholder') record ??= await this.#recognize(given, entry);
+    const path = record?.path ?? given;
+    if (record !== null && local.names.has(path)) record = await this.#databases.claim(path, local);
+    if (record !== null && (await this.#isReplicated(record)))
+      return { kind: 'database', name: record.database, isMisled: false };
+    if (isRead) return { kind: 'local' };
+    if (entry.kind === 'other') throw notSqlite(local.locate(path));
+    const isFirst = await this.#records.isEmpty();
+    const made =
+      record === null || record.state === 'claimed'
+        ? await this.#moveIn(path, access)
+        : await this.#createAgain(record, access);
+    if (!(await this.#isReplicated(made))) throw noFile(path);
+    const isMisled = isFirst && made.hash !== null && entry.kind === 'missing';
+    return { kind: 'database', name: made.database, isMisled };
+  }
+
+  /** Whether a path stands for its database. @throws {FileConflict} */
+  async #isReplicated(record: FileRecord): Promise<boolean> {
+    const state = await this.#marks.align(record, this.#local);
+    if (state.kind === 'conflict') {
+      // A database that was never written has nothing that a file could destroy.
+      const hasFile = (await this.#local.entryAt(record.path)).kind === 'sqlite';
+      const exists = this.#databases.groupOf(record.database) !== null;
+      if (hasFile && exists && (await this.#databases.isEmpty(record.database))) return false;
+      throw state.error;
+    }
+    const named = this.parts.agent.named.get(record.database);
+    if (state.kind === 'unused' || named === undefined) return false;
+    if (record.state !== 'ready' || !isInSettings(record, named.record))
+      await this.#databases.markReady(record);
     return true;
   }
 
-  /** Asks all nodes for the file. One that is down must have said before that it lacks it. */
-  async #survey({ path, database }: Opening, mayLack: boolean): Promise<readonly Finding[]> {
-    const question = { kind: 'find', path } as const;
-    const ask = async (node: NodeId): Promise<Finding[]> => {
-      try {
-        const answer = await this.#peers.ask(node, question, { timeoutMs: READ_MS });
-        return [{ ...(JSON.parse(decodeText(answer)) as Finding), node }];
-      } catch (error) {
-        if (!isWorthRetry(error, 'soon')) throw error;
-        if (mayLack || (await this.#records.lacks(node, path))) return [];
-        throw new QuorliteError(
-          'unavailable',
-          `node ${node} may have the file ${path}, but does not answer. Start or remove that ` +
-            `node, or begin with no data: quorlite database create ${database}`,
-        );
+  /**
+   * Returns the record for a placeholder at a path that has none: that of the same file under
+   * another path, or a new one if its database has come from a backup. @throws {FileConflict}
+   */
+  async #recognize(path: string, placeholder: Placeholder): Promise<FileRecord> {
+    const local = this.#local;
+    const { database } = placeholder;
+    const owners = await this.#records.of(database);
+    const same = owners.find((one) => local.locate(one.path) === local.locate(path));
+    if (same !== undefined) return same;
+    const isOfCluster = owners.some(({ cluster }) => cluster === (placeholder.cluster ?? cluster));
+    const isMapped = local.names.get(path) === database;
+    if (isOfCluster && isMapped) return await this.#databases.claim(path, local);
+    const usual = Iterator.from(namesFor(path)).take(USUAL_NAMES).toArray();
+    if (
+      owners.length === 0 &&
+      (isMapped || usual.includes(database)) &&
+      (await this.#isMade(database))
+    ) {
+      const cluster = placeholder.cluster ?? this.#databases.cluster;
+      await this.#records.claim({
+        path,
+        database,
+        cluster,
+        hash: null,
+        state: 'ready',
+        deletedGroup: null,
+      });
+    }
+    const record = await this.#records.get(path);
+    if (record === null) throw strayPlaceholder(path, placeholder, isOfCluster);
+    return record;
+  }
+
+  /** Whether somebody has made a database. `main` is always there, so it needs content. */
+  async #isMade(name: string): Promise<boolean> {
+    if (name === MAIN) return !(await this.#databases.isEmpty(name));
+    return this.#databases.groupOf(name) !== null;
+  }
+
+  /** Gives a new path its database, with the file of any node. */
+  async #moveIn(path: string, access: FileAccess): Promise<FileRecord> {
+    const { logger } = this.parts;
+    const databases = this.#databases;
+    const claimed = await this.#records.get(path);
+    const name = claimed?.database ?? (await databases.freeName(path, this.#local));
+    const owners = (await databases.isEmpty(name)) ? await this.#findOwners(path, name) : [];
+    const [owner] = owners;
+    if (owner === undefined && access !== 'create' && databases.groupOf(name) === null)
+      throw noFile(path);
+    const onlyReads = access === 'read' && !this.#local.names.has(path);
+    // A file that has appeared on another machine later, such as a backup, stays there.
+    if (onlyReads && owner && (await this.#survey.brought(owner.node, path)) === false)
+      throw new QuorliteError('unknown-database', `only node ${owner.node} has the file ${path}`);
+    const record = await databases.claim(path, this.#local);
+    const { database } = record;
+    if (database !== name) return await this.#moveIn(path, access);
+    if (owner === undefined) await databases.create(database);
+    else {
+      await this.#records.saveHash(
+        database,
+        must(owner.hash, () => `${path} has no hash`),
+      );
+      await this.#survey.load(owner.node, path, database);
+    }
+    const ready = await databases.markReady(record);
+    await Promise.all(owners.map(({ node }) => this.#survey.setAside(node, path)));
+    logger.info?.('A file of the application has got its database', { path, database });
+    return ready;
+  }
+
+  /** Returns the nodes that have the file of a new path. All have the same content. */
+  async #findOwners(path: string, name: string): Promise<readonly FileFinding[]> {
+    const { findings, absent } = await this.#survey.find(path);
+    // An empty database that the user has created says that no file is expected.
+    const mayLack = await this.#isMade(name);
+    const isFirst = await this.#records.isEmpty();
+    for (const node of absent) {
+      if (mayLack || !((await this.#survey.had(node, path)) ?? isFirst)) continue;
+      throw new QuorliteError(
+        'unavailable',
+        `node ${node} may have the file ${path}, but does not answer. Start or remove that ` +
+          `node, or begin with no data: quorlite database create ${name}`,
+      );
+    }
+    const [base] = namesFor(path);
+    for (const { node, placeholder } of findings) {
+      if (placeholder === undefined && name !== (this.#local.names.get(path) ?? base)) {
+        const reason = `node ${node} runs release 0.4, which would open the database ${base} for it`;
+        throw new FileConflict(path, reason, 'Finish the upgrade');
       }
-    };
-    const own = { ...(await this.#find(path)), node: this.#parts.node.id };
-    const others = await Promise.all(this.#peers.others.map(ask));
-    return [own, ...others.flat()].toSorted((a, b) => (a.node < b.node ? -1 : 1));
+      if (placeholder && !mayLack && placeholder.cluster !== this.#databases.cluster)
+        throw strayPlaceholder(path, placeholder, false);
+    }
+    const owners = findings.filter(({ hash }) => hash !== null);
+    if (new Set(owners.map(({ hash }) => hash)).size <= 1) return owners;
+    const files = owners.map((one) => `${path} on node ${one.node} (SHA-256 ${one.hash})`);
+    const reason = `the nodes have different files: ${files.join(', ')}`;
+    throw new FileConflict(path, reason, 'Move all but one away');
   }
 
-  async #answer(question: Question): Promise<unknown> {
-    if (question.kind === 'find') return await this.#find(question.path);
-    await this.#inTurn(`load ${question.database}`, () => this.#load(question));
-    return null;
+  /** Gives a path whose data is gone this machine's file, or an empty database. */
+  async #createAgain(record: FileRecord, access: FileAccess): Promise<FileRecord> {
+    const databases = this.#databases;
+    const local = this.#local;
+    const { path, database } = record;
+    if ((await local.entryAt(path)).kind === 'sqlite') {
+      const hash = await local.hashOf(path);
+      await databases.load(database, local.read(path));
+      await this.#records.saveHash(database, hash);
+    } else if (access !== 'create') throw noFile(path);
+    else if (databases.groupOf(database) === null) await databases.create(database);
+    else if (databases.groupOf(database) === record.deletedGroup) await databases.clear(database);
+    return await databases.markReady(record);
   }
 
-  async #find(path: string): Promise<Omit<Finding, 'node'>> {
-    if (this.#local === null) return NO_FILES;
-    const stamp = await this.#local.stampOf(path);
-    const hash = stamp === null ? null : await this.#local.hashOf(path);
-    return { stamp, hash, neighbors: await this.#local.filesIn(dirname(path)) };
-  }
-
-  async #load({ path, database }: Pick<Opening, 'path' | 'database'>): Promise<void> {
-    const { agent, databases, logger } = this.#parts;
-    if (this.#local === null) throw new QuorliteError('unavailable', 'this node has no files');
-    await agent.catchUp(STEP_MS);
-    if (!(await this.#isEmpty(database))) return;
-    const { warnings = [] } = await databases.load(database, this.#local.read(path), { copies: 0 });
-    await databases.configure(database, UNTENDED, STEP_MS);
-    for (const warning of warnings) logger.warn?.(warning, { path });
-    logger.info?.('Loaded a file of the application. It is no longer used', { path, database });
-  }
-
-  async #save(records: readonly FileRecord[]): Promise<void> {
-    await this.#records.save(records);
-    await this.#parts.agent.catchUp(STEP_MS);
+  async #load(path: string, database: string): Promise<void> {
+    await this.parts.agent.catchUp(STEP_MS);
+    if (await this.#databases.isEmpty(database))
+      await this.#databases.load(database, this.#local.read(path));
   }
 
   #inTurn<T>(key: string, step: () => Promise<T>): Promise<T> {
@@ -264,16 +320,6 @@ export class ApplicationFiles {
   }
 }
 
-/**
- * An application expects no other writer, so the cluster does not run `PRAGMA optimize`. It reads
- * the pages on its own node, whichever that is.
- */
-const UNTENDED = { optimizeIntervalMs: 0, copies: 0 } as const;
-
-function ignoreTaken(error: unknown): void {
-  if (!(error instanceof QuorliteError) || error.code !== 'name-taken') throw error;
-}
-
-function refusal(reason: string): QuorliteError {
-  return new QuorliteError('configuration', `Cannot use the application's file: ${reason}`);
+function noFile(path: string): QuorliteError {
+  return new QuorliteError('unknown-database', `no node has the file ${path}`);
 }

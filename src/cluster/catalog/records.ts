@@ -154,6 +154,9 @@ interface DatabaseRow {
   readonly placed?: number;
 }
 
+/** `files` is no setting; see cluster/application/file-records.ts. */
+type StoredSettings = Partial<DatabaseSettings> & { readonly files?: unknown };
+
 const NO_JUMPS: readonly Jump[] = [];
 
 /** How many different settings, and lists of founders, are remembered. */
@@ -165,7 +168,8 @@ const parsePlacement = shared((text) => JSON.parse(text) as Placement);
 
 const parseSettings = shared((stored) => {
   // Do not validate the settings: a newer quorlite may have stored some that are unknown here.
-  const settings = settingsOf(JSON.parse(stored) as Partial<DatabaseSettings>);
+  const { files: _files, ...given } = JSON.parse(stored) as StoredSettings;
+  const settings = settingsOf(given);
   return { stored, settings, limits: limitsOf(settings) };
 });
 

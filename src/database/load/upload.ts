@@ -98,7 +98,7 @@ export class Upload implements Disposable {
    */
   async stage(): Promise<readonly string[]> {
     const source = { path: this.#received, bytes: this.bytes };
-    const target = this.#result === source.path ? source : { path: this.#staged, bytes: 0 };
+    const target = this.result === source.path ? source : { path: this.#staged, bytes: 0 };
     const input = this.isScript
       ? ({ kind: 'script', path: source.path, settings: 0 } as const)
       : ({ kind: 'database', source, utf16: this.#header?.utf16 ?? null } as const);
@@ -130,7 +130,7 @@ export class Upload implements Disposable {
 
   /** Writes the staged database to the snapshot file `to`. */
   publish(to: string, mark: StateMark): Promise<void> {
-    return importFile({ ...this.#parts, from: this.#result, to, mark });
+    return importFile({ ...this.#parts, from: this.result, to, mark });
   }
 
   [Symbol.dispose](): void {
@@ -138,7 +138,8 @@ export class Upload implements Disposable {
     this.#remove(this.#staged);
   }
 
-  get #result(): string {
+  /** The path of the staged database, which is an ordinary SQLite file. */
+  get result(): string {
     return this.#header?.isNative === true ? this.#received : this.#staged;
   }
 

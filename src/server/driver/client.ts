@@ -4,15 +4,26 @@ import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import type { FileChange } from '../../cluster/application/file-changes.ts';
+import type { FileAccess } from '../../cluster/application/files.ts';
 import type { PageConnection, PageView } from '../../database/pages/page-connection.ts';
 import type { Handles } from './handles.ts';
-import { CALL, MESSAGE_BYTES_MAX, PAGES_MAX, writeView, WRITTEN } from './protocol.ts';
+import { ACCESS, CALL, MESSAGE_BYTES_MAX, PAGES_MAX, writeView, WRITTEN } from './protocol.ts';
+
+/** The pages behind one connection of a driver. `close` follows its last `release`. */
+export type DriverConnection = Pick<
+  PageConnection,
+  'isOutdated' | 'begin' | 'read' | 'lock' | 'write' | 'unlock' | 'release'
+> & { close?(): void };
 
 /** The databases of one copy of an application. */
 export interface DriverDatabases {
-  /** Makes sure that the database of the absolute `path` exists, and returns its name. */
-  find(path: string, mayCreate: boolean): Promise<string>;
-  connect(name: string, onOutdated: () => void): PageConnection;
+  /** Returns the database of the absolute `path`, or null if that is an ordinary file to read. */
+  find(path: string, access: FileAccess): Promise<string | null>;
+  connect(name: string, onOutdated: () => void): DriverConnection;
+  /** Opens an ordinary file. */
+  read(path: string, onOutdated: () => void): DriverConnection;
+  changed(change: FileChange): Promise<void>;
 }
 
 const LENGTH_BYTES = 4;
@@ -23,7 +34,7 @@ export class DriverClient {
   readonly ended: Promise<void>;
   readonly #databases: DriverDatabases;
   readonly #handles: Handles;
-  readonly #opened = new Map<number, PageConnection>();
+  readonly #opened = new Map<number, DriverConnection>();
 
   constructor(socket: Socket, databases: DriverDatabases, handles: Handles) {
     this.#databases = databases;
@@ -68,6 +79,7 @@ export class DriverClient {
     reply: ByteWriter,
   ): Promise<void> {
     if (kind === CALL.open) return await this.#open(call, reply);
+    if (kind === CALL.changed) return await this.#databases.changed(readChange(call));
     const connection = this.#get(handle);
     if (kind === CALL.begin) this.#show(handle, await connection.begin(call.varint()), reply);
     else if (kind === CALL.lock) reply.u8(Number(await connection.lock(call.varint())));
@@ -81,11 +93,17 @@ export class DriverClient {
       const text = `the application imports quorlite ${release}, and its node runs ${VERSION}`;
       throw new QuorliteError('wrong-version', text);
     }
-    const name = await this.#databases.find(call.text(), call.u8() === 1);
+    const databases = this.#databases;
+    const path = call.text();
+    const access = ACCESS[call.u8()];
+    if (access === undefined) throw new QuorliteError('invalid-request', 'Malformed call');
+    const name = await databases.find(path, access);
     const handle = this.#handles.take();
     const onOutdated = (): void => this.#handles.setOutdated(handle, true);
-    this.#opened.set(handle, this.#databases.connect(name, onOutdated));
-    reply.varint(handle).text(name);
+    const connection =
+      name === null ? databases.read(path, onOutdated) : databases.connect(name, onOutdated);
+    this.#opened.set(handle, connection);
+    reply.varint(handle).text(name ?? path);
   }
 
   async #write(handle: number, call: ByteReader, reply: ByteWriter): Promise<void> {
@@ -108,15 +126,20 @@ export class DriverClient {
 
   #close(handle: number): void {
     this.#get(handle).release();
+    this.#get(handle).close?.();
     this.#opened.delete(handle);
     this.#handles.free(handle);
   }
 
-  #get(handle: number): PageConnection {
+  #get(handle: number): DriverConnection {
     const opened = this.#opened.get(handle);
     if (opened === undefined) throw new QuorliteError('invalid-request', 'Malformed call');
     return opened;
   }
+}
+
+function readChange(call: ByteReader): FileChange {
+  return { from: call.text() || null, to: call.text() || null, removesSource: call.u8() === 1 };
 }
 
 async function* messagesOf(socket: Socket): AsyncGenerator<Buffer> {

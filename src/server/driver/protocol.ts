@@ -14,7 +14,7 @@ import type { PageView } from '../../database/pages/page-connection.ts';
 
 /** The kinds of call, with their fields. */
 export const CALL = {
-  /** Text release, text absolute path, u8 may create. The reply is varint handle, text database. */
+  /** Text release, text absolute path, u8 `ACCESS`. The reply is varint handle, text database. */
   open: 1,
   /** Varint timeout. The reply is a view. */
   begin: 2,
@@ -28,7 +28,12 @@ export const CALL = {
   unlock: 6,
   release: 7,
   close: 8,
+  /** A `FileChange`: text from, text to, u8 removes the source. Null is ''. The reply is empty. */
+  changed: 16,
 } as const;
+
+/** How a file is opened, by its number. */
+export const ACCESS = ['write', 'create', 'read'] as const;
 
 /** What has become of a `write`. Only `viewed` is followed by a view. */
 export const WRITTEN = { next: 0, again: 1, committed: 2, viewed: 3 } as const;

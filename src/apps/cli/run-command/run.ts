@@ -1,11 +1,13 @@
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync, rmdirSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import type { Logger } from '../../../base/pure/logger.ts';
 import { abortable } from '../../../base/system/abortable.ts';
 import { checkName } from '../../../cluster/catalog/names.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
 import { checkSettings } from '../../../node/check.ts';
-import { isLocal } from '../../../sdk/driver/store/link.ts';
+import { makeLinkDirectory } from '../../../server/driver/link-directory.ts';
 import { Launcher } from '../../run/launcher.ts';
 import { DiskFiles } from '../../run/local-files.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
@@ -15,6 +17,9 @@ import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
 import { runOnVolumes } from './run-volumes.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
+
+/** The drivers write a backup under such a name, and then rename it. */
+const UNFINISHED_BACKUP = /-partial-[\da-f]+$/;
 
 const REMEDY =
   'Use --volume for its folder. Without that, only better-sqlite3 and node:sqlite are ' +
@@ -26,13 +31,15 @@ const REMEDY =
 export async function runCommand(options: RunOptions, words: readonly string[]): Promise<number> {
   if (options.role === 'witness') throw refusal('a witness has no data. Start it with serve');
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
+  warnIfInside(options.data, logger);
   if (options.volume.length > 0)
     return await runOnVolumes(options, settingsOf(options, logger), words);
-  const local = new DiskFiles(process.cwd(), logger);
-  const names = new Map(options.file.map((given) => mappingOf(given, local)));
+  const names = options.file.map(mappingOf);
   const excluded = options.exclude.map((pattern) => path.resolve(pattern));
+  const local = new DiskFiles(process.cwd(), logger, { names, excluded });
   const settings = { ...settingsOf(options, logger), applicationFiles: local };
   checkSettings(settings, FLAGS);
+  checkTemporaryFolder();
   let launcher: Launcher | null = null;
   passSignals((name) => launcher?.signal(name));
   const accompany = async (
@@ -43,16 +50,16 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     if (entered === null) return 0;
     const { files } = entered;
     // A file that does not belong here is reported now, and not when this node must take over.
-    await files.prepare(local);
+    await files.prepare();
     const data = realpathSync(settings.directory);
     await using watcher = await SqliteWatcher.start({
       directory: process.cwd(),
-      isIgnored: (file) => file === data || isLocal({ local: excluded }, file),
+      isIgnored: (file) => file === data || local.isExcluded(file) || UNFINISHED_BACKUP.test(file),
       remedy: REMEDY,
       report: application.unprotected,
       logger,
     });
-    const launching = new Launcher({ files, local, names, words, excluded, watcher, signal });
+    const launching = new Launcher({ files, words, excluded, watcher, signal });
     launcher = launching;
     const { volumes } = entered;
     using folders = FolderWatch.start({
@@ -73,10 +80,27 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
   return await runNode(settings, () => {}, accompany);
 }
 
-function mappingOf(given: string, local: DiskFiles): [path: string, name: string] {
+/** Finds trouble with TMPDIR now, and not when this node must take over. */
+function checkTemporaryFolder(): void {
+  if (!existsSync(tmpdir()))
+    throw refusal(`the temporary folder ${tmpdir()} does not exist. Create it, or change TMPDIR`);
+  rmdirSync(makeLinkDirectory());
+}
+
+function warnIfInside(data: string, logger: Logger): void {
+  const directory = path.resolve(data);
+  if (existsSync(directory) || !directory.startsWith(process.cwd() + path.sep)) return;
+  logger.warn?.(
+    "Starting with a new data directory inside the application's folder. A deployment to another " +
+      'folder would leave the data behind: give --data a path outside it',
+    { directory },
+  );
+}
+
+function mappingOf(given: string): [path: string, name: string] {
   const at = given.lastIndexOf('=');
   if (at <= 0) throw refusal(`write --file ${given} as PATH=NAME`);
   const name = given.slice(at + 1);
   checkName(name);
-  return [local.shorten(given.slice(0, at)), name];
+  return [given.slice(0, at), name];
 }

@@ -2,6 +2,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { FileAccess } from '../../../cluster/application/files.ts';
 import { TemporaryFile } from '../../../database/state/temporary-file.ts';
 import { type FileSystem, type Heap, OPEN, type VirtualFile } from '../../../sqlite/wasm/files.ts';
 import { Channel } from './channel.ts';
@@ -30,7 +31,7 @@ export class DriverFiles implements FileSystem {
     if (opener === null) return null;
     try {
       if (opener.isCopying) return new LocalFile(heap, name, flags);
-      const pages = this.#connect(path.resolve(name), (flags & OPEN.create) !== 0);
+      const pages = this.#connect(path.resolve(name), accessOf(flags));
       const file = new ReplicatedFile(heap, pages, opener);
       opener.onOpen(file);
       return file;
@@ -42,11 +43,16 @@ export class DriverFiles implements FileSystem {
 
   remove(): void {}
 
-  #connect(file: string, mayCreate: boolean): RemotePages {
+  #connect(file: string, access: FileAccess): RemotePages {
     const link = findLink();
     if (isLocal(link, file))
       throw new QuorliteError('configuration', `only the original module can use ${file}`);
     this.#channel ??= new Channel(link);
-    return new RemotePages(this.#channel, file, mayCreate);
+    return new RemotePages(this.#channel, file, access);
   }
+}
+
+function accessOf(flags: number): FileAccess {
+  if ((flags & OPEN.readOnly) !== 0) return 'read';
+  return (flags & OPEN.create) === 0 ? 'write' : 'create';
 }

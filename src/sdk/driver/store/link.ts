@@ -1,11 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { checkPackageFiles, programFile } from '../../../base/system/package-files.ts';
+import { makeLinkDirectory } from '../../../server/driver/link-directory.ts';
 import { type Link, LINK_VARIABLE } from '../../../server/driver/protocol.ts';
+import { followFileCalls } from '../file-calls.ts';
 
 /** What the thread that runs a node is started with. It answers with an error's text, or null. */
 export interface NodeThreadData {
@@ -35,6 +36,7 @@ export function givenLink(): Link | null {
 export function findLink(): Link {
   const link = givenLink() ?? startNode();
   process.env[LINK_VARIABLE] = JSON.stringify(link);
+  followFileCalls(link);
   return link;
 }
 
@@ -45,7 +47,7 @@ export function isLocal({ local }: Pick<Link, 'local'>, file: string): boolean {
 
 function startNode(): Link {
   checkPackageFiles('open the database');
-  const directory = mkdtempSync(path.join(tmpdir(), 'quorlite-'));
+  const directory = makeLinkDirectory();
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   const link = { socket: `${directory}/node`, outdated: `${directory}/outdated`, local: [] };
   const { port1, port2: port } = new MessageChannel();

@@ -4,7 +4,15 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { VERSION } from '../../../base/pure/version.ts';
-import { CALL, PAGES_MAX, readView, type View, WRITTEN } from '../../../server/driver/protocol.ts';
+import type { FileAccess } from '../../../cluster/application/files.ts';
+import {
+  ACCESS,
+  CALL,
+  PAGES_MAX,
+  readView,
+  type View,
+  WRITTEN,
+} from '../../../server/driver/protocol.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
 import { type Channel, NodeGone } from './channel.ts';
 
@@ -40,8 +48,8 @@ export class RemotePages {
   /** The pages of the last read, and how many pages in a row have been asked for. */
   #ahead = { first: 0, bytes: NO_BYTES, inARow: 0 };
 
-  constructor(channel: Channel, path: string, mayCreate: boolean) {
-    channel.begin(CALL.open, 0).text(VERSION).text(path).u8(Number(mayCreate));
+  constructor(channel: Channel, path: string, access: FileAccess) {
+    channel.begin(CALL.open, 0).text(VERSION).text(path).u8(ACCESS.indexOf(access));
     const reply = channel.ask();
     this.#channel = channel;
     this.#handle = reply.varint();

@@ -1,5 +1,5 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { isMarker } from '../../../server/driver/marker.ts';
+import { readPlaceholder } from '../../../cluster/application/placeholder.ts';
 import { expectCodes } from '../../../sqlite/execute/stored-codes.ts';
 import type { Connection, Prepared } from '../../../sqlite/wasm/connection.ts';
 import { RESULT, SqliteError } from '../../../sqlite/wasm/errors.ts';
@@ -59,7 +59,7 @@ export class Store {
   /** Opens the target of a backup: an ordinary file, unless `path` stands for a database. */
   static target(path: string): Store {
     const options = { readOnly: false, mustExist: false, takesUri: true, timeoutMs: 0 };
-    return new Store(path, options, !isMarker(path));
+    return new Store(path, options, readPlaceholder(path) === null);
   }
 
   prepare(sql: string, from: number): Prepared {
