@@ -9,7 +9,10 @@ const tooOld = `it runs on Node ${process.versions.node}, and needs 22.15, 23.5 
 const carried = /--conditions[= ]"?quorlite-([\da-f]+)/.exec(process.env.NODE_OPTIONS || '');
 if (carried) Object.assign(process.env, JSON.parse(Buffer.from(carried[1], 'hex').toString()));
 
-if (hasHooks) require(process.env.QUORLITE_HOOK);
+if (hasHooks) {
+  // The thread of `module.register` runs only loaders, and fails with a hook on Node 22.
+  if (!require('worker_threads').isInternalThread) require(process.env.QUORLITE_HOOK);
+}
 // These versions have node:sqlite, but no way to replace it.
 else if (major > 22 || (major === 22 && minor >= 5))
   throw new Error(`quorlite run cannot replicate this process: ${tooOld}`);

@@ -1,13 +1,16 @@
 // Replaces the imports of better-sqlite3 and node:sqlite. bin/preload.cjs loads it into every
 // process and thread of the application.
 
-import { createRequire, registerHooks, type ResolveFnOutput } from 'node:module';
-import { fileURLToPath } from 'node:url';
+import Module, { createRequire, registerHooks, type ResolveFnOutput } from 'node:module';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { ORIGINALS, type Replaced } from '../../base/system/originals.ts';
 import { packageFile, programFile } from '../../base/system/package-files.ts';
 import { followFileCalls } from '../../sdk/driver/file-calls.ts';
 import { givenLink } from '../../sdk/driver/store/link.ts';
+
+/** The function behind every `require`. */
+type Load = (request: string, parent: Module | null | undefined, ...rest: unknown[]) => unknown;
 
 /** The main file of better-sqlite3, whatever name a package manager or bundler has linked to it. */
 const MAIN_FILE = /\/better-sqlite3\/lib\/(?:index|database)\.js$/;
@@ -38,6 +41,14 @@ process.getBuiltinModule = (id: string): object | undefined => {
   if (id !== 'node:sqlite') return getBuiltinModule(id);
   return createRequire(import.meta.url)(fileURLToPath(driverOf(id, '').url)) as object;
 };
+
+// Node 22.15 and 24.12 fail if a hook redirects `require` away from a built-in module.
+const load = Reflect.get(Module, '_load') as Load;
+const loadDriver: Load = (request, parent, ...rest) => {
+  const isReplaced = request === 'node:sqlite' && !isOwn(pathToFileURL(parent?.filename ?? '').href);
+  return isReplaced ? process.getBuiltinModule(request) : load.call(Module, request, parent, ...rest);
+};
+Reflect.set(Module, '_load', loadDriver);
 
 Object.defineProperty(globalThis, ORIGINALS, {
   value: (specifier: Replaced): unknown => {

@@ -275,7 +275,7 @@ export class ApplicationFiles {
     const [base] = namesFor(path);
     for (const { node, placeholder } of findings) {
       if (placeholder === undefined && name !== (this.#local.names.get(path) ?? base)) {
-        const reason = `node ${node} runs release 0.4, which would open the database ${base} for it`;
+        const reason = `node ${node} runs release 0.4, which would open the database ${base}`;
         throw new FileConflict(path, reason, 'Finish the upgrade');
       }
       if (placeholder && !mayLack && placeholder.cluster !== this.#databases.cluster)

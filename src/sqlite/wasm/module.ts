@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { createRequire } from 'node:module';
 
 import './webassembly.ts';
 
@@ -17,8 +17,9 @@ let compiled: WebAssembly.Module | undefined;
  * to worker threads, so that they do not have to compile it again.
  */
 export function loadModule(): WebAssembly.Module {
+  // An application's loader may convert this module to CommonJS, without `import.meta.resolve`.
   compiled ??= new WebAssembly.Module(
-    readFileSync(fileURLToPath(import.meta.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'))),
+    readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
   );
   return compiled;
 }

@@ -132,10 +132,8 @@ test('child processes, worker threads and both imports use the same database', a
   }
   await using client = machines.client();
   assert.equal((await client.database('second').query('SELECT * FROM o')).length, 3);
-  await assert.rejects(
-    machines.call(0, ({ Database }) => void new Database('third/app.db')),
-    /app.db and third\/app.db would both be the database app.*--file/,
-  );
+  await machines.call(0, ({ Database }) => void new Database('third/app.db'));
+  assert.deepEqual(await client.database('third-app').query('SELECT * FROM sqlite_schema'), []);
   const addon = () => process.dlopen({}, '/bundle/better_sqlite3.node');
   await assert.rejects(machines.call(0, addon), /cannot replace.*bundle/);
 });

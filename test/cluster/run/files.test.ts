@@ -18,15 +18,15 @@ function makeFile(path: string, name: string): void {
   for (const ending of ['', '-wal']) copyFileSync(`${path}.open${ending}`, path + ending);
 }
 
-test('a file is loaded once from the machine that has it, and never changed', async () => {
+test('a file is loaded once from the machine that has it, and set aside whole', async () => {
   await using machines = await Machines.make(3);
   machines.startAll();
   const active = await machines.active();
   const owner = (active + 1) % 3;
   const file = machines.path(owner, 'app.db');
   makeFile(file, 'moved in');
-  const bytes = () => ['', '-wal'].map((ending) => readFileSync(file + ending));
-  const before = bytes();
+  const bytes = (path) => ['', '-wal'].map((ending) => readFileSync(path + ending));
+  const before = bytes(file);
   // The copy has seen no file, so it starts again before it can act on that.
   await assert.rejects(machines.call(active, names), /fetch failed/);
   const next = await machines.active();
@@ -44,12 +44,15 @@ test('a file is loaded once from the machine that has it, and never changed', as
   );
   await machines.kill(third);
   assert.deepEqual(await machines.call(await machines.active(), names), ['moved in', 'later']);
-  assert.deepEqual(bytes(), before);
+  assert.deepEqual(bytes(`${file}.before-quorlite`), before);
 
   makeFile(machines.path(third, 'app.db'), 'written elsewhere');
-  const { code, stderr } = await machines.start(third).ended();
-  assert.equal(code, 1);
-  assert.match(stderr, new RegExp(`app.db on node m${third} is not in .* on node m${owner}`));
+  machines.start(third);
+  const [stray] = await until('the report', async () => {
+    const response = await fetch(`${machines.url(third)}/status`).catch(() => null);
+    return (response?.ok && (await response.json()).unprotected_files) || null;
+  });
+  assert.match(`${stray.path}: ${stray.reason}`, /^app.db: .* this file was not loaded/);
 });
 
 test('different files are refused and named, and no database is made', async () => {
