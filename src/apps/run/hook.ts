@@ -45,8 +45,11 @@ process.getBuiltinModule = (id: string): object | undefined => {
 // Node 22.15 and 24.12 fail if a hook redirects `require` away from a built-in module.
 const load = Reflect.get(Module, '_load') as Load;
 const loadDriver: Load = (request, parent, ...rest) => {
-  const isReplaced = request === 'node:sqlite' && !isOwn(pathToFileURL(parent?.filename ?? '').href);
-  return isReplaced ? process.getBuiltinModule(request) : load.call(Module, request, parent, ...rest);
+  const isReplaced =
+    request === 'node:sqlite' && !isOwn(pathToFileURL(parent?.filename ?? '').href);
+  return isReplaced
+    ? process.getBuiltinModule(request)
+    : load.call(Module, request, parent, ...rest);
 };
 Reflect.set(Module, '_load', loadDriver);
 

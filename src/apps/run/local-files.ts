@@ -155,13 +155,20 @@ export class DiskFiles implements LocalFiles {
     let aside = real + SET_ASIDE;
     for (let number = 2; fs.existsSync(aside) || isLink(aside); number++)
       aside = `${real}${SET_ASIDE}-${number}`;
-    fs.rmSync(`${aside}-wal`, { force: true });
-    if (fs.existsSync(`${real}-wal`)) {
-      fs.copyFileSync(`${real}-wal`, `${aside}-wal`, fs.constants.COPYFILE_FICLONE);
-      sync(`${aside}-wal`);
-      syncFolderOf(real);
+    // Reserve the name, so that no other process on this machine renames a file over it.
+    fs.writeFileSync(aside, '', { flag: 'wx' });
+    try {
+      fs.rmSync(`${aside}-wal`, { force: true });
+      if (fs.existsSync(`${real}-wal`)) {
+        fs.copyFileSync(`${real}-wal`, `${aside}-wal`, fs.constants.COPYFILE_FICLONE);
+        sync(`${aside}-wal`);
+        syncFolderOf(real);
+      }
+      fs.renameSync(real, aside);
+    } catch (error) {
+      for (const ending of ['', '-wal']) fs.rmSync(aside + ending, { force: true });
+      throw error;
     }
-    fs.renameSync(real, aside);
     this.#logger.info?.('Set aside a file that was loaded. It is no longer used', { path: aside });
   }
 

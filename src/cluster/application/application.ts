@@ -71,7 +71,8 @@ export class Application {
   enter(parts: ClusterParts, databases: DatabaseRegistry): void {
     const watch = new Watch(parts, this.#stopping.signal);
     this.#parts = parts;
-    const drivenFiles = async () => (await new FileRecords(parts.table).all()).filter(({ state }) => state === 'ready');
+    const drivenFiles = async () =>
+      (await new FileRecords(parts.table).all()).filter(({ state }) => state === 'ready');
     const volumes = new Volumes({ ...parts, databases }, { folders: this.#folders, drivenFiles });
     const files = new ApplicationFiles(
       { ...parts, databases, unprotected: this.unprotected },

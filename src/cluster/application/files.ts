@@ -253,7 +253,8 @@ export class ApplicationFiles {
       await this.#survey.load(owner.node, path, database);
     }
     const ready = await databases.markReady(record);
-    await Promise.all(owners.map(({ node }) => this.#survey.setAside(node, path)));
+    // The nodes take turns, because several on one machine may have the very same file.
+    for (const { node } of owners) await this.#survey.setAside(node, path);
     logger.info?.('A file of the application has got its database', { path, database });
     return ready;
   }

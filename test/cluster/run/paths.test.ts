@@ -112,7 +112,8 @@ describe('on one machine', () => {
       await (await import('node:fs/promises')).cp('live', 'c5', { recursive: true });
     });
     await write('live/source.db', '2');
-    for (const copy of ['c1', 'c2', 'c3', 'c4', 'c5/source.db']) assert.equal(rowsIn(at(copy)), '1');
+    for (const copy of ['c1', 'c2', 'c3', 'c4', 'c5/source.db'])
+      assert.equal(rowsIn(at(copy)), '1');
     assert.equal(await write('c2', 'tenant'), '1,tenant');
     await inApplication('copyFileSync', 'c1', 'live/source.db');
     assert.equal(await write('live/source.db', '3'), '1,3');
@@ -231,7 +232,8 @@ test('paths find their databases after a recovery, and after a restore', async (
   const recovery = new Program(['recover', '--yes'], '', { cwd: machines.path(0) });
   assert.equal((await recovery.ended()).code, 0);
   await run(['--archive', archive.href], '2', (path) => `${path},2`);
-  for (const lost of ['quorlite-data', 'a', 'c']) fs.rmSync(machines.path(0, lost), { recursive: true });
+  for (const lost of ['quorlite-data', 'a', 'c'])
+    fs.rmSync(machines.path(0, lost), { recursive: true });
   paths.reverse();
   await run(['--restore-from', archive.href], '3', (path) => `${path},2,3`);
 });
