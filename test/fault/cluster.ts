@@ -42,6 +42,8 @@ const STATUS_MS = 10_000;
 const READY_MS = 60_000;
 /** The pause between readiness checks, which leaves CPU time for the starting node. */
 const READY_PAUSE_MS = 25;
+/** The pause between requests for /status during an election, which can take seconds. */
+const LEADER_PAUSE_MS = 50;
 
 /** A node's state, as reported by /status. */
 export interface NodeState {
@@ -171,7 +173,9 @@ export class FaultCluster implements AsyncDisposable {
       const leads = states[asked.indexOf(at)]?.role === 'Leader';
       return agree && leads ? { at, term: first.term } : null;
     };
-    return until('a leader', look, READY_MS);
+    const lookOrPause = async (): Promise<Lead | null> =>
+      (await look()) ?? pause(LEADER_PAUSE_MS, null);
+    return until('a leader', lookOrPause, READY_MS);
   }
 
   /** Returns the indexes of all nodes except the given ones. */
