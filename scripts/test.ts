@@ -31,8 +31,8 @@ const FLAGS = {
   integration: ['--test-timeout=900000'],
 } as const;
 
-/** The time limit of a job, so that a hanging test cannot block the run. */
-const JOB_MINUTES_MAX = 45;
+/** The time limit of a job. One of low priority may last as long as all of CI on a slow machine. */
+const JOB_MINUTES_MAX = 80;
 
 // Without this cache, every process and thread compiles hundreds of TypeScript files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
