@@ -51,12 +51,8 @@ export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
 }
 
 /** Checks one node's metrics and clock offset. */
-export function judgeNode({
-  status,
-  metrics,
-  offsetMs,
-  roundTripMs,
-}: Observation): readonly Finding[] {
+export function judgeNode(observation: Observation): readonly Finding[] {
+  const { status, metrics, offsetMs, roundTripMs } = observation;
   const one = (name: string): number => samplesOf(metrics, name)[0]?.value ?? 0;
   if (one('members') === 0) {
     return [
