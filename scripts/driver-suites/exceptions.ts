@@ -25,10 +25,6 @@ export const EXCEPTIONS: Readonly<Record<string, readonly Exception[]>> = {
       tests: /pragma\(\) should respect readonly|unsafe operations by default/,
       reason: 'journal_mode has no effect, so every connection may set any',
     },
-    {
-      tests: /serialize\(\) should accept the "attached"/,
-      reason: "two connections give the same data, but their own counters in the file's header",
-    },
   ],
   node: [
     { tests: /(?:fts3|fts4|rbu|geopoly) (?:is enabled|parenthesis)/, reason: 'not in our SQLite' },

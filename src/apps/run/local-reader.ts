@@ -31,6 +31,7 @@ const PAGE_COUNT_AT = 28;
 
 /** One read-only connection. Its client makes one call at a time. */
 export class LocalReader implements DriverConnection {
+  readonly isLockedOut = false;
   readonly #path: string;
   readonly #uploads: UploadParts;
   readonly #findDatabase: () => Promise<DriverConnection | null>;

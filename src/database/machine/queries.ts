@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { onConnection, type Unfinished } from '../../sqlite/execute/work.ts';
@@ -10,6 +11,12 @@ import type { LongWork } from '../state/long-work.ts';
 import { giveChannel } from '../state/piece-channel.ts';
 
 export type { KeptState } from '../../sqlite/pages/readers.ts';
+
+/**
+ * A local read that only waits for its consistency level. It has no results and needs no SQLite, so
+ * that the pages of a database with a malformed schema can still be copied.
+ */
+export const ONLY_WAIT: Work = { statements: [], transaction: false, rows: false, format: 0 };
 
 /** A request that only reads. */
 export interface Query {
@@ -48,6 +55,10 @@ export class Queries {
 
   /** Runs `query` with the PRAGMA values encoded in `settings`. Returns a cancel function. */
   run(query: Query, settings: number, settle: Settle<Uint8Array>): () => void {
+    if (query.work === ONLY_WAIT) {
+      settle.resolve(NO_BYTES);
+      return nothing;
+    }
     const { at = null, channel = null, timeoutMs, statementTimeoutMs } = query;
     const work = onConnection(query.work, 'read', false);
     let from: Unfinished | null;

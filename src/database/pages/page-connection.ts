@@ -106,6 +106,11 @@ export class PageConnection {
     return this.#open().isOutdated;
   }
 
+  /** Whether another client of this node has the write lock. */
+  get isLockedOut(): boolean {
+    return this.#lock === null && this.#open().database.pages.holders > 0;
+  }
+
   /** Takes a new snapshot in place of the previous one. */
   async begin(timeoutMs: number): Promise<PageView> {
     const { locate, writer } = this.#options;
@@ -139,8 +144,7 @@ export class PageConnection {
   async lock(timeoutMs: number): Promise<boolean> {
     const { clock, writer } = this.#options;
     const snapshot = this.#open();
-    const isTaken = this.#lock === null && snapshot.database.pages.holders > 0;
-    if (timeoutMs === 0 && isTaken) throw new QuorliteError('timeout', LOCKED);
+    if (timeoutMs === 0 && this.isLockedOut) throw new QuorliteError('timeout', LOCKED);
     this.#lock ??= await this.#persist(timeoutMs, async (leftMs) => {
       try {
         return await WriteLock.take(snapshot, { writer, clock, timeoutMs: leftMs() });

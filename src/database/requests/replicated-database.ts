@@ -22,6 +22,7 @@ import { takeSession } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import type { HistoryPart } from '../changes/history-files.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
+import { ONLY_WAIT } from '../machine/queries.ts';
 import type { LocalPages } from '../pages/local-pages.ts';
 import type { PageUpdate } from '../replicas/page-source.ts';
 import type { PullRequest } from '../replicas/pull.ts';
@@ -262,7 +263,7 @@ export class ReplicatedDatabase implements GroupDatabase {
     const { content, level, timeoutMs, caller } = request;
     checkBackup(content);
     this.#checkHasData();
-    const read = { ...NO_BOUNDS, work: NO_WORK, level, timeoutMs, forward: false } as const;
+    const read = { ...NO_BOUNDS, work: ONLY_WAIT, level, timeoutMs, forward: false } as const;
     // Run an empty read first. It waits until the local data meets the consistency level.
     const { servedBy } = await this.query(caller === undefined ? read : { ...read, caller }, epoch);
     return { ...(await beginBackup(this.#parts.backup, request)), servedBy };
@@ -270,7 +271,7 @@ export class ReplicatedDatabase implements GroupDatabase {
 
   async pull(request: PullRequest, epoch = 0): Promise<PageUpdate> {
     this.#checkHasData();
-    const read = { ...NO_BOUNDS, work: NO_WORK, timeoutMs: request.timeoutMs, forward: false };
+    const read = { ...NO_BOUNDS, work: ONLY_WAIT, timeoutMs: request.timeoutMs, forward: false };
     // The replica may come from a node that is ahead of this one.
     await this.query({ ...read, level: 'linearizable' }, epoch);
     return this.#parts.pull(request, epoch);

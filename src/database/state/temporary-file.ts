@@ -1,9 +1,5 @@
-import { threadId } from 'node:worker_threads';
-
 import { SpillFile } from '../../sqlite/pages/spill-file.ts';
 import type { Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
-
-let count = 0;
 
 /**
  * This many bytes at the start of a temporary file are kept in memory. That is enough for the
@@ -26,7 +22,7 @@ export class TemporaryFile implements VirtualFile {
   /** A disk file is created in `directory` only when the data no longer fits in memory. */
   constructor(heap: Heap, directory: string) {
     this.#heap = heap;
-    this.#file = new SpillFile(`${directory}/temporary-${process.pid}-${threadId}-${count++}`);
+    this.#file = new SpillFile(`${directory}/temporary`);
     this.#file.isPrivate = true;
   }
 

@@ -1,6 +1,5 @@
 /** Copies a database to an ordinary file, between the application's own statements. */
 
-import { existsSync, rmSync } from 'node:fs';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 
 import { Backup } from '../../sqlite/wasm/backup.ts';
@@ -54,15 +53,11 @@ export async function backUp(link: Link, plan: BackupPlan): Promise<Progress> {
 
 class Copy implements Resource {
   readonly #link: Link;
-  readonly #path: string;
   readonly #target: Store;
   readonly #backup: Backup;
-  #keepsFile: boolean;
 
   constructor(link: Link, { path, source, target }: BackupPlan) {
     this.#link = link;
-    this.#path = path;
-    this.#keepsFile = existsSync(path);
     this.#target = Store.target(path);
     try {
       this.#backup = new Backup(
@@ -70,7 +65,7 @@ class Copy implements Resource {
         { ...this.#target.connection.handle, schema: target },
       );
     } catch (error) {
-      this.#closeTarget();
+      this.#target.close();
       throw error;
     }
     link.resources.add(this);
@@ -82,9 +77,11 @@ class Copy implements Resource {
   }
 
   step(pages: number): ReturnType<Backup['step']> {
-    const state = this.#backup.step(pages);
-    if (state === 'done') this.#keepsFile = true;
-    return state;
+    return this.#target.run(() => {
+      const state = this.#backup.step(pages);
+      if (state === 'busy') for (const store of [this.#link.store, this.#target]) store.afterBusy();
+      return state;
+    });
   }
 
   release(): void {
@@ -92,12 +89,7 @@ class Copy implements Resource {
     try {
       this.#backup.finish();
     } finally {
-      this.#closeTarget();
+      this.#target.close();
     }
-  }
-
-  #closeTarget(): void {
-    this.#target.close();
-    if (!this.#keepsFile) rmSync(this.#path, { force: true });
   }
 }

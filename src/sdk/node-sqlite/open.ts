@@ -2,6 +2,7 @@ import { type Dialect, Link } from '../driver/link.ts';
 import { flag, integer, option, optionsOf } from './arguments.ts';
 import { errorOf } from './errors.ts';
 import { limitsIn } from './limits.ts';
+import { prepareWithSharedMemory, sharedMemoryOf } from './shared-memory.ts';
 import { type Modes, modesOf, State } from './state.ts';
 
 /** The arguments of the constructor, which apply to each `open`. */
@@ -21,7 +22,7 @@ export interface Settings {
 const DIALECT: Dialect = {
   errorOf,
   cacheSize: -2000,
-  prepare: (store, sql, from) => store.prepare(sql, from),
+  prepare: prepareWithSharedMemory,
 };
 
 const MODES: Modes = {
@@ -51,8 +52,14 @@ export function settingsOf(path: string, given: unknown): Settings {
 /** Opens the database. */
 export function open(settings: Settings): State {
   const { path, readOnly, timeoutMs } = settings;
-  const link = new Link(path, { readOnly, mustExist: false, takesUri: true, timeoutMs }, DIALECT);
+  const shared = sharedMemoryOf(path);
+  const link = new Link(
+    shared ?? path,
+    { readOnly, mustExist: false, takesUri: true, timeoutMs },
+    DIALECT,
+  );
   const { connection } = link;
+  if (shared !== null) connection.useDefaultVfs();
   connection.configure('foreignKeys', settings.checksForeignKeys);
   connection.configure('doubleQuotedInQueries', settings.takesDoubleQuotes);
   connection.configure('doubleQuotedInSchema', settings.takesDoubleQuotes);

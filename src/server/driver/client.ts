@@ -1,19 +1,21 @@
 import type { Socket } from 'node:net';
 
+import { must } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import type { FileChange } from '../../cluster/application/file-changes.ts';
 import type { FileAccess } from '../../cluster/application/files.ts';
+import { LOCKED } from '../../database/pages/locked.ts';
 import type { PageConnection, PageView } from '../../database/pages/page-connection.ts';
 import type { Handles } from './handles.ts';
-import { ACCESS, CALL, MESSAGE_BYTES_MAX, PAGES_MAX, writeView, WRITTEN } from './protocol.ts';
+import { ACCESS, CALL, MESSAGE_BYTES_MAX, PAGES_MAX, WAL, writeView, WRITTEN } from './protocol.ts';
 
 /** The pages behind one connection of a driver. `close` follows its last `release`. */
 export type DriverConnection = Pick<
   PageConnection,
-  'isOutdated' | 'begin' | 'read' | 'lock' | 'write' | 'unlock' | 'release'
+  'isOutdated' | 'isLockedOut' | 'begin' | 'read' | 'lock' | 'write' | 'unlock' | 'release'
 > & { close?(): void };
 
 /** The databases of one copy of an application. */
@@ -35,6 +37,8 @@ export class DriverClient {
   readonly #databases: DriverDatabases;
   readonly #handles: Handles;
   readonly #opened = new Map<number, DriverConnection>();
+  /** The database of each handle. */
+  readonly #names = new Map<number, string>();
 
   constructor(socket: Socket, databases: DriverDatabases, handles: Handles) {
     this.#databases = databases;
@@ -82,7 +86,8 @@ export class DriverClient {
     if (kind === CALL.changed) return await this.#databases.changed(readChange(call));
     const connection = this.#get(handle);
     if (kind === CALL.begin) this.#show(handle, await connection.begin(call.varint()), reply);
-    else if (kind === CALL.lock) reply.u8(Number(await connection.lock(call.varint())));
+    else if (kind === CALL.lock) reply.u8(Number(await lock(connection, call)));
+    else if (kind === CALL.wal) reply.u8(Number(this.#setWalMode(handle, call.u8())));
     else if (kind === CALL.write) await this.#write(handle, call, reply);
     else reply.raw(connection.read(call.varint(), Math.min(call.varint(), PAGES_MAX)));
   }
@@ -103,6 +108,7 @@ export class DriverClient {
     const connection =
       name === null ? databases.read(path, onOutdated) : databases.connect(name, onOutdated);
     this.#opened.set(handle, connection);
+    this.#names.set(handle, name ?? path);
     reply.varint(handle).text(name ?? path);
   }
 
@@ -117,6 +123,14 @@ export class DriverClient {
     else this.#show(handle, outcome.view, reply.u8(WRITTEN.viewed));
   }
 
+  #setWalMode(handle: number, change: number): boolean {
+    const { inWalMode } = this.#handles;
+    const name = must(this.#names.get(handle), () => `Handle ${handle} has no database`);
+    if (change === WAL.on) inWalMode.add(name);
+    if (change === WAL.off) inWalMode.delete(name);
+    return inWalMode.has(name);
+  }
+
   #show(handle: number, view: PageView, reply: ByteWriter): void {
     const connection = this.#get(handle);
     const hasPage = view.content !== 'same' && view.pageCount > 0;
@@ -128,6 +142,7 @@ export class DriverClient {
     this.#get(handle).release();
     this.#get(handle).close?.();
     this.#opened.delete(handle);
+    this.#names.delete(handle);
     this.#handles.free(handle);
   }
 
@@ -140,6 +155,13 @@ export class DriverClient {
 
 function readChange(call: ByteReader): FileChange {
   return { from: call.text() || null, to: call.text() || null, removesSource: call.u8() === 1 };
+}
+
+async function lock(connection: DriverConnection, call: ByteReader): Promise<boolean> {
+  const timeoutMs = call.varint();
+  const mayWait = call.u8() === 1;
+  if (!mayWait && connection.isLockedOut) throw new QuorliteError('timeout', LOCKED);
+  return await connection.lock(timeoutMs);
 }
 
 async function* messagesOf(socket: Socket): AsyncGenerator<Buffer> {

@@ -9,6 +9,8 @@ const BYTE = [Uint8Array.of(0), Uint8Array.of(1)] as const;
 
 /** The numbers of the open connections, and the file that says whose snapshot is outdated. */
 export class Handles {
+  /** The databases that have been set to WAL mode, which in SQLite holds for all connections. */
+  readonly inWalMode: Set<string> = new Set();
   readonly #descriptor: number;
   readonly #free: number[] = [];
   #count = 0;

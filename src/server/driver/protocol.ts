@@ -20,7 +20,7 @@ export const CALL = {
   begin: 2,
   /** Varint first page, varint count. The reply is the pages. */
   read: 3,
-  /** Varint timeout. The reply is u8 whether the snapshot is the newest state. */
+  /** Varint timeout, u8 may wait. The reply is u8 whether the snapshot is the newest state. */
   lock: 4,
   /** Varint timeout, u8 last, u8 recorded, blob rows, pages. The reply is u8 `WRITTEN`, a view. */
   write: 5,
@@ -28,9 +28,14 @@ export const CALL = {
   unlock: 6,
   release: 7,
   close: 8,
+  /** U8 `WAL`. The reply is u8 whether the application has set the database to WAL mode. */
+  wal: 9,
   /** A `FileChange`: text from, text to, u8 removes the source. Null is ''. The reply is empty. */
   changed: 16,
 } as const;
+
+/** What a `wal` call does to that mode. */
+export const WAL = { keep: 0, on: 1, off: 2 } as const;
 
 /** How a file is opened, by its number. */
 export const ACCESS = ['write', 'create', 'read'] as const;

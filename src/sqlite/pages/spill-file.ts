@@ -1,3 +1,5 @@
+// oxlint-disable-next-line no-restricted-imports -- no state depends on an unlinked file's name
+import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 
 import { QuorliteError, messageOf } from '../../base/pure/errors.ts';
@@ -9,7 +11,8 @@ import { QuorliteError, messageOf } from '../../base/pure/errors.ts';
 export class SpillFile {
   /**
    * If true, the file is unlinked right after it is created. Other threads then cannot open it, and
-   * a crash does not leave it behind.
+   * a crash does not leave it behind. Its name gets a random ending, and no existing file or link
+   * is opened, so other users may share its directory.
    */
   isPrivate = false;
   readonly #path: string;
@@ -61,8 +64,10 @@ export class SpillFile {
   }
 
   #create(): number {
-    const descriptor = fs.openSync(this.#path, 'w+', 0o600);
-    if (this.isPrivate) fs.unlinkSync(this.#path);
+    if (!this.isPrivate) return fs.openSync(this.#path, 'w+', 0o600);
+    const path = `${this.#path}-${randomUUID()}`;
+    const descriptor = fs.openSync(path, 'wx+', 0o600);
+    fs.unlinkSync(path);
     return descriptor;
   }
 

@@ -181,6 +181,29 @@ export class Connection {
     return heap.cStringOrNull(name) || null;
   }
 
+  /** The names of the connection's databases: `main`, `temp`, and then in the order of ATTACH. */
+  get schemas(): readonly string[] {
+    const { c, heap } = this.#instance;
+    const names: string[] = [];
+    for (;;) {
+      const name = heap.cStringOrNull(c.sqlite3_db_name(this.#open(), names.length));
+      if (name === null) return names;
+      names.push(name);
+    }
+  }
+
+  /** Makes ATTACH use the default VFS, instead of the one that the connection's URI has named. */
+  useDefaultVfs(): void {
+    const { c, heap } = this.#instance;
+    // The VFS is the first member of `struct sqlite3`.
+    heap.int32[this.#open() >> 2] = c.sqlite3_vfs_find(0);
+  }
+
+  /** Like `exec`, but the authorizer is not asked. */
+  execAsOwner(sql: string): void {
+    this.#hooks.withoutAuthorizer(this.#open(), () => this.exec(sql));
+  }
+
   /** Whether SQLite has crashed. Only `close` works after that. */
   get isLost(): boolean {
     return this.#instance.crashed;

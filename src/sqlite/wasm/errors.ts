@@ -21,7 +21,9 @@ export const RESULT = {
   notadb: 26,
   row: 100,
   done: 101,
+  busySnapshot: 517,
   ioerrShortRead: 522,
+  ioerrFsync: 1034,
 } as const;
 
 /** The texts of `sqlite3_errstr`, by primary code from 0. */

@@ -19,7 +19,14 @@ export interface Heap {
 export const LOCK = { none: 0, shared: 1, reserved: 2, pending: 3, exclusive: 4 } as const;
 
 /** Flags with which SQLite opens a file; see https://www.sqlite.org/c3ref/c_open_autoproxy.html. */
-export const OPEN = { readOnly: 1, readWrite: 2, create: 4, uri: 0x40, database: 0x100 } as const;
+export const OPEN = {
+  readOnly: 1,
+  readWrite: 2,
+  create: 4,
+  uri: 0x40,
+  database: 0x100,
+  superJournal: 0x4000,
+} as const;
 
 /**
  * An open file. Offsets and lengths are in bytes. The parameters `to` and `from` are addresses in
@@ -40,7 +47,7 @@ export interface VirtualFile {
   unlock(level: number): void;
   /**
    * Called when a commit or a rollback has written all its pages, whatever `PRAGMA synchronous` is
-   * (SQLITE_FCNTL_SYNC). Returning false makes the commit fail with SQLITE_BUSY.
+   * (SQLITE_FCNTL_SYNC). If it returns false, SQLite rolls back and fails with SQLITE_IOERR.
    */
   written?(): boolean;
   /** Called after a write transaction commits, even an empty one (SQLITE_FCNTL_COMMIT_PHASETWO). */
@@ -55,6 +62,8 @@ export interface VirtualFile {
 
 /** The file system that SQLite uses. */
 export interface FileSystem {
+  /** Whether SQLite must lock a file even if its URI says `nolock` or `immutable`. */
+  readonly needsLocks?: boolean;
   /**
    * Returns null on failure (SQLITE_CANTOPEN). `name` is null for a temporary file. `flags` has the
    * bits of `OPEN`.

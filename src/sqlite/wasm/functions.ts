@@ -17,6 +17,9 @@ export interface Functions extends Int64Functions, CopyFunctions {
   emscripten_stack_get_current(): number;
   sqlite3_randomness(bytes: number, into: number): void;
   sqlite3_sourceid(): number;
+  sqlite3_uri_boolean(name: number, key: number, otherwise: number): number;
+  sqlite3_uri_parameter(name: number, key: number): number;
+  sqlite3_vfs_find(name: number): number;
   sqlite3_vfs_register(vfs: number, makeDefault: number): number;
 
   readonly sqlite3_open_v2: (name: number, db: number, flags: number, vfs: number) => number;
@@ -24,6 +27,7 @@ export interface Functions extends Int64Functions, CopyFunctions {
   sqlite3_extended_result_codes(db: number, on: number): number;
   sqlite3_errmsg(db: number): number;
   sqlite3_extended_errcode(db: number): number;
+  sqlite3_db_name(db: number, place: number): number;
   sqlite3_db_filename(db: number, schema: number): number;
   sqlite3_get_autocommit(db: number): number;
   sqlite3_limit(db: number, limit: number, value: number): number;

@@ -116,6 +116,18 @@ export class Hooks {
     this.#instance.c.sqlite3_set_authorizer(db, pointer, db);
   }
 
+  /** Allows everything during `run`. Unlike `setAuthorizer`, it expires no statement. */
+  withoutAuthorizer(db: number, run: () => void): void {
+    const decide = this.#authorizers.get(db);
+    if (decide === undefined) return run();
+    this.#authorizers.set(db, () => 0);
+    try {
+      run();
+    } finally {
+      this.#authorizers.set(db, decide);
+    }
+  }
+
   setProgress(db: number, steps: number, ask: Progress | null): void {
     if (ask === null) this.#progress.delete(db);
     else this.#progress.set(db, ask);

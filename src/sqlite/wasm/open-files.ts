@@ -121,7 +121,7 @@ export class OpenFiles {
       xFileControl: (address, operation, argument) => {
         if (operation === CONTROL_PRAGMA) return this.#onPragma(at(address), argument);
         if (operation === CONTROL_SYNC)
-          return at(address).written?.() === false ? RESULT.busy : RESULT.ok;
+          return at(address).written?.() === false ? RESULT.ioerr : RESULT.ok;
         if (operation !== CONTROL_COMMIT_PHASETWO) return RESULT.notfound;
         at(address).committed();
         return RESULT.ok;

@@ -1,5 +1,5 @@
 import { RESULT } from './errors.ts';
-import type { FileSystem } from './files.ts';
+import { type FileSystem, OPEN } from './files.ts';
 import type { Callback, Instance } from './instance.ts';
 import { FILE_BYTES, OpenFiles } from './open-files.ts';
 
@@ -71,10 +71,11 @@ function callbacks(
       const [, name = 0, file = 0, flags = 0, flagsUsed = 0] = parameters;
       // Clear the methods pointer, so that SQLite does not call xClose if opening fails.
       heap.int32[file >> 2] = 0;
-      const opened = files.open(heap.cStringOrNull(name), heap, flags);
+      const used = files.needsLocks === true ? flagsOf(instance, { name, flags }) : flags;
+      const opened = files.open(heap.cStringOrNull(name), heap, used);
       if (opened === null) return RESULT.cantopen;
       openFiles.open(file, opened);
-      if (flagsUsed !== 0) heap.int32[flagsUsed >> 2] = flags;
+      if (flagsUsed !== 0) heap.int32[flagsUsed >> 2] = used;
       return RESULT.ok;
     },
     xDelete: (_vfs, name) => {
@@ -87,6 +88,7 @@ function callbacks(
       return RESULT.ok;
     },
     xFullPathname: (_vfs, name, capacity, result) => {
+      if (files.needsLocks === true) hideLockless(instance, name);
       const end = heap.bytes.indexOf(0, name) + 1;
       if (end - name > capacity) return RESULT.cantopen;
       heap.bytes.copyWithin(result, name, end);
@@ -102,4 +104,26 @@ function callbacks(
       return RESULT.ok;
     },
   };
+}
+
+/**
+ * Hides the URI parameters of the file `name` with which SQLite would take no locks. It knows them
+ * only in lower case. This also reaches a URI that ATTACH computes.
+ */
+function hideLockless(instance: Instance, name: number): void {
+  for (const key of ['nolock', 'immutable']) {
+    const value = instance.withText(key, (at) => instance.c.sqlite3_uri_parameter(name, at));
+    // A value follows its key, and the key's terminating zero.
+    if (value !== 0) instance.heap.buffer.write(key.toUpperCase(), value - 1 - key.length);
+  }
+}
+
+/** Returns `flags`, but read-only for a database whose `immutable` has been hidden. */
+function flagsOf(
+  instance: Instance,
+  { name, flags }: { readonly name: number; readonly flags: number },
+): number {
+  if ((flags & OPEN.database) === 0) return flags;
+  const isOn = instance.withText('IMMUTABLE', (at) => instance.c.sqlite3_uri_boolean(name, at, 0));
+  return isOn === 0 ? flags : (flags & ~(OPEN.readWrite | OPEN.create)) | OPEN.readOnly;
 }

@@ -90,7 +90,7 @@ test('with --active all, copies see each other, and fail as SQLite does', async 
 
   await machines.call(0, ({ db }) => void db.exec('BEGIN; SELECT * FROM t'));
   await machines.call(1, insert, 1);
-  await assert.rejects(machines.call(0, insert, 2), { code: 'SQLITE_BUSY' });
+  await assert.rejects(machines.call(0, insert, 2), { code: 'SQLITE_BUSY_SNAPSHOT' });
   await machines.call(0, ({ db }) => void db.exec('ROLLBACK'));
 
   // The lock is lost with the leader, which the copy learns only from its commit.

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
@@ -60,7 +59,7 @@ export class ChangedPages {
   }
 
   #spillFile(): SpillFile {
-    this.#spill ??= new SpillFile(`${tmpdir()}/quorlite-${randomUUID()}`);
+    this.#spill ??= new SpillFile(`${tmpdir()}/quorlite`);
     this.#spill.isPrivate = true;
     return this.#spill;
   }

@@ -21,6 +21,9 @@ export class NodeGone extends QuorliteError {
   }
 }
 
+/** What a driver needs of its `Channel`. */
+export type NodeCalls = Pick<Channel, 'begin' | 'ask' | 'tell' | 'isOutdated'>;
+
 /** This thread's connection to the node. Its calls block; see server/driver/protocol.ts. */
 export class Channel {
   /** Keeps the descriptor open. It is never read as a stream. */
@@ -39,7 +42,8 @@ export class Channel {
     try {
       this.#outdated = fs.openSync(link.outdated, 'r');
     } catch (error) {
-      throw new NodeGone(error);
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') throw new NodeGone(error);
+      throw unreachable(error as NodeJS.ErrnoException);
     }
     // A Unix socket connects at once. If it has not, the first call fails.
     this.socket = net.connect(link.socket).pause().unref();
@@ -99,6 +103,12 @@ export class Channel {
       if (end > this.#reply.length) this.#reply = Buffer.concat([this.#reply], end);
     }
   }
+}
+
+function unreachable({ code, message }: NodeJS.ErrnoException): QuorliteError {
+  const text = `this process cannot reach its quorlite node (${message})`;
+  const remedy = 'Run the node as the same user, or open a database before process.setuid()';
+  return new QuorliteError('configuration', code === 'EACCES' ? `${text}. ${remedy}` : text);
 }
 
 function uninterrupted(call: () => number): number {

@@ -4,9 +4,6 @@ import { LOCKED } from '../../../database/pages/locked.ts';
 import { RESULT, SqliteError } from '../../../sqlite/wasm/errors.ts';
 import { NodeGone } from './channel.ts';
 
-/** SQLITE_IOERR_FSYNC. After it, too, a commit may or may not be on the disk. */
-const UNKNOWN = 1034;
-
 const CODES: Partial<Record<ErrorCode, readonly [code: number, text: string]>> = {
   'disk-full': [RESULT.full, 'database or disk is full'],
   'too-large': [RESULT.full, 'database or disk is full'],
@@ -23,8 +20,10 @@ const CODES: Partial<Record<ErrorCode, readonly [code: number, text: string]>> =
 export function failureOf(cause: QuorliteError, error: SqliteError | null): SqliteError {
   const fail = (code: number, text: string): SqliteError =>
     new SqliteError(code, cause.message === text ? text : `${text}: ${cause.message}`, { cause });
+  if (cause.cause instanceof SqliteError) return cause.cause;
   if (error?.primary === RESULT.cantopen) return fail(error.code, 'unable to open database file');
-  if (CONSEQUENCES[cause.code].effect !== 'none') return fail(UNKNOWN, 'disk I/O error');
+  // After this code of SQLite's, too, a commit may or may not be on the disk.
+  if (CONSEQUENCES[cause.code].effect !== 'none') return fail(RESULT.ioerrFsync, 'disk I/O error');
   if (cause instanceof NodeGone) return fail(RESULT.ioerr, 'disk I/O error');
   return fail(...(CODES[cause.code] ?? [RESULT.busy, LOCKED]));
 }

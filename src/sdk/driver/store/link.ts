@@ -4,6 +4,7 @@ import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_thread
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { checkPackageFiles, programFile } from '../../../base/system/package-files.ts';
+import { readPlaceholder } from '../../../cluster/application/placeholder.ts';
 import { makeLinkDirectory } from '../../../server/driver/link-directory.ts';
 import { type Link, LINK_VARIABLE } from '../../../server/driver/protocol.ts';
 import { followFileCalls } from '../file-calls.ts';
@@ -42,7 +43,15 @@ export function findLink(): Link {
 
 /** Whether the user has excluded the absolute path `file` from replication. */
 export function isLocal({ local }: Pick<Link, 'local'>, file: string): boolean {
-  return local.some((pattern) => pattern === file || path.matchesGlob(file, pattern));
+  if (local.some((pattern) => pattern === file || path.matchesGlob(file, pattern))) return true;
+  const isHidden = local.some((pattern) => path.matchesGlob(unhidden(file), unhidden(pattern)));
+  // Release 0.4 has replicated such files, and their data is in the cluster.
+  return isHidden && readPlaceholder(file) === null;
+}
+
+/** Replaces the dot at the start of each name, which Node's wildcards do not match. */
+function unhidden(file: string): string {
+  return file.replaceAll('/.', '/\u0001');
 }
 
 function startNode(): Link {

@@ -48,7 +48,7 @@ export class Recording {
 
   /** Call when the statement has succeeded. */
   done(statement: Statement, { control, schemaChange }: StatementKind): void {
-    if (this.#file.doom === null) this.#recorder.done(statement, control, schemaChange);
+    this.#recorder.done(statement, control, schemaChange);
     if (this.#isWrapped) this.#connection.exec('COMMIT');
     this.#isWrapped = false;
   }
@@ -59,6 +59,11 @@ export class Recording {
     if (this.#isWrapped && inTransaction) this.#connection.exec('ROLLBACK');
     else if (mayWrite && inTransaction) this.#recorder.failed(statement.hasKeptChanges);
     this.#isWrapped = false;
+  }
+
+  /** Call when a savepoint has been made without `begin` and `done`. */
+  onSavepoint(savepoint: string): void {
+    this.#recorder.done({ sql: '' }, { kind: 'savepoint', savepoint }, null);
   }
 
   /** Returns the rows of the transaction that is being committed. @throws {QuorliteError} */

@@ -11,10 +11,11 @@ import {
   PAGES_MAX,
   readView,
   type View,
+  WAL,
   WRITTEN,
 } from '../../../server/driver/protocol.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
-import { type Channel, NodeGone } from './channel.ts';
+import { type NodeCalls, NodeGone } from './channel.ts';
 
 /** A transaction's changes. */
 export interface Commit {
@@ -39,7 +40,7 @@ export class RemotePages {
   isInUse = false;
   /** Whether the node may hold the write lock for this connection. */
   hasLock = false;
-  readonly #channel: Channel;
+  readonly #channel: NodeCalls;
   readonly #handle: number;
   /** Until when the snapshot may be used for new reads; -1 if there is none. */
   #reuseUntil = -1;
@@ -48,7 +49,7 @@ export class RemotePages {
   /** The pages of the last read, and how many pages in a row have been asked for. */
   #ahead = { first: 0, bytes: NO_BYTES, inARow: 0 };
 
-  constructor(channel: Channel, path: string, access: FileAccess) {
+  constructor(channel: NodeCalls, path: string, access: FileAccess) {
     channel.begin(CALL.open, 0).text(VERSION).text(path).u8(ACCESS.indexOf(access));
     const reply = channel.ask();
     this.#channel = channel;
@@ -88,8 +89,8 @@ export class RemotePages {
   }
 
   /** Takes the write lock. Returns false if the snapshot is not the newest state. */
-  lock(timeoutMs: number): boolean {
-    this.#channel.begin(CALL.lock, this.#handle).varint(timeoutMs);
+  lock(timeoutMs: number, mayWait: boolean): boolean {
+    this.#channel.begin(CALL.lock, this.#handle).varint(timeoutMs).u8(Number(mayWait));
     const isNewest = this.#channel.ask().u8() === 1;
     this.hasLock = true;
     if (!isNewest) this.#reuseUntil = -1;
@@ -118,6 +119,12 @@ export class RemotePages {
     }
   }
 
+  /** Returns whether the database is reported to be in WAL mode, after `change`. */
+  setWalMode(change: keyof typeof WAL): boolean {
+    this.#channel.begin(CALL.wal, this.#handle).u8(WAL[change]);
+    return this.#channel.ask().u8() === 1;
+  }
+
   unlock(): void {
     if (!this.hasLock) return;
     this.hasLock = false;
@@ -129,7 +136,7 @@ export class RemotePages {
     this.#tell(CALL.close);
   }
 
-  #askLast(): ReturnType<Channel['ask']> {
+  #askLast(): ReturnType<NodeCalls['ask']> {
     try {
       return this.#channel.ask();
     } catch (error) {

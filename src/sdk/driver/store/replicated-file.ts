@@ -5,15 +5,17 @@
  * SQLite keeps its cache for as long as the change counter in page 1 stays the same, and its
  * statements for as long as the schema version does. It gets a counter of this connection's own,
  * and a version with an offset that grows whenever another database takes this one's place.
+ *
+ * A commit that the cluster refuses is an I/O error to SQLite, which then rolls back all its files.
  */
 
+import { assert } from '../../../base/pure/assert.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { View } from '../../../server/driver/protocol.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
 import {
   addToSchemaVersion,
   counterIn,
-  emptyFirstPage,
   pageCountIn,
   setCounters,
   toPlain,
@@ -27,6 +29,8 @@ export interface FileOwner {
   readonly timeoutMs: number;
   /** Why a lock or a commit was refused, or `stale` if a new snapshot would help. */
   refusal: QuorliteError | 'stale' | null;
+  /** The databases that have committed a transaction which has then failed in another one. */
+  readonly kept: Set<string>;
   /** Returns the changed rows of the transaction that `file` commits, or null if not recorded. */
   takeRows(file: ReplicatedFile): readonly Uint8Array[] | null;
   pragma(
@@ -46,20 +50,22 @@ export class ReplicatedFile implements VirtualFile {
   recordsRows = false;
   /** Counts the snapshots with writes of others. */
   changes = 0;
-  /** Why the transaction cannot commit any more, or null. */
-  doom: QuorliteError | null = null;
+  /** Whether an earlier statement took the snapshot. As in SQLite, a write then never waits. */
+  hasRead = false;
   readonly #heap: Heap;
   readonly #owner: FileOwner;
   readonly #changed = new ChangedPages();
-  /** Page 1 of the snapshot, as SQLite gets it. An empty database has one, to fix its page size. */
-  readonly #first = Buffer.from(emptyFirstPage());
+  /** Page 1 of the snapshot, as SQLite gets it. It has no meaning in an empty database. */
+  readonly #first = Buffer.alloc(PAGE_BYTES);
   readonly #page = Buffer.alloc(PAGE_BYTES);
   #level: number = LOCK.none;
   #schemaOffset = 0;
   /** The pages in the snapshot, and in the file with its changes. */
   #stored = 0;
-  #pageCount = 1;
-  /** Whether `#changed` is committed, but the snapshot is older. It lasts while SQLite reads. */
+  #pageCount = 0;
+  /** What has become of the pages of the current transaction. */
+  #state: 'unchanged' | 'written' | 'sent' | 'refused' = 'unchanged';
+  /** Whether SQLite reads an old state, made of the snapshot and `#changed`, until it unlocks. */
   #isBehind = false;
 
   constructor(heap: Heap, pages: RemotePages, owner: FileOwner) {
@@ -72,6 +78,10 @@ export class ReplicatedFile implements VirtualFile {
     return this.#level !== LOCK.none;
   }
 
+  get isWriting(): boolean {
+    return this.#level >= LOCK.reserved;
+  }
+
   /** Takes a new snapshot. Call it only outside a transaction. @throws {QuorliteError} */
   refresh(): void {
     const view = this.pages.begin(this.#owner.timeoutMs);
@@ -82,7 +92,7 @@ export class ReplicatedFile implements VirtualFile {
   /** Takes the write lock before SQLite asks for it. @throws {QuorliteError} */
   reserve(): void {
     if (!this.pages.isReusable) this.refresh();
-    if (!this.pages.lock(this.#owner.timeoutMs)) this.refresh();
+    if (!this.pages.lock(this.#owner.timeoutMs, true)) this.refresh();
   }
 
   /** Releases the write lock, unless SQLite uses it. */
@@ -94,7 +104,7 @@ export class ReplicatedFile implements VirtualFile {
     try {
       if (this.#level === LOCK.none && !this.pages.isReusable) this.refresh();
       const isNew = level >= LOCK.reserved && this.#level < LOCK.reserved;
-      if (isNew && (this.#isBehind || !this.pages.lock(this.#owner.timeoutMs))) {
+      if (isNew && (this.#isBehind || !this.pages.lock(this.#owner.timeoutMs, !this.hasRead))) {
         this.#owner.refusal = 'stale';
         return false;
       }
@@ -111,11 +121,16 @@ export class ReplicatedFile implements VirtualFile {
     if (this.#level >= LOCK.reserved) this.pages.unlock();
     this.#level = level;
     this.pages.isInUse = level !== LOCK.none;
-    this.doom = null;
+    if (level === LOCK.none) this.hasRead = false;
+    if (this.#state === 'sent') {
+      this.#owner.kept.add(this.pages.database);
+      this.#isBehind = true;
+    }
+    this.#state = 'unchanged';
     if (this.#isBehind && level !== LOCK.none) return;
     this.#isBehind = false;
     this.#changed.clear();
-    this.#pageCount = Math.max(1, this.#stored);
+    this.#pageCount = this.#stored;
   }
 
   read(to: number, length: number, offset: number): number {
@@ -134,6 +149,7 @@ export class ReplicatedFile implements VirtualFile {
     if (length !== PAGE_BYTES || offset % PAGE_BYTES !== 0)
       throw new QuorliteError('invalid-request', `the pages must have ${PAGE_BYTES} bytes`);
     const page = offset / PAGE_BYTES + 1;
+    if (this.#state === 'unchanged') this.#state = 'written';
     this.#changed.write(page, this.#heap.bytes.subarray(from, from + length));
     this.#pageCount = Math.max(this.#pageCount, page);
   }
@@ -147,18 +163,29 @@ export class ReplicatedFile implements VirtualFile {
     return this.#pageCount * PAGE_BYTES;
   }
 
-  /** A commit has raised the change counter. A rollback has restored it, or never written it. */
+  /** Sends a commit, which has raised the change counter. A rollback leaves the old one. */
   written(): boolean {
-    const isWritten = this.#changed.read(1, 0, this.#page);
-    if (!isWritten || counterIn(this.#page) === counterIn(this.#first)) return true;
+    // SQLite writes again only to roll back, after this file or another has failed to commit.
+    if (this.#state !== 'written') return true;
+    if (!this.#changed.read(1, 0, this.#page)) return true;
+    if (this.#stored > 0 && counterIn(this.#page) === counterIn(this.#first)) return true;
     try {
-      if (this.doom === null) this.#commit(Buffer.from(this.#page));
+      this.#commit(Buffer.from(this.#page));
+      this.#state = 'sent';
     } catch (error) {
-      this.pages.unlock();
-      this.doom = QuorliteError.from(error, 'disk');
+      this.#owner.refusal = QuorliteError.from(error, 'disk');
+      this.#state = 'refused';
     }
-    this.#owner.refusal = this.doom;
-    return this.doom === null;
+    return this.#state === 'sent';
+  }
+
+  committed(): void {
+    const isSent = this.#state === 'unchanged' || this.#state === 'sent';
+    assert(
+      isSent,
+      () => `SQLite has finished a commit that ${this.pages.database} has not received`,
+    );
+    this.#state = 'unchanged';
   }
 
   pragma(name: string, value: string | null): ReturnType<VirtualFile['pragma']> {
@@ -172,9 +199,10 @@ export class ReplicatedFile implements VirtualFile {
   }
 
   sync(): void {}
-  committed(): void {}
 
   #commit(first: Buffer): void {
+    // In an empty database, SQLite has counted the schema version from 0.
+    if (this.#stored === 0) this.#schemaOffset = 0;
     const pageCount = pageCountIn(first);
     const pages = [...this.#changed.numbers].filter((page) => page <= this.#stored);
     // SQLite need not write a page that one transaction both adds and frees.
@@ -196,14 +224,15 @@ export class ReplicatedFile implements VirtualFile {
 
   #adopt({ pageCount, recordsRows }: View): void {
     this.#stored = pageCount;
-    this.#pageCount = Math.max(1, pageCount);
+    this.#pageCount = pageCount;
     this.recordsRows = recordsRows;
   }
 
   #takeFirstPage({ content, firstPage }: View): void {
-    const counter = (counterIn(this.#first) + 1) >>> 0;
+    // A failed commit may have used the next number, and no number stands for two states.
+    const counter = (counterIn(this.#first) + 2) >>> 0;
     if (content === 'replaced') this.#schemaOffset += SCHEMA_OFFSET;
-    this.#first.set(firstPage.length === 0 ? emptyFirstPage() : firstPage);
+    this.#first.set(firstPage);
     toPlain(this.#first, false);
     setCounters(this.#first, counter);
     addToSchemaVersion(this.#first, this.#schemaOffset);

@@ -1,12 +1,16 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { readPlaceholder } from '../../../cluster/application/placeholder.ts';
+import { LOCKED } from '../../../database/pages/locked.ts';
 import { expectCodes } from '../../../sqlite/execute/stored-codes.ts';
+import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
+import type { Control } from '../../../sqlite/text/control.ts';
+import { quoted } from '../../../sqlite/text/quote.ts';
 import type { Connection, Prepared } from '../../../sqlite/wasm/connection.ts';
 import { RESULT, SqliteError } from '../../../sqlite/wasm/errors.ts';
 import { loadModule } from '../../../sqlite/wasm/module.ts';
 import { Sqlite } from '../../../sqlite/wasm/sqlite.ts';
 import type { Statement } from '../../../sqlite/wasm/statement.ts';
-import { DriverFiles } from './files.ts';
+import { DriverFiles, type Purpose } from './files.ts';
+import { LostTransaction } from './lost-transaction.ts';
 import { OpenFiles } from './open-files.ts';
 import { CACHE_SIZE } from './pragmas.ts';
 import { Recording } from './recording.ts';
@@ -26,7 +30,8 @@ const SESSIONS =
   'sessions and changesets cannot be used on a database that records its changed rows. ' +
   'Turn that off with: quorlite database set NAME --changes off';
 
-const files = new DriverFiles();
+/** The files of this thread. */
+export const files: DriverFiles = new DriverFiles();
 let sqlite: Sqlite | undefined;
 
 /**
@@ -39,15 +44,18 @@ export class Store {
   readonly #kinds = new WeakMap<Statement, StatementKind>();
   #recording: Recording | null = null;
   #hasSessions = false;
+  /** Whether a transaction was open after the latest statement. */
+  #wasInTransaction = false;
+  #lost: LostTransaction | null = null;
 
   /** Opens the database that `path` stands for. `:memory:` and '' are local. */
-  constructor(path: string, options: StoreOptions, isCopy = false) {
+  constructor(path: string, options: StoreOptions, purpose: Purpose = 'database') {
     const clock = Date.now;
     const module = loadModule();
     sqlite ??= new Sqlite({ module, heapBytesMax: 2 ** 31, clock, timeZone: 'system', files });
     const open = sqlite.open.bind(sqlite);
     this.#open = new OpenFiles(options.timeoutMs, () => this.#recording?.take() ?? null);
-    this.connection = this.#opening(isCopy, () => open(path, options));
+    this.connection = this.#opening(purpose, () => open(path, options));
     try {
       this.run(() => this.#setUp(options));
     } catch (error) {
@@ -59,13 +67,13 @@ export class Store {
   /** Opens the target of a backup: an ordinary file, unless `path` stands for a database. */
   static target(path: string): Store {
     const options = { readOnly: false, mustExist: false, takesUri: true, timeoutMs: 0 };
-    return new Store(path, options, readPlaceholder(path) === null);
+    return new Store(path, options, 'backup');
   }
 
   prepare(sql: string, from: number): Prepared {
     this.#open.answer = null;
     const { statement, end } = this.run(() => this.connection.prepare(sql, from));
-    const instead = this.#open.takeAnswer();
+    const instead = this.run(() => this.#open.substitute(sql.slice(from, end), this.connection));
     if (instead === null) return { statement, end };
     statement?.finalize();
     return { statement: this.connection.prepare(instead).statement, end };
@@ -100,6 +108,13 @@ export class Store {
     }
   }
 
+  /** Call when a backup is busy. @throws {QuorliteError} unless it waits for another connection */
+  afterBusy(): void {
+    const { refusal } = this.#open;
+    this.#open.endStatement();
+    if (refusal instanceof QuorliteError && refusal.message !== LOCKED) throw refusal;
+  }
+
   /** Call before a session is created or a changeset applied. They need SQLite's hook for rows. */
   beforeSession(): void {
     if (this.#open.main?.recordsRows === true) throw new SqliteError(RESULT.error, SESSIONS);
@@ -115,29 +130,43 @@ export class Store {
   #setUp({ timeoutMs }: StoreOptions): void {
     const { connection } = this;
     const main = this.#open.takeMain();
+    this.#setPageSize('main');
     if (main === null) {
-      connection.exec(`PRAGMA page_size = 4096; PRAGMA busy_timeout = ${timeoutMs}`);
+      connection.exec(`PRAGMA busy_timeout = ${timeoutMs}`);
       return;
     }
-    connection.setBusyHandler(() => this.#open.triesAgain());
+    this.#open.handleBusy(connection);
     main.refresh();
-    this.#open.withoutAnswers(() => connection.exec(`PRAGMA cache_size = ${CACHE_SIZE}`));
+    try {
+      this.#open.withoutAnswers(() => connection.exec(`PRAGMA cache_size = ${CACHE_SIZE}`));
+    } catch (error) {
+      // That PRAGMA reads the schema. A malformed one can be repaired only through a connection.
+      if (!(error instanceof SqliteError) || error.primary !== RESULT.corrupt) throw error;
+    }
+  }
+
+  /** A database that is still empty would get the larger pages that are our SQLite's default. */
+  #setPageSize(schema: string): void {
+    const sql = `PRAGMA ${quoted(schema)}.page_size = ${PAGE_BYTES}`;
+    this.#open.withoutAnswers(() => this.connection.execAsOwner(sql));
   }
 
   /** Steps a statement that may write, open a file, or begin or end a transaction. */
   #stepOther(statement: Statement): boolean {
     const kind = this.#kinds.get(statement) ?? this.#classify(statement);
+    if (this.#lost?.isEndedBy(kind) === true) this.#lost = null;
     try {
       if (!statement.isRunning) this.#begin(kind);
-      const hasRow = kind.opens === null ? statement.step() : this.#stepOpening(statement, kind);
+      const hasRow =
+        kind.opens === null ? statement.step() : this.#stepOpening(statement, kind.opens);
       if (!hasRow) this.#recording?.done(statement, kind);
       return hasRow;
     } catch (error) {
-      const failure = this.#failure(error);
+      const failure = this.#failure(error, kind.control);
       this.#recording?.failed(statement, kind);
       throw failure;
     } finally {
-      this.#open.endStatement();
+      this.#endStatement();
     }
   }
 
@@ -150,9 +179,10 @@ export class Store {
   #begin(kind: StatementKind): void {
     const { connection } = this;
     const { main } = this.#open;
+    this.#open.beginStatement();
     if (main === null) return;
-    if (!main.isLocked && !connection.inTransaction) {
-      if (main.pages.isOutdated) main.refresh();
+    if (!main.isWriting && !connection.inTransaction) {
+      if (!main.isLocked && main.pages.isOutdated) main.refresh();
       if (main.recordsRows && !this.#hasSessions)
         this.#recording ??= new Recording(connection, main);
       else {
@@ -164,15 +194,16 @@ export class Store {
     this.#recording?.begin(kind);
   }
 
-  #stepOpening(statement: Statement, { opens }: StatementKind): boolean {
-    const hasRow = this.#opening(opens === 'copy', () => statement.step());
-    if (this.#open.count > 0) this.connection.setBusyHandler(() => this.#open.triesAgain());
+  #stepOpening(statement: Statement, purpose: Purpose): boolean {
+    const hasRow = this.#opening(purpose, () => statement.step());
+    if (purpose === 'database') this.#setPageSize(this.connection.schemas.at(-1) as string);
+    this.#open.handleBusy(this.connection);
     return hasRow;
   }
 
-  #opening<T>(isCopying: boolean, open: () => T): T {
+  #opening<T>(purpose: Purpose, open: () => T): T {
     const before = files.opener;
-    this.#open.isCopying = isCopying;
+    this.#open.purpose = purpose;
     files.opener = this.#open;
     try {
       return open();
@@ -183,9 +214,29 @@ export class Store {
     }
   }
 
-  #failure(error: unknown): unknown {
-    const failure = this.#open.failureOf(error);
+  #endStatement(): void {
+    const { connection } = this;
     this.#open.endStatement();
+    this.#wasInTransaction = !connection.isLost && connection.inTransaction;
+    if (!this.#wasInTransaction) this.#lost = null;
+  }
+
+  /** Keeps the application's transaction open, if `failure` of the cluster has ended it. */
+  #keepOpen(failure: SqliteError, control: Control | null): void {
+    const { connection } = this;
+    if (!this.#wasInTransaction || connection.isLost) return;
+    // After a failed RELEASE, SQLite has rolled back, but still reports a transaction.
+    const isOpen = connection.inTransaction;
+    const savepoint = isOpen && control?.kind === 'release' ? control.savepoint : null;
+    if (isOpen && savepoint === null) return;
+    this.#lost = new LostTransaction(connection, failure, savepoint);
+    if (savepoint !== null) this.#recording?.onSavepoint(savepoint);
+  }
+
+  #failure(error: unknown, control: Control | null = null): unknown {
+    const failure = this.#open.failureOf(error);
+    if (failure !== error && failure instanceof SqliteError) this.#keepOpen(failure, control);
+    this.#endStatement();
     // A virtual table such as FTS5 can be left inconsistent by a page that it could not read.
     const isRead = error instanceof SqliteError && error.cause instanceof QuorliteError;
     if (isRead && error !== failure && !this.connection.isLost)
