@@ -60,6 +60,21 @@ test('the drivers agree with SQLite, whichever calls their node refuses', (t) =>
   assert.ok(Object.values(outcomes).every((count) => count > 0));
 });
 
+test('a connection reads a new database that has kept its part of a failed commit', () => {
+  using node = new ModelNode();
+  const { db } = new Client(Database, 'a', (name) => node.pathOf(name));
+  node.faultOf = (kind) => (kind === CALL.write && node.commits.length === 1 ? 'refused' : null);
+  db.exec('BEGIN; CREATE TABLE t AS SELECT 1 AS n; CREATE TABLE b.u (n)');
+  assert.throws(() => db.exec('COMMIT'), {
+    code: 'SQLITE_IOERR_FSYNC',
+    message: /committed in a,/,
+  });
+  db.exec('ROLLBACK');
+  assert.deepEqual(db.prepare('SELECT n FROM t').all(), [{ n: 1 }]);
+  assert.throws(() => db.exec('SELECT * FROM u'), /no such table/);
+  db.close();
+});
+
 /** A connection that has both databases. */
 class Client {
   readonly db: RealDatabase;

@@ -125,6 +125,8 @@ export class ReplicatedFile implements VirtualFile {
     if (this.#state === 'sent') {
       this.#owner.kept.add(this.pages.database);
       this.#isBehind = true;
+      // SQLite has rolled its cache back, but may remember the counter of the commit.
+      setCounters(this.#first, this.#nextCounter);
     }
     this.#state = 'unchanged';
     if (this.#isBehind && level !== LOCK.none) return;
@@ -228,9 +230,13 @@ export class ReplicatedFile implements VirtualFile {
     this.recordsRows = recordsRows;
   }
 
+  /** It skips the number that a failed commit may have used, so that none stands for two states. */
+  get #nextCounter(): number {
+    return (counterIn(this.#first) + 2) >>> 0;
+  }
+
   #takeFirstPage({ content, firstPage }: View): void {
-    // A failed commit may have used the next number, and no number stands for two states.
-    const counter = (counterIn(this.#first) + 2) >>> 0;
+    const counter = this.#nextCounter;
     if (content === 'replaced') this.#schemaOffset += SCHEMA_OFFSET;
     this.#first.set(firstPage);
     toPlain(this.#first, false);
