@@ -37,6 +37,9 @@ export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'application: starts empty while a node is away': [
     ['cluster/application/files.ts', 'if (mayLack || ', 'if (true || '],
   ],
+  'application: a removed file keeps its database': [
+    ['cluster/application/file-changes.ts', 'await databases.drop(record);', ''],
+  ],
   'application: a replica asks for the leadership': [
     [TERM, 'held.inside?.isVoter === true', 'held.inside !== null'],
   ],

@@ -39,14 +39,14 @@ const TIMEOUT_MS = 3000;
 export class SimulatedCopy implements Copy {
   readonly exited: Promise<number>;
   readonly parts: CopyParts;
-  readonly #term: Term;
+  readonly term: Term;
   readonly #exit = Promise.withResolvers<number>();
   readonly #opened = new Map<string, Opened>();
   #hasExited = false;
 
   constructor(parts: CopyParts, term: Term) {
     this.parts = parts;
-    this.#term = term;
+    this.term = term;
     this.exited = this.#exit.promise;
     void this.#work();
   }
@@ -69,7 +69,7 @@ export class SimulatedCopy implements Copy {
       return null;
     } catch (error) {
       if (!(error instanceof QuorliteError)) throw error;
-      world.note(`copy ${this.#term.number}`, `${database}: ${error.code} (${error.message})`);
+      world.note(`copy ${this.term.number}`, `${database}: ${error.code} (${error.message})`);
       return messageOf(error);
     } finally {
       opened?.connection.release();
@@ -96,7 +96,7 @@ export class SimulatedCopy implements Copy {
     const file = await files.open(`${database}.db`, 'create');
     if (file.kind !== 'database' || file.name !== database)
       this.parts.world.violate('application', `${database}.db opens ${JSON.stringify(file)}`);
-    const connection = this.#term.connect(database, () => {});
+    const connection = this.term.connect(database, () => {});
     const opened = { database, connection, image: new Uint8Array() };
     this.#opened.set(database, opened);
     return opened;
@@ -112,13 +112,13 @@ export class SimulatedCopy implements Copy {
     if (world.isWorking && draw.percent(5)) await this.#loseLeadership(database);
     await sleep(node.clock, draw.pick([0, 0, 0, 20, 300, 2000]));
     if (this.#hasExited) return;
-    const row = model.begin(database, this.#term.number);
+    const row = model.begin(database, this.term.number);
     const padding = `zeroblob(${draw.pick([0, 0, 0, 6000])})`;
     const { image } = runOn(opened.image, `INSERT INTO writes VALUES (${row}, ${padding})`);
     try {
       const view = await this.#commit(opened, image);
       model.end(row, 'done');
-      world.note(`copy ${this.#term.number}`, `${database}: committed row ${row}`);
+      world.note(`copy ${this.term.number}`, `${database}: committed row ${row}`);
       world.count('application commit done');
       this.#cache(opened, view, image);
     } catch (error) {
@@ -147,7 +147,7 @@ export class SimulatedCopy implements Copy {
 
   async #read(opened: Opened): Promise<void> {
     const { model, world } = this.parts;
-    const reader = { database: opened.database, term: this.#term.number };
+    const reader = { database: opened.database, term: this.term.number };
     const owed = model.owed(reader.database, reader.term);
     this.#cache(opened, await opened.connection.begin(TIMEOUT_MS), opened.image);
     world.violate('application', model.read(reader, runOn(opened.image, '').rows, owed));

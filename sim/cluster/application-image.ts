@@ -1,5 +1,6 @@
 /** The SQLite of a simulated application. It works on a whole image of the database. */
 
+import { must } from '../../src/base/pure/assert.ts';
 import { ByteWriter, equalBytes } from '../../src/base/pure/bytes.ts';
 import type { FileEntry, LocalFiles } from '../../src/cluster/application/local-files.ts';
 import { textFrom } from '../../src/sqlite/execute/schema.ts';
@@ -53,15 +54,22 @@ export function partsOf(before: Uint8Array, after: Uint8Array, size: number): Pa
   });
 }
 
-/** The application's files on one machine. */
-export function filesOf(hasFile: boolean): LocalFiles {
+/** The application's files on one machine. It changes `entries` as it would change a disk. */
+export interface SimulatedFiles extends LocalFiles {
+  readonly entries: Map<string, FileEntry>;
+}
+
+/** Returns the files of a new machine. */
+export function filesOf(hasFile: boolean): SimulatedFiles {
   const path = `${MOVED_IN.database}.db`;
   const entries = new Map<string, FileEntry>(
     hasFile ? [[path, { kind: 'sqlite', stamp: '1' }]] : [],
   );
   const list = (): Promise<string[]> =>
     Promise.resolve(entries.get(path)?.kind === 'sqlite' ? [path] : []);
+  const written = new Map<string, readonly Uint8Array[]>();
   return {
+    entries,
     names: new Map(),
     isExcluded: () => false,
     shorten: (asked) => asked,
@@ -70,11 +78,17 @@ export function filesOf(hasFile: boolean): LocalFiles {
     filesIn: list,
     inventory: list,
     hashOf: () => Promise.resolve('hash'),
-    write: () => Promise.reject(new Error('The simulated application copies no file')),
+    write: async (asked, pieces) => {
+      const copies: Uint8Array[] = [];
+      for await (const piece of pieces) copies.push(Uint8Array.from(piece));
+      written.set(asked, copies);
+      entries.set(asked, { kind: 'sqlite', stamp: '1' });
+    },
     mark: (asked, { database, cluster }) =>
       void entries.set(asked, { kind: 'placeholder', database, cluster }),
     unmark: (asked) => void entries.delete(asked),
-    read: async function* read() {
+    read: async function* read(asked) {
+      if (asked !== path) return yield* must(written.get(asked), () => `${asked} is missing`);
       yield await Promise.resolve(
         runOn(new Uint8Array(), `CREATE TABLE ${MOVED_IN.table} (a)`).image,
       );

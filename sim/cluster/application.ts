@@ -1,10 +1,11 @@
-import { messageOf } from '../../src/base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Supervision } from '../../src/cluster/application/supervisor.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
 import type { Draw } from '../common/random.ts';
 import { APPLICATION_DATABASES, SimulatedCopy } from './application-copy.ts';
 import { MOVED_IN } from './application-image.ts';
 import { ApplicationModel } from './application-model.ts';
+import { ApplicationPaths } from './application-paths.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Workload } from './workload.ts';
@@ -19,6 +20,7 @@ export class Application implements Workload {
   readonly #cluster: Cluster;
   readonly #draw: Draw;
   readonly #model = new ApplicationModel();
+  readonly #paths = new ApplicationPaths();
   readonly #copies: SimulatedCopy[] = [];
   /** The processes that supervise, each with what asks it to hand over. */
   readonly #supervising = new Map<AssembledNode, AbortController>();
@@ -34,6 +36,7 @@ export class Application implements Workload {
   async run(): Promise<void> {
     const { world } = this.#cluster;
     void this.#superviseAll();
+    const changing = this.#changeFiles();
     while (world.isWorking) {
       await world.sleep(this.#draw.exponential(world.plan.thinkMs) % 5000);
       await this.#writeBeside();
@@ -42,6 +45,7 @@ export class Application implements Workload {
       if (copy !== undefined) this.#handOver(copy.parts);
     }
     world.violate('application', await world.eventually(SOON_MS, () => this.#wrongCopies()));
+    await changing;
   }
 
   async check(): Promise<void> {
@@ -51,6 +55,7 @@ export class Application implements Workload {
       world.violate('application', await world.eventually(SOON_MS, () => this.#use(database)));
       await this.#judge(database);
     }
+    world.violate('application', await world.eventually(SOON_MS, () => this.#judgePaths()));
     this.#isOver = true;
   }
 
@@ -93,6 +98,26 @@ export class Application implements Workload {
 
   #handOver({ machine, node }: SimulatedCopy['parts']): void {
     void machine.ask(() => Promise.resolve(this.#supervising.get(node)?.abort()));
+  }
+
+  async #changeFiles(): Promise<void> {
+    const { world } = this.#cluster;
+    const draw = world.drawFor('paths');
+    while (world.isWorking) {
+      await world.sleep(draw.exponential(world.plan.workMs / 4) % 10_000);
+      const copy = this.#copies.findLast(({ isRunning }) => isRunning);
+      if (copy === undefined || !world.isWorking) continue;
+      const { machine } = copy.parts;
+      const outcome = await machine.ask((running) => this.#paths.work(machine, running, copy.term));
+      if (outcome.kind === 'error' && !(outcome.error instanceof QuorliteError))
+        world.violate('application', messageOf(outcome.error));
+    }
+  }
+
+  async #judgePaths(): Promise<string | null> {
+    const machine = this.#draw.pick(this.#hosts);
+    const outcome = await machine.ask((running) => this.#paths.judge(machine, running));
+    return outcome.kind === 'done' ? outcome.value : `the check of the paths is ${outcome.kind}`;
   }
 
   async #writeBeside(): Promise<void> {

@@ -4,7 +4,6 @@ import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
-import type { LocalFiles } from '../../src/cluster/application/local-files.ts';
 import { BROKEN_WRITER, LOST_OBJECTS } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
 import { type AssembledNode, assembleNode, type NodePorts } from '../../src/node/assemble.ts';
@@ -17,7 +16,7 @@ import { MachineClock } from '../common/clock.ts';
 import { MachineDisk } from '../common/disk.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import { STREAM } from '../common/random.ts';
-import { filesOf } from './application-image.ts';
+import { filesOf, type SimulatedFiles } from './application-image.ts';
 import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
 import { hasReplicas } from './replicas.ts';
@@ -76,7 +75,7 @@ export class Machine {
   readonly role: Role;
   readonly disk: MachineDisk;
   readonly clock: MachineClock;
-  readonly applicationFiles: LocalFiles;
+  readonly applicationFiles: SimulatedFiles;
   /** Whether an operator has asked to remove the node. It may then exit as `not-member`. */
   isDismissed = false;
   /** Whether it is switched off for good, but still a member. */
