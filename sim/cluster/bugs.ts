@@ -5,6 +5,7 @@ import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
+import { VOLUME_BUGS } from './volume/bugs.ts';
 
 /** A replacement of text that occurs once in a file under `src`. */
 export type Edit = readonly [file: string, right: string, wrong: string];
@@ -40,6 +41,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ...ERA_BUGS,
   ...SPACE_BUGS,
   ...TEAM_BUGS,
+  ...VOLUME_BUGS,
   ...APPLICATION_BUGS,
   'reconciler: every node judges the maker': [
     [

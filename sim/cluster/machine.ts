@@ -6,6 +6,7 @@ import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
 import { BROKEN_WRITER, LOST_OBJECTS } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
+import type { LocalFolder } from '../../src/cluster/volume/local-folder.ts';
 import { type AssembledNode, assembleNode, type NodePorts } from '../../src/node/assemble.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
 import { portOf } from '../../src/node/node-port.ts';
@@ -20,6 +21,7 @@ import { filesOf, type SimulatedFiles } from './application-image.ts';
 import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
 import { hasReplicas } from './replicas.ts';
+import { localFolder, VOLUME } from './volume/folders.ts';
 import type { World } from './world.ts';
 
 /** The data directory of every node. */
@@ -92,6 +94,7 @@ export class Machine {
   readonly #options: MachineOptions;
   /** Tells a client that the process died during its request. */
   readonly #pending = new Set<() => void>();
+  readonly #folder: LocalFolder;
   #isRetired = false;
 
   constructor(world: World, options: MachineOptions) {
@@ -103,6 +106,7 @@ export class Machine {
     this.clock = new MachineClock(1000 * number);
     // The first machine is never removed.
     this.applicationFiles = filesOf(number === 1);
+    this.#folder = localFolder(number === 1 || (number === 3 && world.plan.seed % 3 === 0));
     const timing = randomness.stream(STREAM.diskTime, number);
     const faultRandom = randomness.stream(STREAM.diskCrash, number);
     this.disk = new MachineDisk({ events, timing, faultRandom });
@@ -247,6 +251,7 @@ export class Machine {
       // A node that was away must often take a snapshot of the database that replicas follow.
       ...(hasReplicas(this.#world.plan) ? { trailingBytes: 512 } : {}),
       applicationFiles: this.applicationFiles,
+      ...(this.#world.plan.volume && { volumeFolders: new Map([[VOLUME, this.#folder]]) }),
       logger: this.#logger(),
       http: null,
       auth: null,

@@ -16,6 +16,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --eras          run only the seeds in which one cluster follows another
   --space         run only the seeds in which the disks are tight
   --teams         run only the seeds in which databases move between nodes
+  --volume        run only the seeds in which an application uses a volume
   --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -36,6 +37,7 @@ const { values, positionals } = parseArgs({
     eras: { type: 'boolean', default: false },
     space: { type: 'boolean', default: false },
     teams: { type: 'boolean', default: false },
+    volume: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -94,6 +96,7 @@ async function soak(): Promise<void> {
     if (values.eras && plan.disasters.length === 0) continue;
     if (values.space && plan.tight === null) continue;
     if (values.teams && plan.teams === undefined) continue;
+    if (values.volume && plan.volume === undefined) continue;
     seeds++;
     const report = await run(plan, null, (violation) => {
       if (!values['until-failure']) return;

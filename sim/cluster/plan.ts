@@ -3,6 +3,8 @@
 import type { Role } from '../../src/base/pure/role.ts';
 import type { SyncMode } from '../../src/replication/journal/sync-policy.ts';
 import { type Draw, Randomness, STREAM } from '../common/random.ts';
+import { drawHabits } from '../volume/programs.ts';
+import type { SqliteHabits } from '../volume/sqlite-program.ts';
 
 /** The kinds of fault. `faults.ts` says what each does. */
 export const FAULT_KINDS = [
@@ -108,7 +110,12 @@ export interface Plan {
   readonly tight: 'limit' | 'disk' | null;
   /** If set, the run tells the story of `teams/`, in which databases move between the nodes. */
   readonly teams?: { readonly zones: number; readonly replaceAfterMs: number };
+  /** If set, the only client is an application on a volume, with these habits. */
+  readonly volume?: SqliteHabits;
 }
+
+/** The searches for other deliberate bugs rely on the seeds below this. */
+const VOLUME_SEEDS_FROM = 10_000;
 
 const CLUSTERS: readonly (readonly Role[])[] = [
   ['voter'],
@@ -128,6 +135,7 @@ export function drawPlan(seed: number): Plan {
   if (seed % 5 === 0) return drawEras(seed, draw);
   if (seed % 10 === 8) return drawSpace(seed, draw);
   if (seed % 10 === 7 || seed % 20 === 19) return drawTeams(seed, draw);
+  if (seed % 10 === 3 && seed > VOLUME_SEEDS_FROM) return drawVolume(seed, draw);
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
@@ -241,6 +249,29 @@ function drawTeams(seed: number, draw: Draw): Plan {
     aim: draw.percent(80) ? draw.pick(MOVE_PHASES) : null,
     disasters: [],
     teams: { zones: draw.pick([1, 1, 2, 3]), replaceAfterMs: draw.pick([2000, 6000]) },
+  };
+}
+
+function drawVolume(seed: number, draw: Draw): Plan {
+  const plan = drawEras(seed, draw);
+  const kinds = [...draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8)), 'blackout'] as const;
+  const faults = Array.from({ length: draw.between(1, 6) }, () =>
+    drawFault(draw, kinds, plan.workMs),
+  );
+  // This one meets the move into the volume.
+  if (draw.percent(40))
+    faults.push({ ...drawFault(draw, ['kill', 'power', 'blackout'], 150), forMs: 1000 });
+  return {
+    ...plan,
+    roles: draw.pick(CLUSTERS),
+    thinkMs: 100,
+    hasArchive: draw.percent(20),
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+    aim: draw.percent(50)
+      ? draw.pick(PHASES.filter((phase) => /^(?:drop|rename|configure)/.test(phase)))
+      : null,
+    disasters: [],
+    volume: drawHabits(draw),
   };
 }
 

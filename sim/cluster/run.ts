@@ -32,6 +32,7 @@ import { checkPlaced } from './teams/placed.ts';
 import { Wanderer, WANDERER, WANDERER_SETTINGS } from './teams/wanderer.ts';
 import { watchMoves } from './teams/watch.ts';
 import { UserChanges } from './users.ts';
+import { VolumeApplication } from './volume/application.ts';
 import type { Workload } from './workload.ts';
 import { type Violation, World } from './world.ts';
 
@@ -118,6 +119,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
 
 function clientsOf(cluster: Cluster, states: States): Workload[] {
   const { world } = cluster;
+  if (world.plan.volume !== undefined) return [new VolumeApplication(cluster, world.plan.volume)];
   return [
     new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
     new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
@@ -167,6 +169,7 @@ async function setUp(cluster: Cluster): Promise<void> {
     await insist(machine, 'list', ({ db }) => db.databases.list());
   const first = cluster.machines[0] as Machine;
   await insist(first, 'add root', ({ db }) => db.users.add('*', { perms: ['all'] }));
+  if (cluster.world.plan.volume !== undefined) return;
   for (const name of [...RECORDED.slice(1), LIMITED, MIGRATED, SHARED])
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
   await insist(first, 'create tables', ({ db }) =>

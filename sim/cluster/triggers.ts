@@ -20,6 +20,10 @@ const jumpsBack: Trigger = ({ faults }) =>
   faults.some((one) => one.kind === 'all-clocks' && jumpOf(one) < 0);
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
+  'volume: a write without a journal is a checkpoint': ({ volume }) =>
+    volume?.journalModes.includes('OFF') === true,
+  'volume: a super-journal decides nothing': ({ volume }) =>
+    volume?.journalModes.includes('WAL') === false,
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
   'teams: relayed pages are out of order': hasReplicas,
@@ -98,6 +102,8 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
+  if (bug !== '' && bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;
+  if (/^volume: .*WAL/.test(bug) && plan.volume?.journalModes.join() !== 'WAL') return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   const copies = bug.includes('side by side') ? 'all' : 'one';
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;

@@ -44,7 +44,8 @@ export type Invariant =
   | 'sleep'
   | 'stream'
   | 'undo'
-  | 'users';
+  | 'users'
+  | 'volume';
 
 /** A broken promise. */
 export interface Violation {

@@ -1,0 +1,187 @@
+import { must } from '../../../src/base/pure/assert.ts';
+import { messageOf } from '../../../src/base/pure/errors.ts';
+import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
+import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
+import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { Notice } from '../../../src/volume/core/protocol.ts';
+import type { Draw } from '../../common/random.ts';
+import { VolumeModel } from '../../volume/model.ts';
+import type { Recording } from '../../volume/recording.ts';
+import { insertOf, type SqliteHabits, TABLE } from '../../volume/sqlite-program.ts';
+import { DAMAGED, ROWS, rowsIn } from '../../volume/view.ts';
+import type { Cluster } from '../cluster.ts';
+import type { Machine, Running } from '../machine.ts';
+import type { Workload } from '../workload.ts';
+import { VolumeCopy } from './copy.ts';
+import { firstFolder, VOLUME } from './folders.ts';
+
+const CLIENT = 'outsider';
+
+/** How long after the faults a copy must run again. One of its requests may first time out. */
+const SOON_MS = 90_000;
+
+/** The file of each database, by the rule for names. */
+const FILES: Readonly<Record<string, string>> = {
+  a: 'a.db',
+  b: 'b.db',
+  'data-sql-a': 'sql/a.db',
+  last: 'last.db',
+};
+
+/** An application under `quorlite run --volume` on every machine, and a client beside it. */
+export class VolumeApplication implements Workload {
+  readonly #cluster: Cluster;
+  readonly #draw: Draw;
+  readonly #model = new VolumeModel(firstFolder());
+  readonly #habits: SqliteHabits;
+  readonly #copies: VolumeCopy[] = [];
+  readonly #supervising = new Set<AssembledNode>();
+  #isOver = false;
+
+  constructor(cluster: Cluster, habits: SqliteHabits) {
+    this.#cluster = cluster;
+    this.#draw = cluster.world.drawFor(CLIENT);
+    this.#habits = habits;
+  }
+
+  async run(): Promise<void> {
+    const { world } = this.#cluster;
+    void this.#superviseAll();
+    while (world.isWorking) {
+      await world.sleep(this.#draw.below(3000));
+      if (this.#copies.length > 0) await this.#interfere();
+    }
+    await this.#idleCopy();
+  }
+
+  /** A new term finds all, can commit, and SQL from outside reads what its files have. */
+  async check(): Promise<void> {
+    const { world } = this.#cluster;
+    (await this.#idleCopy())?.stop(0);
+    await world.sleep(100);
+    const copy = await this.#idleCopy();
+    if (copy !== null) await this.#useOnceMore(copy);
+    for (const one of this.#copies) one.dispose();
+    this.#isOver = true;
+  }
+
+  async #superviseAll(): Promise<void> {
+    for (const cluster = this.#cluster; !this.#isOver; await cluster.world.sleep(100))
+      for (const machine of cluster.members.filter(({ role }) => role !== 'witness')) {
+        const node = machine.running?.node;
+        if (node !== undefined && !this.#supervising.has(node)) void this.#supervise(machine, node);
+      }
+  }
+
+  async #supervise(machine: Machine, node: AssembledNode): Promise<void> {
+    this.#supervising.add(node);
+    const outcome = await machine.ask(async () =>
+      node.application.supervise(
+        await this.#supervisionOf(machine, node),
+        new AbortController().signal,
+      ),
+    );
+    if (outcome.kind === 'error') this.#cluster.world.violate('volume', messageOf(outcome.error));
+  }
+
+  async #supervisionOf(machine: Machine, node: AssembledNode): Promise<Supervision> {
+    const { world } = this.#cluster;
+    const { volumes } = await node.application.share();
+    let stores: readonly VolumeStore[] = [];
+    const onNotice = (_folder: unknown, { path, subject }: Notice): void =>
+      world.violate('volume', subject === 'kept as bytes' ? null : `${path}: ${subject}`);
+    return {
+      runsEverywhere: false,
+      cutOffMs: 10_000,
+      stopMs: 500,
+      restarts: Infinity,
+      check: () => volumes.check(),
+      begin: async (term, signal) => {
+        stores = await volumes.open({ term, signal, onNotice });
+      },
+      start: ({ number: term }) => {
+        const store = must(stores[0], () => 'The volume is not open');
+        const shared = {
+          model: this.#model,
+          habits: this.#habits,
+          draw: world.drawFor(`copy ${term}`),
+        };
+        const copy = new VolumeCopy({ ...shared, world, machine, node, store, term });
+        world.note(machine.id, `starts copy ${term}`);
+        this.#copies.push(copy);
+        return Promise.resolve(copy);
+      },
+    };
+  }
+
+  /** Moves a database's leadership away from the application, or tries to write beside it. */
+  async #interfere(): Promise<void> {
+    const cluster = this.#cluster;
+    const name = this.#draw.pick(['a', folderDatabaseOf(VOLUME)]);
+    const writes = this.#draw.percent(50);
+    const run = async ({ db, node }: Running): Promise<unknown> =>
+      writes
+        ? await db.database(name).execute(`DELETE FROM ${name === 'a' ? 't' : 'entry'}`)
+        : await (await node.databases.find(name)).transferLeadership(null, 1000);
+    const what = `${writes ? 'write to' : 'transfer'} ${name}`;
+    const { kind } = await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what, run });
+    if (writes && kind === 'done')
+      cluster.world.violate('volume', `SQL from outside wrote to ${name}`);
+  }
+
+  async #idleCopy(): Promise<VolumeCopy | null> {
+    const { world } = this.#cluster;
+    const running = (): VolumeCopy[] => this.#copies.filter(({ isRunning }) => isRunning);
+    const complaint = await world.eventually(SOON_MS, () => {
+      const [first, ...others] = running();
+      if (first === undefined || others.length > 0) return `${running().length} copies run`;
+      return first.idle === null ? `a call of copy ${first.parts.term} does not return` : null;
+    });
+    world.violate('volume', complaint);
+    return complaint === null ? (running()[0] as VolumeCopy) : null;
+  }
+
+  async #useOnceMore({ parts: { machine, store }, idle }: VolumeCopy): Promise<void> {
+    const cluster = this.#cluster;
+    const { world } = cluster;
+    const programs = must(idle, () => 'The copy is busy');
+    const run = (): Promise<void> => programs.perform(makeLastFile).then(() => store.settled());
+    const { kind } = await cluster.ask(machine, { client: CLIENT, what: 'make last.db', run });
+    if (kind !== 'done') return world.violate('volume', `the last commit is ${kind}`);
+    const { folder } = programs;
+    const compare = async ({ db }: Running): Promise<void> => {
+      const own = (await db.databases.list()).filter(({ settings }) =>
+        settings.volume?.includes('/'),
+      );
+      if (!own.some(({ name }) => name === 'last'))
+        world.violate('volume', 'last.db is no database');
+      for (const { name } of own) {
+        const path = FILES[name] ?? name;
+        if (!folder.names.has(path)) world.violate('volume', `the database ${name} has no file`);
+        // With a stored journal, SQLite has yet to decide a joint commit.
+        const expected = rowsIn(
+          { ...folder, names: new Map([...folder.names].filter(([one]) => one === path)) },
+          path,
+        );
+        if (expected === DAMAGED || expected === 'no table') continue;
+        const [found] = await db
+          .database(name)
+          .query<{ rows: string }>(ROWS, [], { level: 'linearizable' });
+        world.count('volume read from outside');
+        if (found?.rows !== expected)
+          world.violate('volume', `${name} has ${found?.rows}, and its file ${expected}`);
+      }
+    };
+    const request = { client: CLIENT, what: 'compare the databases', run: compare };
+    world.violate('volume', await cluster.insist(cluster.any(this.#draw), request));
+  }
+}
+
+function makeLastFile(recording: Recording): void {
+  recording.withSqlite((open) => {
+    const connection = open('last.db');
+    connection.exec(`PRAGMA page_size = 4096; ${TABLE}; ${insertOf({ rows: 3, bytes: 100 })}`);
+    connection.close();
+  });
+}

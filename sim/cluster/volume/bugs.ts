@@ -1,0 +1,57 @@
+/** Deliberate bugs in volumes. */
+
+import type { Edit } from '../bugs.ts';
+
+const FINDER = 'volume/core/commit-finder.ts';
+const STORE = 'cluster/volume/store.ts';
+const WAL = 'volume/core/wal-index.ts';
+
+/** The edits of each bug, by its name. */
+export const VOLUME_BUGS: Readonly<Record<string, readonly Edit[]>> = {
+  'volume: an overwritten WAL commit stays': [
+    [WAL, 'changed.addAll(this.#frames.slice(this.#committedFrames, end));', ''],
+  ],
+  'volume: pages that a WAL commit cut off stay away': [
+    [FINDER, 'changed.addAll(pagesAfter({ after: this.#pageCount, last: pageCount }));', ''],
+  ],
+  'volume: a mark in the WAL is a commit': [
+    [WAL, 'if (!isSame(checksum, checksumAt(frame, 16))) return false;', ''],
+  ],
+  'volume: a WAL commit changes the main file': [
+    [FINDER, 'yield* this.main.preserve(changed);', ''],
+  ],
+  'volume: close does not wait': [
+    ['volume/core/volume.ts', 'inode.isWritten && hasBlocks(inode)', 'false'],
+  ],
+  'volume: rename does not wait': [
+    ['volume/core/names.ts', "inode.home === 'store' || replaced?.home === 'store'", 'false'],
+  ],
+  'volume: a commit does not wait': [[FINDER, 'outbox.mustWait = true;', '']],
+  'volume: a write without a journal is a checkpoint': [
+    [FINDER, 'if (this.#wal?.has(page) !== true) return false;', ''],
+  ],
+  'volume: a super-journal decides nothing': [
+    ['volume/core/sqlite-files.ts', 'isSuperJournal(slot.name)', 'false'],
+  ],
+  'volume: a commit overtakes earlier writes': [
+    [
+      'cluster/volume/shipper.ts',
+      'this.#queue.push({',
+      "this.#queue.splice('token' in shipment && this.open?.add ? -1 : Infinity, 0, {",
+    ],
+  ],
+  'volume: a read overtakes a write': [[STORE, 'one.changesBytesOf(question.ino)', 'false']],
+  'volume: a truncation leaves a block whole': [
+    ['cluster/volume/folder-batch.ts', 'if (kept > 0)', 'if (false)'],
+  ],
+  'volume: a retry has a new key': [['cluster/volume/group.ts', 'key ??= this', 'key = this']],
+  'volume: SQL from outside may write': [
+    ['database/machine/machine.ts', 'this.#header?.isOfVolume !== true', 'true'],
+  ],
+  'volume: begins empty although a node has files': [
+    ['cluster/volume/volumes.ts', 'fingerprint === null && owners.length > 0', 'false'],
+  ],
+  'volume: deleted files that were open stay': [
+    ['cluster/volume/folder-table.ts', "['DELETE FROM inode WHERE links = 0'],", ''],
+  ],
+};

@@ -1,0 +1,88 @@
+import { AssertionError } from '../../../src/base/pure/assert.ts';
+import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
+import { sleep } from '../../../src/base/system/waiting.ts';
+import type { Copy } from '../../../src/cluster/application/supervisor.ts';
+import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
+import type { AssembledNode } from '../../../src/node/assemble.ts';
+import { type ProgramParts, Programs } from '../../volume/programs.ts';
+import type { Machine } from '../machine.ts';
+import type { World } from '../world.ts';
+
+/** What a copy runs on. */
+export interface VolumeCopyParts extends Pick<ProgramParts, 'term' | 'model' | 'habits' | 'draw'> {
+  readonly world: World;
+  readonly machine: Machine;
+  readonly node: AssembledNode;
+  readonly store: VolumeStore;
+}
+
+/** Why a store may end: its term or its node has. Any other failure must be waited out. */
+const ENDINGS = /the volume is closed|its node has stopped|no longer active|another copy/;
+
+/** An application on a volume. It ignores a request to stop for as long as it may. */
+export class VolumeCopy implements Copy {
+  readonly exited: Promise<number | null>;
+  readonly parts: VolumeCopyParts;
+  /** Its programs, once they have stopped working by themselves. */
+  idle: Programs | null = null;
+  #programs: Programs | null = null;
+
+  constructor(parts: VolumeCopyParts) {
+    const { store } = parts;
+    this.parts = parts;
+    this.exited = new Promise((resolve) => {
+      if (store.ended.aborted) resolve(null);
+      store.ended.addEventListener('abort', () => resolve(null));
+    });
+    void this.exited.then(() => this.#judge(store.ended.reason));
+    this.#work().catch((error: unknown) => {
+      if (store.ended.aborted && !(error instanceof QuorliteError)) this.#judge(error);
+      store.close(error);
+    });
+  }
+
+  get isRunning(): boolean {
+    const { store, machine, node } = this.parts;
+    return !store.ended.aborted && machine.running?.node === node;
+  }
+
+  stop(graceMs: number): void {
+    this.parts.node.clock.after(graceMs, () => this.parts.store.close());
+  }
+
+  dispose(): void {
+    this.#programs?.dispose();
+  }
+
+  async #work(): Promise<void> {
+    const { world, node, machine, store, draw, term } = this.parts;
+    const given = await store.start();
+    const start = draw.percent(15)
+      ? { ...given, limits: { ...given.limits, commitPages: 12 } }
+      : given;
+    const nowNs = (): bigint => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n;
+    const programs = await Programs.start({ ...this.parts, start, nowNs });
+    this.#programs = programs;
+    world.count('volume compared');
+    while (world.isWorking) {
+      store.ended.throwIfAborted();
+      // The mount's process dies, or a fault hits this machine, in the middle of the next calls.
+      if (draw.percent(5)) this.stop(draw.exponential(draw.pick([2, 20])));
+      if (draw.percent(15)) world.onLocked(machine.number);
+      const did = await programs.step();
+      world.note(`copy ${term}`, did);
+      world.count(`volume ${did}`);
+      if (draw.percent(30)) await sleep(node.clock, draw.exponential(world.plan.thinkMs));
+    }
+    this.idle = programs;
+  }
+
+  #judge(reason: unknown): void {
+    const { world, term } = this.parts;
+    const text = messageOf(reason);
+    world.note(`copy ${term}`, `ends: ${text}`);
+    if (ENDINGS.test(text)) return;
+    const isExplained = reason instanceof AssertionError || !(reason instanceof Error);
+    world.violate('volume', isExplained ? text : String(reason.stack));
+  }
+}

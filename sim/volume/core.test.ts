@@ -1,0 +1,129 @@
+// The core of a volume alone. VOLUME_SEEDS=FROM-TO runs other seeds.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { VolumeLimits } from '../../src/volume/core/protocol.ts';
+import { Randomness, STREAM } from '../common/random.ts';
+import { EMPTY_FOLDER } from './folder.ts';
+import { Crash, MemoryStore } from './memory-store.suite.ts';
+import { VolumeModel } from './model.ts';
+import { drawHabits, Programs } from './programs.ts';
+import type { Recording } from './recording.ts';
+import { insertOf, type SqliteHabits, TABLE } from './sqlite-program.ts';
+
+const [FROM = 0, TO = 0] = (process.env['VOLUME_SEEDS'] ?? '1-4').split('-').map(Number);
+
+function volumeOf(seed: number, given: SqliteHabits | null = null) {
+  const draw = new Randomness(seed).stream(STREAM.client, 0);
+  const parts = {
+    draw,
+    store: new MemoryStore(),
+    model: new VolumeModel(EMPTY_FOLDER),
+    habits: given ?? drawHabits(draw),
+    nowNs: () => 10n ** 18n,
+  };
+  let term = 0;
+  const failOver = (limits: Partial<VolumeLimits> = {}) => {
+    const start = parts.store.start((queued) => draw.between(0, queued));
+    return Programs.start({
+      ...parts,
+      term: ++term,
+      start: { ...start, limits: { ...start.limits, ...limits } },
+    });
+  };
+  return { ...parts, failOver };
+}
+
+function sql(path: string, text: string) {
+  return (recording: Recording) =>
+    recording.withSqlite((open) => {
+      const connection = open(path);
+      connection.exec(`PRAGMA page_size = 4096; ${text}`);
+      connection.close();
+      recording.promise();
+    });
+}
+
+function created({ seen }: MemoryStore): number {
+  return seen.filter((kind) => kind === 'create').length;
+}
+
+for (let seed = FROM; seed <= TO; seed++)
+  test(`a volume keeps its promise through 25 failovers, with seed ${seed}`, async () => {
+    const { store, draw, failOver } = volumeOf(seed);
+    for (let term = 0; term < 25; term++) {
+      const programs = await failOver(draw.percent(20) ? { commitPages: 12 } : {});
+      store.lifetime = draw.below(draw.pick([10, 60, 200]));
+      await assert.rejects(async () => {
+        for (;;) await programs.step();
+      }, Crash);
+      programs.dispose();
+    }
+    assert.ok(!store.notices.includes('repaired'));
+  });
+
+for (const mode of ['WAL', 'DELETE', 'TRUNCATE', 'PERSIST'])
+  test(`a file with the journal mode ${mode} becomes a database once, and stays one`, async () => {
+    const { store, failOver } = volumeOf(FROM, { journalModes: [mode], handlesFiles: false });
+    const programs = await failOver();
+    for (let step = 0; step < 400; step++) await programs.step();
+    const files = [...programs.folder.names.keys()].filter((path) => path.endsWith('.db'));
+    assert.equal(created(store), files.length);
+    assert.equal(store.start((queued) => queued).usage.databases, files.length);
+    assert.deepEqual(store.notices, []);
+  });
+
+test('a backup stays bytes', async () => {
+  const { store, failOver } = volumeOf(1);
+  const programs = await failOver();
+  await programs.perform(
+    sql('a.db', `${TABLE}; ${insertOf({ rows: 50, bytes: 3000 })}; VACUUM INTO 'b.db'`),
+  );
+  await failOver();
+  assert.equal(created(store), 1);
+});
+
+test('SQLite files beyond the limit stay bytes, with a notice', async () => {
+  const { store, failOver } = volumeOf(1);
+  const programs = await failOver({ databases: 1 });
+  for (const path of ['a.db', 'b.db']) await programs.perform(sql(path, TABLE));
+  await failOver();
+  assert.equal(created(store), 1);
+  assert.deepEqual(store.notices, ['kept as bytes']);
+});
+
+test('a call beyond a limit gets ENOSPC, until something is deleted', async () => {
+  const write = (path: string, length: number) => (recording: Recording) => {
+    const handle = recording.open(path);
+    recording.write(handle, 0, new Uint8Array(length));
+    recording.add({ kind: 'close', handle });
+  };
+  const programs = await volumeOf(1).failOver({ bytes: 100, inodes: 3 });
+  await programs.perform(write('x', 100));
+  await assert.rejects(programs.perform(write('y', 1)), /ENOSPC/);
+  await assert.rejects(
+    programs.perform((recording) => recording.open('z')),
+    /ENOSPC/,
+  );
+  await programs.perform((recording) => recording.add({ kind: 'remove', path: 'x' }));
+  await programs.perform(write('z', 100));
+});
+
+test('a database that differs at the end of a WAL is corrected, and reported', async () => {
+  const { store, failOver } = volumeOf(1);
+  const programs = await failOver();
+  await programs.perform(sql('a.db', `${TABLE}; CREATE TABLE u (a)`));
+  const handle = store.handle.bind(store);
+  store.handle = (request) => {
+    if (request.kind !== 'commit' || !request.numbers.includes(2)) return handle(request);
+    store.handle = handle;
+    return Promise.resolve();
+  };
+  const wal = 'PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL';
+  await programs.perform(
+    sql('a.db', `${wal}; INSERT INTO t VALUES (1, 1); INSERT INTO u VALUES (1)`),
+  );
+  await failOver();
+  assert.deepEqual(store.notices, ['repaired']);
+});

@@ -1,0 +1,195 @@
+/**
+ * A folder on an ordinary disk, as an immutable value. It knows nothing of SQLite or of volumes.
+ */
+
+import { must, unreachable } from '../../src/base/pure/assert.ts';
+import { MODE } from '../../src/volume/core/inode.ts';
+
+const CHUNK_BYTES = 4096;
+
+/** The bytes of a file. Versions share their unchanged chunks. */
+export class Content {
+  readonly size: number;
+  readonly #chunks: ReadonlyMap<number, Uint8Array>;
+
+  constructor(size = 0, chunks: ReadonlyMap<number, Uint8Array> = new Map()) {
+    this.size = size;
+    this.#chunks = chunks;
+  }
+
+  /** Returns fewer bytes at the end of the file. */
+  read(position = 0, length: number = this.size): Uint8Array {
+    return this.readPadded(position, Math.max(0, Math.min(length, this.size - position)));
+  }
+
+  /** Returns zeros after the end of the file. */
+  readPadded(position: number, length: number): Uint8Array {
+    const bytes = new Uint8Array(length);
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES - ((position + at) % CHUNK_BYTES)) {
+      const start = (position + at) % CHUNK_BYTES;
+      const chunk = this.#chunks.get(Math.floor((position + at) / CHUNK_BYTES));
+      if (chunk !== undefined) bytes.set(chunk.subarray(start, start + bytes.length - at), at);
+    }
+    return bytes;
+  }
+
+  written(position: number, data: Uint8Array): Content {
+    const chunks = new Map(this.#chunks);
+    for (let at = 0; at < data.length; at += CHUNK_BYTES - ((position + at) % CHUNK_BYTES)) {
+      const start = (position + at) % CHUNK_BYTES;
+      const index = Math.floor((position + at) / CHUNK_BYTES);
+      const chunk = chunks.get(index)?.slice() ?? new Uint8Array(CHUNK_BYTES);
+      chunk.set(data.subarray(at, at + CHUNK_BYTES - start), start);
+      chunks.set(index, chunk);
+    }
+    return new Content(Math.max(this.size, position + data.length), chunks);
+  }
+
+  resized(size: number): Content {
+    const zeroed = this.written(size, new Uint8Array(CHUNK_BYTES));
+    return new Content(
+      size,
+      new Map([...zeroed.#chunks].filter(([index]) => index * CHUNK_BYTES < size)),
+    );
+  }
+}
+
+/** A file, a directory or a symbolic link. */
+export interface ModelInode {
+  readonly mode: number;
+  readonly uid: number;
+  readonly target: string | null;
+  readonly content: Content;
+}
+
+/** A call of a program. It is valid: it would succeed on a disk. */
+export type FileCall =
+  /** Creates the file if it is missing. */
+  | { readonly kind: 'open'; readonly path: string; readonly handle: number }
+  | { readonly kind: 'close' | 'sync'; readonly handle: number }
+  | {
+      readonly kind: 'read';
+      readonly handle: number;
+      readonly position: number;
+      readonly length: number;
+    }
+  | {
+      readonly kind: 'write';
+      readonly handle: number;
+      readonly position: number;
+      readonly data: Uint8Array;
+    }
+  | { readonly kind: 'resize'; readonly handle: number; readonly size: number }
+  | { readonly kind: 'make'; readonly path: string; readonly target: string | null }
+  | { readonly kind: 'remove'; readonly path: string }
+  | {
+      readonly kind: 'own';
+      readonly path: string;
+      readonly permissions: number;
+      readonly uid: number;
+    }
+  | { readonly kind: 'link' | 'rename' | 'exchange'; readonly path: string; readonly to: string };
+
+/** The names of a folder, and its open files, each with the index of its inode. */
+export interface Folder {
+  readonly names: ReadonlyMap<string, number>;
+  readonly handles: ReadonlyMap<number, number>;
+  readonly inodes: readonly ModelInode[];
+}
+
+/** A folder without files. */
+export const EMPTY_FOLDER: Folder = { names: new Map(), handles: new Map(), inodes: [] };
+
+/** Returns the inode that a call makes. Without a target, `make` makes a directory. */
+export function madeBy(call: Extract<FileCall, { kind: 'open' | 'make' }>): ModelInode {
+  const target = call.kind === 'make' ? call.target : null;
+  const type = call.kind === 'open' ? MODE.file : target === null ? MODE.directory : MODE.symlink;
+  return { mode: type | 0o755, uid: 0, target, content: new Content() };
+}
+
+/** Returns the inode of a path or of an open file. */
+export function inodeAt(folder: Folder, key: string | number): ModelInode {
+  return folder.inodes[indexOf(folder, key)] as ModelInode;
+}
+
+/** Returns the folder after a call. */
+export function after(folder: Folder, call: FileCall): Folder {
+  switch (call.kind) {
+    case 'open': {
+      const next = folder.names.has(call.path) ? folder : withNew(folder, call.path, madeBy(call));
+      return { ...next, handles: new Map(next.handles).set(call.handle, indexOf(next, call.path)) };
+    }
+    case 'close':
+      return { ...folder, handles: without(folder.handles, call.handle) };
+    case 'sync':
+    case 'read':
+      return folder;
+    case 'write':
+      return changed(folder, call.handle, ({ content }) => ({
+        content: content.written(call.position, call.data),
+      }));
+    case 'resize':
+      return changed(folder, call.handle, ({ content }) => ({
+        content: content.resized(call.size),
+      }));
+    case 'make':
+      return withNew(folder, call.path, madeBy(call));
+    case 'remove':
+      return { ...folder, names: without(folder.names, call.path) };
+    case 'own':
+      return changed(folder, call.path, ({ mode }) => ({
+        mode: (mode & MODE.type) | call.permissions,
+        uid: call.uid,
+      }));
+    case 'link':
+      return { ...folder, names: new Map(folder.names).set(call.to, indexOf(folder, call.path)) };
+    case 'rename':
+    case 'exchange':
+      return moved(folder, call);
+    default:
+      return unreachable(call);
+  }
+}
+
+/** Whether `path` is `top`, or below it. */
+export function isUnder(path: string, top: string): boolean {
+  return `${path}/`.startsWith(`${top}/`);
+}
+
+function moved(folder: Folder, { kind, path, to }: Extract<FileCall, { to: string }>): Folder {
+  const names = new Map<string, number>();
+  for (const [name, index] of folder.names) {
+    if (isUnder(name, path)) names.set(to + name.slice(path.length), index);
+    else if (!isUnder(name, to)) names.set(name, index);
+    else if (kind === 'exchange') names.set(path + name.slice(to.length), index);
+  }
+  return { ...folder, names };
+}
+
+function indexOf({ names, handles }: Folder, key: string | number): number {
+  return must(
+    typeof key === 'string' ? names.get(key) : handles.get(key),
+    () => `The model lacks ${key}`,
+  );
+}
+
+function withNew(folder: Folder, path: string, inode: ModelInode): Folder {
+  const names = new Map(folder.names).set(path, folder.inodes.length);
+  return { ...folder, names, inodes: [...folder.inodes, inode] };
+}
+
+function changed(
+  folder: Folder,
+  key: string | number,
+  change: (inode: ModelInode) => Partial<ModelInode>,
+): Folder {
+  const inode = inodeAt(folder, key);
+  return {
+    ...folder,
+    inodes: folder.inodes.with(indexOf(folder, key), { ...inode, ...change(inode) }),
+  };
+}
+
+function without<K>(map: ReadonlyMap<K, number>, key: K): Map<K, number> {
+  return new Map([...map].filter(([other]) => other !== key));
+}

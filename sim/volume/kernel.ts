@@ -1,0 +1,197 @@
+import { posix } from 'node:path';
+
+import { assert, must, unreachable } from '../../src/base/pure/assert.ts';
+import type { VolumeStore } from '../../src/cluster/volume/store.ts';
+import { MODE } from '../../src/volume/core/inode.ts';
+import type { Scratch } from '../../src/volume/core/ports.ts';
+import {
+  type Attributes,
+  type InodeNumber,
+  PIECE_BYTES,
+  ROOT,
+  type Steps,
+  type VolumeStart,
+} from '../../src/volume/core/protocol.ts';
+import { type EntryName, Volume } from '../../src/volume/core/volume.ts';
+import { Content, type FileCall, type Folder, madeBy, type ModelInode } from './folder.ts';
+
+/** The store of a volume, as a mount uses it. */
+export type StorePort = Pick<VolumeStore, 'handle' | 'durable'>;
+
+/** Makes file calls on a volume's core, as the kernel and the mount do. It caches nothing. */
+export class SimulatedKernel {
+  readonly #volume: Volume;
+  readonly #store: StorePort;
+  readonly #handles = new Map<number, InodeNumber>();
+  /** The inodes that the current call has looked up. */
+  #known: InodeNumber[] = [];
+
+  constructor(store: StorePort, start: VolumeStart, nowNs: () => bigint) {
+    this.#store = store;
+    this.#volume = new Volume(start, { scratch: memoryScratch(), excluded: null, nowNs });
+  }
+
+  /** Resolves when the call returns, with the bytes of a read. */
+  async call(call: FileCall): Promise<unknown> {
+    const result = await this.#run(this.#steps(call));
+    await this.#run(this.#cleanUp(call));
+    return result;
+  }
+
+  /** Reads the whole volume. */
+  async readAll(): Promise<Folder> {
+    const found = new Map<string, Attributes>();
+    await this.#run(this.#walk(ROOT, '', found));
+    const distinct = [...new Set(found.values())];
+    const inodes: ModelInode[] = [];
+    for (const inode of distinct) {
+      const { mode, uid, target, links } = inode;
+      const names = [...found.values()].filter((other) => other === inode).length;
+      assert(isDirectory(inode) || links === names, () => `${names} names have ${links} links`);
+      inodes.push({ mode, uid, target, content: await this.#run(this.#contentOf(inode)) });
+    }
+    const { usedInodes } = this.#volume.space();
+    assert(usedInodes === distinct.length + 1, () => `The store has ${usedInodes} inodes`);
+    const names = new Map([...found].map(([path, inode]) => [path, distinct.indexOf(inode)]));
+    return { names, inodes, handles: new Map() };
+  }
+
+  async #run<T>(call: Steps<T>): Promise<T> {
+    const steps = this.#volume.run(call);
+    let step = steps.next();
+    while (step.done !== true)
+      step = steps.next(await this.#store.handle(structuredClone(step.value)));
+    const outcome = step.value;
+    assert(outcome.kind === 'done', () => `A valid call was refused: ${JSON.stringify(outcome)}`);
+    if (outcome.mustWait) await this.#store.durable();
+    return outcome.value;
+  }
+
+  *#steps(call: FileCall): Steps<unknown> {
+    const volume = this.#volume;
+    switch (call.kind) {
+      case 'open':
+        return yield* this.#open(call);
+      case 'close':
+        return volume.flush(this.#inoOf(call));
+      case 'sync':
+        return volume.sync(this.#inoOf(call));
+      case 'read':
+        return yield* volume.read(this.#inoOf(call), call);
+      case 'write':
+        return yield* volume.write(this.#inoOf(call), { ...call, isMapped: false });
+      case 'resize':
+        return yield* volume.setAttributes(this.#inoOf(call), { size: call.size });
+      case 'make':
+        return this.#know(
+          yield* volume.make(yield* this.#nameOf(call.path), {
+            ...madeBy(call),
+            gid: 0,
+            device: 0,
+          }),
+        );
+      case 'remove':
+        yield* this.#find(call.path);
+        return yield* volume.remove(yield* this.#nameOf(call.path));
+      case 'own':
+        return yield* volume.setAttributes(yield* this.#find(call.path), {
+          mode: call.permissions,
+          uid: call.uid,
+        });
+      case 'link':
+        return this.#know(
+          yield* volume.link(yield* this.#find(call.path), yield* this.#nameOf(call.to)),
+        );
+      case 'rename':
+      case 'exchange': {
+        const mode = call.kind === 'rename' ? 'replace' : 'exchange';
+        return yield* volume.rename(
+          yield* this.#nameOf(call.path),
+          yield* this.#nameOf(call.to),
+          mode,
+        );
+      }
+      default:
+        return unreachable(call);
+    }
+  }
+
+  /** What the kernel does after a call has returned. */
+  *#cleanUp(call: FileCall): Steps {
+    if (call.kind === 'close') yield* this.#volume.release(this.#inoOf(call));
+    for (const ino of this.#known) this.#volume.forget(ino, 1);
+    this.#known = [];
+  }
+
+  *#open(call: Extract<FileCall, { kind: 'open' }>): Steps {
+    const name = yield* this.#nameOf(call.path);
+    const found = yield* this.#volume.lookup(name);
+    if (found !== null) yield* this.#volume.open(found.ino);
+    const inode =
+      found ?? (yield* this.#volume.create(name, { ...madeBy(call), gid: 0, device: 0 }));
+    this.#handles.set(call.handle, this.#know(inode));
+  }
+
+  *#walk(parent: InodeNumber, prefix: string, found: Map<string, Attributes>): Steps {
+    const entries = (yield* this.#volume.list(parent)).slice(2);
+    const { links } = this.#volume.attributes(parent);
+    const directories = entries.filter(([, inode]) => isDirectory(inode)).length;
+    assert(links === 2 + directories, () => `${prefix} has ${links} links`);
+    for (const [name] of entries) {
+      const inode = must(
+        yield* this.#volume.lookup({ parent, name }),
+        () => `${name} is only listed`,
+      );
+      found.set(prefix + name, inode);
+      if (isDirectory(inode)) yield* this.#walk(inode.ino, `${prefix}${name}/`, found);
+    }
+  }
+
+  *#contentOf({ ino, mode, size }: Attributes): Steps<Content> {
+    let content = new Content();
+    if ((mode & MODE.type) !== MODE.file) return content;
+    yield* this.#volume.open(ino);
+    for (let position = 0; position < size; position += PIECE_BYTES)
+      content = content.written(
+        position,
+        yield* this.#volume.read(ino, { position, length: PIECE_BYTES }),
+      );
+    return content;
+  }
+
+  *#nameOf(path: string): Steps<EntryName> {
+    const parent = path.includes('/') ? yield* this.#find(posix.dirname(path)) : ROOT;
+    return { parent, name: posix.basename(path) };
+  }
+
+  *#find(path: string): Steps<InodeNumber> {
+    return this.#know(
+      must(yield* this.#volume.lookup(yield* this.#nameOf(path)), () => `The volume lacks ${path}`),
+    );
+  }
+
+  #know({ ino }: Attributes): InodeNumber {
+    this.#known.push(ino);
+    return ino;
+  }
+
+  #inoOf({ handle }: { readonly handle: number }): InodeNumber {
+    return must(this.#handles.get(handle), () => `Handle ${handle} is not open`);
+  }
+}
+
+function isDirectory({ mode }: Pick<Attributes, 'mode'>): boolean {
+  return (mode & MODE.type) === MODE.directory;
+}
+
+function memoryScratch(): Scratch {
+  const files = new Map<InodeNumber, Content>();
+  const contentOf = (ino: InodeNumber): Content => files.get(ino) ?? new Content();
+  return {
+    read: (ino, { position, length }) => contentOf(ino).readPadded(position, length),
+    write: (ino, position, data) => void files.set(ino, contentOf(ino).written(position, data)),
+    resize: (ino, size) => void files.set(ino, contentOf(ino).resized(size)),
+    remove: (ino) => void files.delete(ino),
+    freeBytes: () => Infinity,
+  };
+}

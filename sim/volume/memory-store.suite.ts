@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict';
+
+import { volumeLimits } from '../../src/cluster/volume/limits.ts';
+import { toPlain } from '../../src/sqlite/pages/first-page.ts';
+import { MODE } from '../../src/volume/core/inode.ts';
+import { pageAt } from '../../src/volume/core/page-set.ts';
+import {
+  type FolderChange,
+  type Message,
+  PAGE_BYTES,
+  type Question,
+  ROOT,
+  type StoredInode,
+  type StoreRequest,
+  type VolumeStart,
+} from '../../src/volume/core/protocol.ts';
+import { statedBytes } from '../../src/volume/core/sqlite-format.ts';
+import { Content } from './folder.ts';
+
+const ROOT_INODE: StoredInode = {
+  ino: ROOT,
+  mode: MODE.directory,
+  uid: 0,
+  gid: 0,
+  links: 2,
+  size: 0,
+  device: 0,
+  atimeNs: 0n,
+  mtimeNs: 0n,
+  ctimeNs: 0n,
+  target: null,
+  database: null,
+};
+
+/** Thrown in place of the message at which the machine dies. */
+export class Crash extends Error {}
+
+/** A store without a cluster, so that a test can fail over thousands of times. */
+export class MemoryStore {
+  /** How many more messages it takes. */
+  lifetime = Infinity;
+  /** All messages, also the lost ones. */
+  readonly seen: Message['kind'][] = [];
+  readonly notices: string[] = [];
+  readonly #inodes = new Map([[ROOT, ROOT_INODE]]);
+  readonly #entries = new Map<string, number>();
+  readonly #contents = new Map<number | string, Content>();
+  #queue: Message[] = [];
+  #commit: Extract<Message, { kind: 'commit' }>[] = [];
+  #starts = 0;
+
+  /** Begins a term, after a failure that `survivors` of the queued messages have survived. */
+  start(survivors: (queued: number) => number): VolumeStart {
+    this.#queue.length = survivors(this.#queue.length);
+    this.#drain();
+    this.#commit = [];
+    for (const { ino, links, database } of this.#inodes.values()) {
+      if (links === 0) this.#inodes.delete(ino);
+      if (links === 0 || database !== null) this.#contents.delete(ino);
+    }
+    const plain = [...this.#inodes.values()].filter(({ database }) => database === null);
+    const bytes = plain.reduce((sum, { size }) => sum + size, 0);
+    return {
+      root: this.#inodes.get(ROOT) as StoredInode,
+      nextIno: Math.max(...this.#inodes.keys()) + 1,
+      usage: { bytes, inodes: this.#inodes.size, databases: this.#inodes.size - plain.length },
+      limits: volumeLimits(),
+      tokenPrefix: `${this.#starts++}.`,
+    };
+  }
+
+  handle(request: StoreRequest): Promise<unknown> {
+    if (request.kind === 'question') return Promise.resolve(this.#answer(request.question));
+    if (this.lifetime-- <= 0) throw new Crash();
+    this.seen.push(request.kind);
+    this.#queue.push(request);
+    return Promise.resolve();
+  }
+
+  durable(): Promise<void> {
+    this.#drain();
+    return Promise.resolve();
+  }
+
+  #answer(question: Question): unknown {
+    if (question.kind === 'list') {
+      const prefix = `${question.ino}/`;
+      const own = [...this.#entries].filter(([key]) => key.startsWith(prefix));
+      return {
+        entries: own.map(([key, ino]) => ({
+          name: key.slice(prefix.length),
+          inode: this.#inodes.get(ino),
+        })),
+        hasMore: false,
+      };
+    }
+    this.#drain();
+    if (question.kind === 'bytes')
+      return this.#of(question.ino).readPadded(question.position, question.length);
+    const pages = this.#of(question.token);
+    if (question.kind === 'page count') return pages.size / PAGE_BYTES;
+    assert.ok(question.numbers.every((page) => page * PAGE_BYTES <= pages.size));
+    const data = Buffer.concat(
+      question.numbers.map((page) => pages.read((page - 1) * PAGE_BYTES, PAGE_BYTES)),
+    );
+    if (question.numbers[0] === 1) toPlain(data, false);
+    return data;
+  }
+
+  #drain(): void {
+    for (const message of this.#queue) {
+      if (message.kind === 'changes') for (const change of message.changes) this.#change(change);
+      if (message.kind === 'notice') this.notices.push(message.subject);
+      if (message.kind === 'fill')
+        this.#write(message.token, this.#of(message.token).size, message.data);
+      if (message.kind === 'commit') this.#commit.push(message);
+      if (message.kind === 'commit' && message.isLast) this.#endCommit(message.token);
+    }
+    this.#queue = [];
+  }
+
+  #endCommit(token: string): void {
+    for (const { numbers, data } of this.#commit.splice(0))
+      for (const [at, page] of numbers.entries()) {
+        assert.ok((page - 1) * PAGE_BYTES <= this.#of(token).size, 'a commit leaves a gap');
+        this.#write(token, (page - 1) * PAGE_BYTES, pageAt(data, at));
+      }
+    const size = statedBytes(this.#of(token).read(0, 100));
+    assert.ok(size <= this.#of(token).size, 'a commit lacks its last pages');
+    this.#contents.set(token, this.#of(token).resized(size));
+  }
+
+  #change(change: FolderChange): void {
+    if (change.kind === 'inode') this.#inodes.set(change.inode.ino, change.inode);
+    if (change.kind === 'remove') this.#inodes.delete(change.ino);
+    if (change.kind === 'link') this.#entries.set(`${change.parent}/${change.name}`, change.ino);
+    if (change.kind === 'unlink')
+      assert.ok(this.#entries.delete(`${change.parent}/${change.name}`));
+    if (change.kind === 'write') this.#write(change.ino, change.position, change.data);
+    if (change.kind === 'cut')
+      this.#contents.set(change.ino, this.#of(change.ino).resized(change.size));
+    if (change.kind === 'release') assert.ok(this.#contents.delete(change.token));
+  }
+
+  #write(key: number | string, position: number, data: Uint8Array): void {
+    this.#contents.set(key, this.#of(key).written(position, data));
+  }
+
+  #of(key: number | string): Content {
+    return this.#contents.get(key) ?? new Content();
+  }
+}

@@ -1,0 +1,104 @@
+import { assert } from '../../src/base/pure/assert.ts';
+import type { VolumeStart } from '../../src/volume/core/protocol.ts';
+import type { Draw } from '../common/random.ts';
+import { FileProgram } from './file-program.ts';
+import { type Folder, inodeAt } from './folder.ts';
+import { SimulatedKernel, type StorePort } from './kernel.ts';
+import type { VolumeModel } from './model.ts';
+import { type RecordedCall, Recording } from './recording.ts';
+import { type SqliteHabits, SqliteProgram } from './sqlite-program.ts';
+
+/** What the programs of one term run on. */
+export interface ProgramParts {
+  readonly term: number;
+  readonly store: StorePort;
+  readonly start: VolumeStart;
+  readonly model: VolumeModel;
+  readonly habits: SqliteHabits;
+  readonly draw: Draw;
+  readonly nowNs: () => bigint;
+}
+
+const JOURNAL_MODES = [
+  ['WAL'],
+  ['WAL'],
+  ['DELETE', 'TRUNCATE', 'PERSIST'],
+  ['WAL', 'WAL', 'DELETE', 'TRUNCATE', 'PERSIST', 'MEMORY', 'OFF'],
+];
+
+/** Returns the habits of one application. */
+export function drawHabits(draw: Draw): SqliteHabits {
+  return { journalModes: draw.pick(JOURNAL_MODES), handlesFiles: draw.percent(60) };
+}
+
+/** The programs of one term on a volume. A broken promise fails an assertion. */
+export class Programs {
+  readonly #parts: ProgramParts;
+  readonly #kernel: SimulatedKernel;
+  readonly #recording: Recording;
+  readonly #files: FileProgram;
+  readonly #sqlite: SqliteProgram;
+
+  /**
+   * Compares the volume with the model. Another core reads it, so that the programs' starts cold.
+   */
+  static async start(parts: ProgramParts): Promise<Programs> {
+    const { store, start, nowNs, model, term } = parts;
+    const found = await new SimulatedKernel(store, start, nowNs).readAll();
+    check(model.onFound(term, found));
+    return new Programs(parts, found);
+  }
+
+  constructor(parts: ProgramParts, found: Folder) {
+    const { store, start, nowNs, draw, habits } = parts;
+    this.#parts = parts;
+    this.#kernel = new SimulatedKernel(store, start, nowNs);
+    this.#recording = new Recording(found, draw);
+    this.#files = new FileProgram(this.#recording, draw);
+    this.#sqlite = new SqliteProgram(this.#recording, draw, habits);
+  }
+
+  get folder(): Folder {
+    return this.#recording.folder;
+  }
+
+  /** Lets a program do one thing, and returns what. */
+  step(): Promise<string> {
+    return this.perform((recording) => {
+      if (!recording.folder.names.has('sql'))
+        recording.add({ kind: 'make', path: 'sql', target: null });
+      else if (this.#parts.draw.percent(55)) this.#files.step();
+      else return `SQLite ${this.#sqlite.step()}`;
+      return 'file call';
+    });
+  }
+
+  /** Records the calls of `program`, and makes them on the volume. */
+  async perform<T>(program: (recording: Recording) => T): Promise<T> {
+    const result = program(this.#recording);
+    for (const recorded of this.#recording.calls.splice(0)) await this.#call(recorded);
+    return result;
+  }
+
+  /** Frees SQLite's memory. The volume sees nothing of that. */
+  dispose(): void {
+    this.#sqlite.close();
+  }
+
+  async #call({ call, folder, isPromise }: RecordedCall): Promise<void> {
+    const { model, term } = this.#parts;
+    model.onCall(term, folder);
+    const result = await this.#kernel.call(call);
+    if (isPromise) check(model.onPromise(term, folder));
+    if (call.kind !== 'read') return;
+    const expected = inodeAt(folder, call.handle).content.read(call.position, call.length);
+    assert(
+      Buffer.compare(result as Uint8Array, expected) === 0,
+      () => `Wrong bytes for ${JSON.stringify(call)}`,
+    );
+  }
+}
+
+function check(violation: string | null): void {
+  assert(violation === null, () => String(violation));
+}
