@@ -23,6 +23,7 @@ import type { Statement, Work } from '../../sqlite/request/command.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
+import { isQuery } from '../../sqlite/text/is-query.ts';
 import { KeptChanges } from '../changes/kept-changes.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { PageSource } from '../replicas/page-source.ts';
@@ -180,10 +181,10 @@ export class DatabaseMachine implements Machine {
     if (known !== null) return { kind: 'done', result: known };
     if (!continues && !this.accepts(epoch)) return { kind: 'refused', error: moved() };
     if (isDeposed(given.writer, this.#header)) return { kind: 'refused', error: deposed() };
-    if (!continues && this.#bypassesVolume(given))
-      return { kind: 'refused', error: ownedByVolume() };
+    const admitted = this.#admitted(given);
+    if (admitted === null) return { kind: 'refused', error: ownedByVolume() };
     if (!continues) this.#abandon();
-    const work = onConnection(given, 'write', mayStayOpen);
+    const work = onConnection(admitted, 'write', mayStayOpen);
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
     // statements could commit separately, run it on a worker thread, which commits them together.
     const isWhole = key !== null && mayCommitParts(work);
@@ -405,10 +406,17 @@ export class DatabaseMachine implements Machine {
     this.#copies.close();
   }
 
-  /** Whether `work` could change or lock a volume's database, unknown to the kernel's cache. */
-  #bypassesVolume({ writer, statements, rights, isPages, isScript }: Work): boolean {
-    if (this.#header?.isOfVolume !== true || writer !== undefined) return false;
-    return isPages === true || isScript === true || !this.onlyReads(statements, rights);
+  /**
+   * Returns what may run of `work`, or null. A volume's database takes writes only from its mount,
+   * but clients also send a query here if it is long, or has an error.
+   */
+  #admitted(work: Work): Work | null {
+    const { writer, statements, rights, isScript } = work;
+    const isOwn = writer !== undefined || this.#transaction !== null;
+    if (this.#header?.isOfVolume !== true || isOwn) return work;
+    const reads = statements.every(isQuery) || this.onlyReads(statements, rights);
+    if (!reads || isScript === true) return null;
+    return { ...work, rights: { reads: rights?.reads ?? null, writes: [] } };
   }
 
   #facts(changed: Partial<State> = {}): CheckpointInfo {
