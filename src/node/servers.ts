@@ -120,6 +120,8 @@ function reportsOf(
       ...sidecar?.sections(),
     }),
     isActive: (): boolean => application.isActive,
+    snapshotOfVolume: async (name: string) =>
+      (await application.share()).volumes.snapshots.take(name),
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
     readiness: sidecar?.readiness.bind(sidecar),
     writeMetrics: (out: Exposition): void => {

@@ -19,6 +19,7 @@ import { monitoringRoutes } from './admin/monitoring-routes.ts';
 import { placementRoutes } from './admin/placement-routes.ts';
 import { profileRoutes } from './admin/profile-routes.ts';
 import { userRoutes } from './admin/user-routes.ts';
+import { volumeRoutes, type VolumeRoutesOptions } from './admin/volume-routes.ts';
 import { changeRoutes } from './changes/routes.ts';
 import { ChangeSockets } from './changes/sockets.ts';
 import { Gate, type GateOptions } from './common/gate.ts';
@@ -76,6 +77,7 @@ export interface HttpServerOptions extends GateOptions {
   readonly readiness?: MoreChecks | undefined;
   /** Whether this node runs the application, for `/active`. Default: no. */
   readonly isActive?: () => boolean;
+  readonly snapshotOfVolume?: NonNullable<VolumeRoutesOptions['snapshotOfVolume']>;
   readonly writeMetrics?: MonitoringSources['writeMore'];
   /** The server's size, connection and time limits. Usually `DEFAULT_HTTP_LIMITS`. */
   readonly limits: HttpLimits;
@@ -144,6 +146,7 @@ export class HttpServer {
       ...tursoRoutes({ answers, subscribers: this.#subscribers }),
       ...libsqlRoutes(answers, databases),
       ...databaseRoutes(databases, answers),
+      ...volumeRoutes(answers, options),
       ...placementRoutes(databases.placement, answers),
       ...loadRoutes(databases, answers),
       ...userRoutes(options.directory, answers),

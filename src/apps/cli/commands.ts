@@ -25,6 +25,7 @@ import { runOptions } from './run-command/options.ts';
 import { serveOptions } from './serve/options.ts';
 import { addMarmotCommand, addSidecarCommands } from './sidecar/commands.ts';
 import { addUserCommands } from './user/commands.ts';
+import { addVolumeCommands } from './volume/commands.ts';
 
 /**
  * Adds all commands, in the order of `--help`. Each implementation is imported only when it runs,
@@ -207,6 +208,7 @@ function addBackups(program: Command, onExit: (code: number) => void): void {
     onExit,
   );
   addArchiveCommands(program, onExit);
+  addVolumeCommands(program, onExit);
   addCommand(
     program,
     {

@@ -1,5 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
+import { isFolderDatabase } from '../catalog/names.ts';
 import { DATABASE_PERMISSIONS, type Permission } from './permission.ts';
 import type { DatabaseGrant, Grants } from './user.ts';
 
@@ -71,7 +72,8 @@ export function accessOf(grants: readonly Grants[]): Access {
     );
   return {
     permits: (permission, database) =>
-      isWhole(permission, database) || tablesWith(permission, database).length > 0,
+      !isForAdministrators(permission, database) &&
+      (isWhole(permission, database) || tablesWith(permission, database).length > 0),
     rightsOn: (database, use) => {
       if (isWhole(use, database)) return undefined;
       const readable = tablesWith('query', database);
@@ -83,6 +85,11 @@ export function accessOf(grants: readonly Grants[]): Access {
       return { reads, writes };
     },
   };
+}
+
+/** The files of a volume include the application's keys and programs, so they need `all`. */
+export function isForAdministrators(permission: Permission, database: string): boolean {
+  return isFolderDatabase(database) && DATABASE_PERMISSIONS.includes(permission);
 }
 
 function has(perms: readonly Permission[], permission: Permission): boolean {

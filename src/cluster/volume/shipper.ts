@@ -34,6 +34,8 @@ export class Shipper<S extends { readonly bytes: number }> {
   /** Whether the first of the queue is on its way. */
   #isSending = false;
   #timer: Timer | null = null;
+  /** Ends the pause, if there is one. */
+  #pause: Timer | null = null;
 
   constructor(options: ShipperOptions<S>) {
     const { signal } = options.ending;
@@ -81,6 +83,17 @@ export class Shipper<S extends { readonly bytes: number }> {
     }
   }
 
+  /** Begins no shipment for `ms`. Resolves when none is on its way. */
+  async pause(ms: number): Promise<void> {
+    this.#pause?.cancel();
+    this.#pause = this.#options.clock.after(ms, () => {
+      this.#pause = null;
+      this.#sendNext();
+    });
+    if (this.#isSending)
+      await Promise.allSettled(this.#queue.slice(0, 1).map(({ done }) => done.promise));
+  }
+
   get #last(): Queued<S> {
     return must(this.#queue.at(-1), () => 'The queue is empty');
   }
@@ -94,7 +107,8 @@ export class Shipper<S extends { readonly bytes: number }> {
   #sendNext(): void {
     const { send, ending } = this.#options;
     const [first, second] = this.#queue;
-    if (this.#isSending || first === undefined || (!first.isUrgent && second === undefined)) return;
+    if (this.#isSending || this.#pause !== null) return;
+    if (first === undefined || (!first.isUrgent && second === undefined)) return;
     this.#isSending = true;
     const onSent = (): void => {
       this.#isSending = false;

@@ -117,6 +117,11 @@ export class VolumeStore {
     await this.#tidying;
   }
 
+  /** See `Shipper.pause`. */
+  pause(ms: number): Promise<void> {
+    return this.#shipper.pause(ms);
+  }
+
   /** Sends nothing more. */
   close(reason: unknown = new Error('the volume is closed')): void {
     this.#ending.abort(reason);

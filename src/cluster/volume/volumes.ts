@@ -26,6 +26,7 @@ import { FOLDER_FORMAT, type VolumeRow } from './folder-schema.ts';
 import { lastRowsOf, type VolumeParts } from './group.ts';
 import type { FolderState, LocalFolder } from './local-folder.ts';
 import { MoveIn, type MoveInSource } from './move-in.ts';
+import { VolumeSnapshots } from './snapshots.ts';
 import { VolumeStore } from './store.ts';
 
 /** What a node knows of its application. */
@@ -57,6 +58,8 @@ const SURVEY_MS = 21_600_000;
 
 /** The volumes of the application, as one node knows them. */
 export class Volumes {
+  readonly snapshots: VolumeSnapshots;
+  readonly #stores = new Map<string, VolumeStore>();
   readonly #parts: VolumeParts;
   readonly #sources: VolumeSources;
   readonly #peers: Peers<string>;
@@ -68,6 +71,7 @@ export class Volumes {
   constructor(parts: VolumeParts, sources: VolumeSources) {
     this.#parts = parts;
     this.#sources = sources;
+    this.snapshots = new VolumeSnapshots(parts, this.#stores);
     this.#peers = new Peers(parts.node, TOPIC.volumeFolder, async (name) =>
       encodeText(JSON.stringify(await this.#answer(name))),
     );
@@ -108,6 +112,7 @@ export class Volumes {
           onNotice: (notice) => onNotice(folder, notice),
         });
         stores.push(store);
+        this.#stores.set(name, store);
         await this.#prepare(store, folder);
       }
       signal.throwIfAborted();

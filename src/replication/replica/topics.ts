@@ -51,6 +51,8 @@ export const TOPIC = {
   applicationFiles: 41,
   /** Asks a node what it has in the folder of a volume. */
   volumeFolder: 50,
+  /** Asks the active node to hold back the commits of a volume for a moment. */
+  volumePause: 51,
   /** Passes a request on to a node that has a copy of its database. */
   relay: 43,
   /** Sends back a piece of a long answer to `relay`. */

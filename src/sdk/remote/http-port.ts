@@ -37,6 +37,9 @@ const ONLY_READS = /^\s*(?:select|values|explain)\b[^;]*;?\s*$/i;
  */
 const VACUUM_MS = 3_600_000;
 
+/** How long a node may take to wake all databases of a volume. */
+const SNAPSHOT_MS = 60_000;
+
 /** Time limit for rolling back an abandoned transaction. */
 const ABANDON_MS = 5_000;
 
@@ -179,6 +182,23 @@ export class HttpPort implements Port, AsyncDisposable {
     });
     if (stream !== null && signal !== null) addAbortSignal(signal, stream);
     return { index, pieces: Readable.from(backupChunks(stream ?? [])) };
+  }
+
+  /** Returns the bytes of a volume at one moment, which `quorlite volume export` unpacks. */
+  async volumeSnapshot(volume: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
+    const task = {
+      method: 'GET',
+      target: `/volumes/${encodeURIComponent(volume)}`,
+      body: null,
+      signal,
+    } as const;
+    const { stream } = await this.#send({
+      ...task,
+      timeoutMs: SNAPSHOT_MS,
+      usesFullTimeout: true,
+      streams: true,
+    });
+    return backupChunks(stream === null ? [] : addAbortSignal(signal, stream));
   }
 
   async changes(question: ChangesQuestion): Promise<ChangesPart> {

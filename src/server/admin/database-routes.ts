@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { isFolderDatabase } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
 import { type Access, AccessError } from '../../cluster/users/access.ts';
 import type { Permission } from '../../cluster/users/permission.ts';
@@ -138,13 +139,20 @@ function checkHasAll(access: Access, permissions: readonly Permission[], name: s
   throw new AccessError('no-permission', text);
 }
 
-/** Decodes the path after `/databases/`. @throws {QuorliteError} `invalid-request` */
-function nameIn({ target }: Admitted): string {
-  const text = target.path.slice('/databases/'.length);
+/** Returns the path after `/databases/`. Only an administrator may manage a volume's files. */
+function nameIn({ target, access }: Admitted): string {
+  const name = decodeName(target.path, '/databases/');
+  if (isFolderDatabase(name)) checkPermissions(access, ['all'], name.replace(/\/.*/s, ''));
+  return name;
+}
+
+/** Decodes what follows `prefix` in a path. @throws {QuorliteError} `invalid-request` */
+export function decodeName(path: string, prefix: string): string {
+  const text = path.slice(prefix.length);
   try {
     return decodeURIComponent(text);
   } catch (cause) {
-    const message = `Cannot read the name of a database in ${target.path}: a "%" is not escaped`;
+    const message = `Cannot read the name of a database in ${path}: a "%" is not escaped`;
     throw new QuorliteError('invalid-request', message, { cause });
   }
 }

@@ -15,7 +15,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
-import { type Access, AccessError } from '../../cluster/users/access.ts';
+import { type Access, AccessError, isForAdministrators } from '../../cluster/users/access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from '../../cluster/users/permission.ts';
 import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -133,7 +133,10 @@ export function checkPermissions(
     ? `on the database ${database}`
     : 'on the cluster';
   const remedy = remedyOf(access, missing, permissions.includes('query'));
-  const text = `the request needs the ${missing} permission ${place}${remedy}`;
+  const needed = isForAdministrators(missing, database)
+    ? 'the all permission on the cluster, because it uses the files of a volume'
+    : `the ${missing} permission ${place}`;
+  const text = `the request needs ${needed}${remedy}`;
   throw new AccessError(access.isAnonymous === true ? 'no-credentials' : 'no-permission', text);
 }
 

@@ -106,8 +106,10 @@ export class DiskFolder implements LocalFolder {
   }
 
   #files(ignored: ReadonlySet<string>): AsyncIterable<FoundFile> {
+    // The drivers have set aside the original of such a file, on the machines that had one.
     const isIgnored = (name: string): boolean =>
-      ignored.has(name) || ignored.has(companionOf(name)?.main ?? name);
+      ignored.has(name) ||
+      ignored.has((companionOf(name)?.main ?? name).replace(/\.before-quorlite(?:-\d+)?$/, ''));
     return filesUnder(
       this.path,
       (found) => isReserved(found.path) || isIgnored(found.path) || this.#isExcluded(found),

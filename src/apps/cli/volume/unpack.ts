@@ -1,0 +1,154 @@
+/**
+ * Writes the databases of a volume as a plain folder. It creates each name anew, in a directory
+ * that it has made itself, so it follows no link and never writes outside its target.
+ */
+
+import fs from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+
+import { must } from '../../../base/pure/assert.ts';
+import type { Row } from '../../../cluster/catalog/records.ts';
+import {
+  BLOCK_BYTES,
+  blockAt,
+  bytesOfName,
+  FOLDER_FORMAT,
+  inodeOf,
+  nameOfBytes,
+} from '../../../cluster/volume/folder-schema.ts';
+import { MODE } from '../../../volume/core/inode.ts';
+import {
+  type DatabaseLink,
+  type InodeNumber,
+  ROOT,
+  type StoredInode,
+} from '../../../volume/core/protocol.ts';
+import { HEADER_BYTES, restoreHeader } from '../../../volume/core/sqlite-format.ts';
+import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
+
+/** What was written. */
+export interface Unpacked {
+  /** The attributes for the target itself. */
+  readonly root: StoredInode;
+  readonly files: number;
+  /** The SQLite files whose databases were not there. */
+  readonly lacking: readonly string[];
+}
+
+/** One export. Sockets, pipes and devices are left out, because they have no content. */
+export class Unpacker implements Disposable {
+  readonly #databases: ReadonlyMap<string, string>;
+  readonly #target: string;
+  readonly #signal: AbortSignal;
+  readonly #folder: DatabaseSync;
+  /** The first path of each inode that may have another. */
+  readonly #written = new Map<InodeNumber, Buffer>();
+  /** The directories, each after those in it. They get their owners last. */
+  readonly #directories: (readonly [Buffer, StoredInode])[] = [];
+  readonly #lacking: string[] = [];
+  #files = 0;
+
+  /** `databases` has files on the target's disk, by token. That of the folder is empty. */
+  constructor(databases: ReadonlyMap<string, string>, target: string, signal: AbortSignal) {
+    this.#databases = databases;
+    this.#target = target;
+    this.#signal = signal;
+    this.#folder = new DatabaseSync(
+      must(databases.get(''), () => 'The folder is missing'),
+      { readOnly: true },
+    );
+  }
+
+  async run(): Promise<Unpacked> {
+    const [table] = this.#select("SELECT 1 FROM sqlite_schema WHERE name = 'volume'");
+    const [volume] =
+      table === undefined ? [] : this.#select('SELECT format FROM volume WHERE id NOT NULL');
+    if (volume === undefined) throw new Error('its folder is still being moved in');
+    if (Number(volume['format']) > FOLDER_FORMAT)
+      throw new Error('a newer release has written the volume');
+    await this.#writeEntries(ROOT, '');
+    for (const [file, inode] of this.#directories) applyAttributes(file, inode);
+    const [root] = this.#select(`SELECT * FROM inode WHERE ino = ${ROOT}`);
+    return {
+      root: inodeOf(must(root, () => 'The volume has no root')),
+      files: this.#files,
+      lacking: this.#lacking,
+    };
+  }
+
+  [Symbol.dispose](): void {
+    this.#folder.close();
+  }
+
+  async #writeEntries(parent: InodeNumber, directory: string): Promise<void> {
+    const sql = 'SELECT name, inode.* FROM entry JOIN inode USING (ino) WHERE parent = ?';
+    for (const row of this.#select(sql, BigInt(parent))) {
+      const name = nameOfBytes(row['name']);
+      if (/^\.{0,2}$|[/\0]/.test(name))
+        throw new Error(`the volume has the malformed name ${JSON.stringify(name)}`);
+      this.#signal.throwIfAborted();
+      await this.#write(inodeOf(row), directory + name);
+    }
+    await using handle = await fs.promises.open(pathUnder(this.#target, directory));
+    await handle.sync();
+  }
+
+  async #write(inode: StoredInode, path: string): Promise<void> {
+    const { ino, mode, target, database } = inode;
+    const file = pathUnder(this.#target, path);
+    const first = this.#written.get(ino);
+    if (target !== null) fs.symlinkSync(bytesOfName(target), file);
+    else if (first !== undefined) fs.linkSync(first, file);
+    else if ((mode & MODE.type) === MODE.directory) return await this.#writeDirectory(inode, path);
+    else if ((mode & MODE.type) !== MODE.file) return;
+    else if (database === null) await this.#writeBlocks(inode, file);
+    else if (this.#databases.has(database.token)) await this.#writeDatabase(database, file);
+    else return void this.#lacking.push(bytesOfName(path).toString());
+    if (inode.links > 1) this.#written.set(ino, file);
+    applyAttributes(file, inode);
+    this.#files++;
+  }
+
+  async #writeDirectory(inode: StoredInode, path: string): Promise<void> {
+    const file = pathUnder(this.#target, path);
+    fs.mkdirSync(file, { mode: 0o700 });
+    this.#written.set(inode.ino, file);
+    await this.#writeEntries(inode.ino, `${path}/`);
+    this.#directories.push([file, inode]);
+  }
+
+  async #writeBlocks({ ino, size }: StoredInode, file: Buffer): Promise<void> {
+    await using handle = await fs.promises.open(file, 'wx', 0o600);
+    const sql = 'SELECT id - ? AS step, data FROM block WHERE id BETWEEN ? AND ?';
+    for (const row of this.#select(sql, blockAt(ino, 0), blockAt(ino, 0), blockAt(ino, size))) {
+      const data = row['data'] as Uint8Array;
+      const written = fs.writeSync(
+        handle.fd,
+        data,
+        0,
+        data.length,
+        Number(row['step']) * BLOCK_BYTES,
+      );
+      if (written < data.length) throw new Error('the disk is full');
+    }
+    await handle.truncate(size);
+    await handle.sync();
+  }
+
+  async #writeDatabase({ token, header }: DatabaseLink, file: Buffer): Promise<void> {
+    const received = must(this.#databases.get(token), () => `${token} was not received`);
+    await using handle = await fs.promises.open(received, 'r+');
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEADER_BYTES), 0, HEADER_BYTES, 0);
+    restoreHeader(buffer, header);
+    await handle.write(buffer, 0, bytesRead, 0);
+    await handle.sync();
+    fs.closeSync(fs.openSync(file, 'wx'));
+    fs.renameSync(received, file);
+  }
+
+  *#select(sql: string, ...values: bigint[]): Iterable<Row> {
+    const statement = this.#folder.prepare(sql);
+    statement.setReadBigInts(true);
+    yield* statement.iterate(...values);
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Reads all databases of a volume at one moment, on any node with data. It takes a snapshot of
+ * each, and then checks that none has changed since. The active node holds its commits back
+ * meanwhile, so that this succeeds under load; nothing but success depends on that.
+ */
+
+import { ByteWriter, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { PageConnection } from '../../database/pages/page-connection.ts';
+import { noData } from '../../database/requests/no-data.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES } from '../../volume/core/protocol.ts';
+import { Term } from '../application/term.ts';
+import { folderDatabaseOf } from '../catalog/names.ts';
+import { STEP_MS } from '../catalog/parts.ts';
+import { Peers } from '../history/peers.ts';
+import { recordsOf } from './databases.ts';
+import type { VolumeParts } from './group.ts';
+import type { VolumeStore } from './store.ts';
+
+/** Begins a snapshot's bytes, as JSON after its length. The pages of each database follow. */
+export interface SnapshotManifest {
+  readonly version: typeof SNAPSHOT_VERSION;
+  /** The first is the folder's database, whose token is empty. */
+  readonly databases: readonly { readonly token: DatabaseToken; readonly bytes: number }[];
+}
+
+/** The version of that layout. */
+export const SNAPSHOT_VERSION = 1;
+
+/** A volume at one moment. */
+export interface VolumeSnapshot extends Disposable {
+  readonly pieces: Iterable<Uint8Array>;
+}
+
+/** Asks the active node to send nothing for this long. 0 ends an earlier pause. */
+interface Pause {
+  readonly volume: string;
+  readonly ms: number;
+}
+
+interface Pinned {
+  readonly token: DatabaseToken;
+  readonly connection: PageConnection;
+  pageCount: number;
+}
+
+/** The application waits at most this long for a node that has died during its snapshot. */
+const PAUSE_MS = 3000;
+
+const ATTEMPTS_MAX = 10;
+
+/** Takes snapshots of volumes, and pauses this node's stores for those of other nodes. */
+export class VolumeSnapshots {
+  readonly #parts: VolumeParts;
+  readonly #stores: ReadonlyMap<string, VolumeStore>;
+  readonly #peers: Peers<Pause>;
+
+  /** `stores` has the latest store that this node has opened for each volume. */
+  constructor(parts: VolumeParts, stores: ReadonlyMap<string, VolumeStore>) {
+    this.#parts = parts;
+    this.#stores = stores;
+    this.#peers = new Peers(parts.node, TOPIC.volumePause, (pause) => this.#onPause(pause));
+  }
+
+  /** @throws {QuorliteError} `unknown-database` if there is no such volume; `unavailable` */
+  async take(volume: string): Promise<VolumeSnapshot> {
+    if (this.#parts.node.isWitness) throw noData(null);
+    // The first attempt wakes the databases, and is enough for a quiet application.
+    let snapshot = await this.#attempt(volume);
+    for (let attempts = 1; snapshot === null && attempts < ATTEMPTS_MAX; attempts++) {
+      await this.#pause({ volume, ms: PAUSE_MS });
+      snapshot = await this.#attempt(volume).finally(() => this.#pause({ volume, ms: 0 }));
+    }
+    if (snapshot !== null) return snapshot;
+    throw new QuorliteError(
+      'unavailable',
+      `Cannot read the volume ${volume} at one moment: it keeps changing. Try again`,
+    );
+  }
+
+  async #attempt(volume: string): Promise<VolumeSnapshot | null> {
+    const names = await this.#namesOf(volume);
+    const term = new Term(this.#parts, 0);
+    const pinned = names.map(([token, name]) => ({
+      token,
+      connection: term.connect(name, () => {}),
+      pageCount: 0,
+    }));
+    const release = (): void => pinned.forEach(({ connection }) => connection.release());
+    let isSteady = false;
+    try {
+      await renew(pinned);
+      isSteady = (await renew(pinned)) && String(await this.#namesOf(volume)) === String(names);
+    } catch (error) {
+      // A file was deleted or renamed meanwhile.
+      if (!(error instanceof QuorliteError) || error.code !== 'unknown-database') throw error;
+    } finally {
+      if (!isSteady) release();
+    }
+    return isSteady ? { pieces: piecesOf(pinned), [Symbol.dispose]: release } : null;
+  }
+
+  async #namesOf(volume: string): Promise<(readonly [DatabaseToken, string])[]> {
+    const { agent } = this.#parts;
+    const folder = folderDatabaseOf(volume);
+    await agent.catchUp(STEP_MS);
+    if (agent.named.get(folder)?.record.settings.volume !== volume)
+      throw new QuorliteError('unknown-database', `there is no volume ${JSON.stringify(volume)}`);
+    const files = [...recordsOf(agent.catalog, volume)];
+    return [['', folder], ...files.map(([token, { name }]) => [token, String(name)] as const)];
+  }
+
+  async #pause(pause: Pause): Promise<void> {
+    const { agent, node } = this.#parts;
+    const active = agent.catalog.active.node;
+    if (active === node.id) await this.#onPause(pause);
+    // A node that does not answer is about to lose its term.
+    else if (active !== null)
+      await this.#peers.ask(active, pause, { timeoutMs: PAUSE_MS }).catch(() => {});
+  }
+
+  async #onPause({ volume, ms }: Pause): Promise<Uint8Array> {
+    await this.#stores.get(volume)?.pause(Math.min(ms, PAUSE_MS));
+    return NO_BYTES;
+  }
+}
+
+/** Takes a new snapshot of each database. Returns whether all are as before. */
+async function renew(pinned: readonly Pinned[]): Promise<boolean> {
+  let isSame = true;
+  for (const one of pinned) {
+    const { content, pageCount } = await one.connection.begin(STEP_MS);
+    one.pageCount = pageCount;
+    isSame &&= content === 'same';
+  }
+  return isSame;
+}
+
+function* piecesOf(pinned: readonly Pinned[]): Iterable<Uint8Array> {
+  const databases = pinned.map(({ token, pageCount }) => ({
+    token,
+    bytes: pageCount * PAGE_BYTES,
+  }));
+  const manifest = encodeText(
+    JSON.stringify({ version: SNAPSHOT_VERSION, databases } satisfies SnapshotManifest),
+  );
+  const step = PIECE_BYTES / PAGE_BYTES;
+  yield new ByteWriter().u32(manifest.length).raw(manifest).view();
+  for (const { connection, pageCount } of pinned)
+    for (let first = 1; first <= pageCount; first += step)
+      yield connection.read(first, Math.min(step, pageCount + 1 - first));
+}
