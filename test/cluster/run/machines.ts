@@ -1,4 +1,5 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -114,6 +115,16 @@ export class Machines implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.programs.map((_, at) => this.kill(at)));
+    for (const path of mountsUnder(this.root)) execFileSync('umount', ['-l', path]);
     rmSync(this.root, { recursive: true, force: true });
   }
+}
+
+/** Returns the mounts of a test, such as the dead ones of killed nodes, the newest first. */
+function mountsUnder(root: string): string[] {
+  const lines =
+    process.platform === 'linux' ? readFileSync('/proc/mounts', 'utf8').split('\n') : [];
+  return lines
+    .flatMap((line) => line.split(' ', 2).filter((path) => path.startsWith(`${root}/`)))
+    .reverse();
 }

@@ -1,0 +1,158 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+
+import { until } from '../cluster/nodes.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+
+const test = volumeTests(import.meta.filename, 'sqlite3 -version');
+
+async function oneMachine(flags: readonly string[] = []) {
+  const machines = await Machines.make(1);
+  machines.start(0, [...VOLUME, ...flags], IDLE);
+  await nextStart(machines);
+  await inVolume(
+    machines,
+    "sqlite3 a.db 'CREATE TABLE t (n); CREATE INDEX i ON t (n); INSERT INTO t VALUES (1)'",
+  );
+  return machines;
+}
+
+function inVolume(machines: Machines, script: string): Promise<string> {
+  return sh(machines.path(0, 'data'), script);
+}
+
+test('clients read a database of a volume, and cannot change it', async () => {
+  await using machines = await oneMachine();
+  await using db = machines.client();
+  const a = db.database('a');
+  const refused = /belongs to (?:a|the) volume/;
+  assert.deepEqual(await a.query(`SELECT n FROM t ${' '.repeat(100_000)}`), [{ n: 1 }]);
+  await assert.rejects(a.query('SELECT * FROM missing'), /no such table/);
+  for (const sql of [
+    'DELETE FROM t',
+    'SELECT 1; DROP TABLE t',
+    'WITH u AS (SELECT 1) DELETE FROM t',
+    'VACUUM',
+    'PRAGMA user_version = 1',
+  ])
+    await assert.rejects(a.execute(sql), refused, sql);
+  await assert.rejects(
+    a.transaction((tx) => tx.execute('DELETE FROM t')),
+    refused,
+  );
+  await assert.rejects(a.execute('SELECT * FROM pragma_optimize(0x10002)'));
+  const loaded = await fetch(`${machines.url(0)}/db/load?db=a`, {
+    method: 'POST',
+    body: 'DELETE FROM t;',
+  });
+  assert.match(await loaded.text(), refused);
+  await assert.rejects(db.databases.drop('a'), refused);
+  await assert.rejects(db.databases.rename('a', 'b'), refused);
+  await assert.rejects(db.databases.configure('a', { changes: true }), refused);
+  await db.databases.fork('a', 'copy');
+  await db.database('copy').execute('DELETE FROM t');
+  assert.deepEqual(await a.query('SELECT n, (SELECT count(*) FROM sqlite_schema) AS s FROM t'), [
+    { n: 1, s: 2 },
+  ]);
+});
+
+test('a path keeps its name and its history when its file is replaced', async () => {
+  await using machines = await oneMachine();
+  await using db = machines.client();
+  const has = (n: number) => async () =>
+    (
+      await db
+        .database('a')
+        .get('SELECT n FROM t')
+        .catch(() => null)
+    )?.['n'] === n || null;
+  await inVolume(machines, 'sleep 0.1');
+  const at = new Date();
+  await inVolume(machines, "sleep 0.1; sqlite3 new 'CREATE TABLE t AS SELECT 2 AS n'; mv new a.db");
+  await until('the renamed file', has(2));
+  await inVolume(
+    machines,
+    "sqlite3 ../new 'CREATE TABLE t AS SELECT 3 AS n'; cp ../new a.db; rm ../new",
+  );
+  await until('the copied file', has(3));
+  await db.databases.restore('a', { at });
+  await nextStart(machines);
+  assert.equal(
+    await inVolume(machines, "sqlite3 a.db 'INSERT INTO t VALUES (4); SELECT n FROM t'"),
+    '1\n4',
+  );
+  await inVolume(machines, "rm a.db; mkdir bob; sqlite3 bob/a.db 'CREATE TABLE t (n)'");
+  const names = async () => (await db.databases.list()).map(({ name }) => name).join();
+  await until(
+    'the drop',
+    async () => (await names()) === 'data-bob-a,main,quorlite-volume-data' || null,
+  );
+
+  await db.databases.drop('data-bob-a', { force: true });
+  await nextStart(machines);
+  await assert.rejects(inVolume(machines, 'cat bob/a.db'), /Input\/output error/);
+  await logs(machines.programs[0], /bob\/a.db.*lacks its database/);
+  await db.databases.restore('data-bob-a');
+  assert.equal(await inVolume(machines, "sqlite3 bob/a.db 'SELECT count(*) FROM t'"), '0');
+});
+
+test('only an administrator reaches the files of a volume', async () => {
+  await using machines = await oneMachine();
+  await using db = machines.client();
+  await db.users.add('root', { password: 'secret', perms: ['all'] });
+  const ask = (user: string, method: string, path: string, body: string | null = null) =>
+    fetch(machines.url(0) + path, {
+      method,
+      body,
+      headers: { authorization: `Basic ${btoa(`${user}:secret`)}` },
+    });
+  const perms = ['query', 'execute', 'backup', 'load', 'databases', 'status'];
+  const grants = { password: 'secret', perms, databases: { main: { perms: ['all'] } } };
+  assert.equal((await ask('root', 'PUT', '/users/analyst', JSON.stringify(grants))).status, 200);
+  const folder = 'quorlite-volume-data';
+  assert.equal((await ask('analyst', 'GET', '/db/query?db=a&q=SELECT+1')).status, 200);
+  for (const [method, path] of [
+    ['GET', `/db/query?db=${folder}&q=SELECT+1`],
+    ['GET', `/db/backup?db=${folder}`],
+    ['GET', '/volumes/data'],
+    ['POST', `/databases/${folder}/fork?to=mine`],
+    ['POST', `/databases/${folder}/restore?at=${new Date().toISOString()}`],
+  ] as const) {
+    assert.equal((await ask('analyst', method, path)).status, 401, path);
+    assert.equal((await ask('root', method, path)).status, 200, path);
+  }
+});
+
+test("a commit beyond a node's memory succeeds, and outlasts the death of the mount", async () => {
+  await using machines = await oneMachine(['--memory', '512MiB', '--exclude', '**/*.log']);
+  const rows =
+    'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 700) SELECT ' +
+    'randomblob(100000) FROM n';
+  await inVolume(machines, `echo local > a.log; sqlite3 a.db 'CREATE TABLE u AS ${rows}'`);
+  await sh('/', `pkill -9 -P ${machines.programs[0]?.pid} -f isPrivate`);
+  await nextStart(machines);
+  assert.equal(
+    await inVolume(
+      machines,
+      "cat a.log; sqlite3 a.db 'PRAGMA quick_check; SELECT count(*) FROM u'",
+    ),
+    'local\nok\n700',
+  );
+});
+
+test('a full disk gives ENOSPC, and a SQLite file outside the volume is reported', async () => {
+  await using machines = await Machines.make(1);
+  await sh(machines.path(0), 'mkdir disk; mount -t tmpfs -o size=300m none disk');
+  const script = "sqlite3 outside.db 'CREATE TABLE t (a)'; echo started; exec sleep 600";
+  const node = machines.start(0, [...VOLUME, '--data', 'disk/node'], ['sh', '-c', script]);
+  await nextStart(machines);
+  await logs(node, /outside.db.*Move it into a volume/);
+  await assert.rejects(
+    inVolume(machines, 'echo kept > small; cat /dev/urandom > large'),
+    /No space left/,
+  );
+  assert.equal(await inVolume(machines, 'rm large; cat small'), 'kept');
+  assert.doesNotMatch(node.stderr, /application was killed/);
+});

@@ -1,0 +1,64 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+
+import { until } from '../cluster/nodes.ts';
+import type { Program } from '../cluster/program.ts';
+import type { Machines } from '../cluster/run/machines.ts';
+import { isolatedTest } from '../fault/isolated.ts';
+
+/** Shell commands that succeed where FUSE can be mounted. */
+export const MOUNTS =
+  'exec 3<>/dev/fuse; mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 x /mnt';
+
+/** A command that only says that it runs. The test uses the mount itself, as a cron job would. */
+export const IDLE: readonly string[] = ['sh', '-c', 'echo started $$; exec sleep 600'];
+
+/** The usual options of a node. */
+export const VOLUME: readonly string[] = ['--volume', 'data'];
+
+/** Returns a function that declares a test of `file`, with its own mounts and processes. */
+export function volumeTests(
+  file: string,
+  needs = '',
+): (name: string, scenario: () => Promise<void>) => void {
+  return (name, scenario) =>
+    isolatedTest({ file, name, own: 'mounts', needs: `${MOUNTS}; ${needs}`, scenario });
+}
+
+/** Runs a shell script in a directory, and returns its output without the last line break. */
+export async function sh(directory: string, script: string): Promise<string> {
+  const words = ['-ec', `cd "$0"\n${script}`, directory];
+  return (await promisify(execFile)('bash', words, { timeout: 120_000 })).stdout.trimEnd();
+}
+
+/** Waits for the next start of `IDLE` on any machine, and returns that machine. */
+export function nextStart({ programs }: Machines): Promise<number> {
+  const look = (): number | null => {
+    const at = programs.findIndex((program) => program?.stdout.includes('started'));
+    const program = programs[at];
+    if (!program) return null;
+    program.stdout = program.stdout.replace('started', 'seen');
+    return at;
+  };
+  return until('the start of the command', look).catch((cause: unknown) => {
+    throw new Error(programs.map((program) => program?.stderr).join('\n'), { cause });
+  });
+}
+
+/** Waits until a node has logged something. */
+export async function logs(program: Program | null | undefined, pattern: RegExp): Promise<void> {
+  await until(String(pattern), () => pattern.exec(program?.stderr ?? '')).catch(
+    (cause: unknown) => {
+      throw new Error(program?.stderr, { cause });
+    },
+  );
+}
+
+/** Describes all files of a directory: types, modes, owners, links, times and contents. */
+export function describe(directory: string): Promise<string> {
+  return sh(
+    directory,
+    `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %s %Ts\\n' | LC_ALL=C sort
+     find . -type f -print0 | LC_ALL=C sort -z | xargs -0r sha256sum`,
+  );
+}
