@@ -19,7 +19,7 @@ const CRASHED = `mkdir -p data/uploads data/logs; cd data
   sqlite3 large.db 'PRAGMA page_size = 8192' "$table"
   test -s wal.db-wal -a -s hot.db-journal`;
 
-test('a folder is loaded from the machine that has it, and others are refused by name', async () => {
+test('a folder is loaded from its machine, and differing ones are refused by name', async () => {
   await using machines = await Machines.make(3);
   await sh(machines.path(2), CRASHED);
   await sh(machines.path(0), 'mkdir data; echo other > data/file');

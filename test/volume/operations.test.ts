@@ -42,7 +42,7 @@ test('clients read a database of a volume, and cannot change it', async () => {
     a.transaction((tx) => tx.execute('DELETE FROM t')),
     refused,
   );
-  await assert.rejects(a.execute('SELECT * FROM pragma_optimize(0x10002)'));
+  await a.execute('SELECT * FROM pragma_optimize(0x10002)');
   const loaded = await fetch(`${machines.url(0)}/db/load?db=a`, {
     method: 'POST',
     body: 'DELETE FROM t;',

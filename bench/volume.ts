@@ -1,0 +1,117 @@
+// npm run build && QUORLITE_TEST_BUILT=1 unshare -m node bench/volume.ts [MEGABYTES] [FILES]
+// Measures a volume on three nodes, beside a local folder with the same files. It needs root.
+
+import fs from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { until } from '../test/cluster/nodes.ts';
+import { Machines } from '../test/cluster/run/machines.ts';
+import { IDLE, nextStart, sh, VOLUME } from '../test/volume/volume-test.ts';
+import { median } from './statistics.ts';
+
+const [MEGABYTES = 2000, FILES = 100_000] = process.argv.slice(2).map(Number);
+const ROWS = MEGABYTES * 1000;
+const FILES_IN_DIRECTORY = 500;
+const FLAGS = [...VOLUME, '--election-timeout', '1s'];
+const TAKEOVERS = 5;
+const ROUNDS = 5;
+const ROUND_MS = 300;
+const LOAD_MS = 3_600_000;
+const UPLOAD = crypto.getRandomValues(Buffer.alloc(65_536));
+
+/** One operation on a folder and its database. `step` counts the operations. */
+type Operation = (folder: string, db: DatabaseSync) => (step: number) => unknown;
+
+const OPERATIONS: Readonly<Record<string, Operation>> = {
+  'warm read by key': (_, db) => {
+    const select = db.prepare('SELECT length(v) FROM t WHERE id = ?');
+    return (step) => select.get(1 + (((step % 2000) * 7919) % ROWS));
+  },
+  'warm scan of 20 MB': (_, db) => () => db.exec('SELECT sum(length(v)) FROM t WHERE id <= 20000'),
+  'warm open, read and close of a small file': (folder) => (step) =>
+    fs.readFileSync(fileOf(folder, step % 100)),
+  'commit of one row': (_, db) => () => db.exec('INSERT INTO t (v) VALUES (randomblob(100))'),
+  'write and sync of 64 KiB': (folder) => (step) =>
+    fs.writeFileSync(`${folder}/upload-${step}`, UPLOAD, { flush: true }),
+};
+
+await using machines = await Machines.make(3);
+fill(machines.path(0, 'data'));
+const startedAt = performance.now();
+for (const at of [0, 1, 2]) machines.start(at, FLAGS, IDLE);
+await until('the move', () => machines.programs.find((one) => one?.stdout) ?? null, LOAD_MS);
+let active = await nextStart(machines);
+console.log(
+  `moved in ${MEGABYTES} MB and ${FILES} files: ` +
+    `${Math.round((performance.now() - startedAt) / 1000)} s`,
+);
+const takeovers: number[] = [];
+while (takeovers.length < TAKEOVERS) takeovers.push(await takeOver());
+console.log(`from kill -9 to the start of the standby's command: ${takeovers.join(', ')} ms`);
+const mounted = machines.path(active, 'data');
+const walkedAt = performance.now();
+await sh(mounted, 'du -s .; cat app.db > /dev/null');
+console.log(
+  'first stat of all files and read of the database: ' +
+    `${Math.round(performance.now() - walkedAt)} ms`,
+);
+for (const [name, operation] of Object.entries(OPERATIONS)) compare(name, operation);
+const pid = await sh('/', `pgrep -P ${machines.programs[active]?.pid} -f isPrivate`);
+console.log(`the mount's peak memory: ${await sh('/', `grep VmHWM /proc/${pid}/status`)}`);
+
+function fill(folder: string): void {
+  for (let number = 0; number < FILES; number++) {
+    if (number % FILES_IN_DIRECTORY === 0)
+      fs.mkdirSync(`${folder}/${number / FILES_IN_DIRECTORY}`, { recursive: true });
+    fs.writeFileSync(fileOf(folder, number), `file ${number}\n`.repeat(20));
+  }
+  using db = new DatabaseSync(`${folder}/app.db`);
+  db.exec(`CREATE TABLE t (id INTEGER PRIMARY KEY, v);
+    WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${ROWS})
+    INSERT INTO t (v) SELECT randomblob(990) FROM n; PRAGMA journal_mode = WAL`);
+}
+
+function fileOf(folder: string, number: number): string {
+  return `${folder}/${Math.floor(number / FILES_IN_DIRECTORY)}/file-${number}.txt`;
+}
+
+/** Kills the active node, and starts it again. Returns the time until another ran the command. */
+async function takeOver(): Promise<number> {
+  const killed = active;
+  await sh(machines.path(killed, 'data'), "sqlite3 app.db 'INSERT INTO t (v) VALUES (1)'");
+  await delay(3000);
+  const killedAt = performance.now();
+  machines.programs[killed]?.signal('SIGKILL');
+  active = await nextStart(machines);
+  const tookMs = Math.round(performance.now() - killedAt);
+  await machines.kill(killed);
+  machines.start(killed, FLAGS, IDLE);
+  await until(
+    'the restart',
+    async () => (await fetch(`${machines.url(killed)}/readyz?sync`).catch(() => null))?.ok || null,
+  );
+  return tookMs;
+}
+
+function compare(name: string, operation: Operation): void {
+  const local = machines.path(0, 'data.before-quorlite');
+  using localDb = new DatabaseSync(`${local}/app.db`);
+  using volumeDb = new DatabaseSync(`${mounted}/app.db`);
+  const sides = [operation(local, localDb), operation(mounted, volumeDb)];
+  // The first round warms the caches.
+  const rounds = Array.from(
+    { length: ROUNDS + 1 },
+    () => sides.map(rateOf) as [number, number],
+  ).slice(1);
+  const rate = Math.round(median(rounds.map(([, volume]) => volume)));
+  const ratio = median(rounds.map(([own, volume]) => volume / own));
+  console.log(`${name}: ${rate}/s, ${ratio.toFixed(2)} times the local rate`);
+}
+
+function rateOf(run: (step: number) => unknown): number {
+  const beganAt = performance.now();
+  let steps = 0;
+  while (performance.now() - beganAt < ROUND_MS) run(steps++);
+  return (1000 * steps) / (performance.now() - beganAt);
+}

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { test } from 'node:test';
+
+import { matcherOf } from '../../../volume/fuse/excluded-directory.ts';
+import { noteText, readNote } from './note.ts';
+import { prepareVolumes } from './volume-options.ts';
+
+const NOTE = `quorlite keeps the files of this folder in the volume data.
+Version 1, id 0123456789abcdef.
+They are here only while the application runs on this machine. Files that you put here
+now are not protected. To get a copy, run: quorlite volume export --volume data DIRECTORY
+The files from before are in "/srv/data.before-quorlite". They are outdated.
+`;
+
+test('a note of version 1 is written and read', () => {
+  using root = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-note-`);
+  const note = { volume: 'data', id: '0123456789abcdef', aside: '/srv/data.before-quorlite' };
+  fs.writeFileSync(`${root.path}/QUORLITE-VOLUME.txt`, NOTE);
+  assert.equal(noteText(note), NOTE);
+  assert.deepEqual(readNote(root.path), note);
+});
+
+test('prepareVolumes() refuses folders that could not work', async () => {
+  using root = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-volumes-`);
+  const at = (path: string) => `${root.path}/${path}`;
+  fs.symlinkSync('state', at('link'));
+  fs.writeFileSync(at('file'), '');
+  for (const [folders, message] of [
+    [['link'], /contains the data directory/],
+    [['state/node/inner'], /is in the data directory/],
+    [['a', 'a/b'], /part of the volume/],
+    [['a/data', 'b/data'], /has the name data too/],
+    [['a=..'], /its name needs/],
+    [['file'], /must be a folder/],
+    [['cache'], /leaves nothing/],
+  ] as const) {
+    const options = {
+      volume: folders.map(at),
+      exclude: [at('cache/**')],
+      data: at('state/node'),
+      own: {},
+    };
+    await assert.rejects(prepareVolumes(options), { code: 'configuration', message });
+  }
+});
+
+test('matcherOf() matches paths, and all below them', () => {
+  const matches = matcherOf(['cache', '**/*.log', 'u/*/tmp/**', 'a+(b)']);
+  const excluded = ['cache', 'cache/.a/b', '.x.log', 'd/e/x.log', 'u/1/tmp/f', 'a+(b)'];
+  const others = ['cache2', 'd/cache', 'xlog', 'x.logs', 'u/1/2/tmp/f', 'aab'];
+  assert.deepEqual([...excluded, ...others].filter(matches), excluded);
+});
