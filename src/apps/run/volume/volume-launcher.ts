@@ -32,6 +32,8 @@ const DRAIN_MS = 5000;
 export class VolumeLauncher implements AsyncDisposable {
   readonly #launch: VolumeLaunch;
   #mount: Mount | null = null;
+  /** The mount on which a command was started last. The end of that command closes it. */
+  #used: Mount | null = null;
   #running: Command | null = null;
 
   constructor(launch: VolumeLaunch) {
@@ -54,6 +56,10 @@ export class VolumeLauncher implements AsyncDisposable {
     const abort = (): void => mount.abort();
     this.#mount = mount;
     signal.addEventListener('abort', abort);
+    mount.failed.addEventListener('abort', () => {
+      // The term has ended before its command began. The next `begin` reports a failure to close.
+      if (this.#used !== mount) mount.close().catch(() => {});
+    });
     try {
       await mount.serve(stores);
     } catch (error) {
@@ -67,6 +73,8 @@ export class VolumeLauncher implements AsyncDisposable {
   async start(): Promise<Copy> {
     const { words, watcher, signal } = this.#launch;
     const mount = must(this.#mount, () => 'The volumes are not mounted');
+    if (mount.failed.aborted) return { exited: Promise.resolve(null), stop: () => {} };
+    this.#used = mount;
     const startedMs = Date.now();
     const command = await Command.start({
       words: mount.enter(words),

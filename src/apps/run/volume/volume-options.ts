@@ -41,6 +41,7 @@ const LINKS_MAX = 40;
  * @throws {QuorliteError} `configuration`
  */
 export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolume[]> {
+  const workingDirectory = process.cwd();
   const volumes = options.volume.map((text) => volumeOf(text, options));
   for (const [index, volume] of volumes.entries()) {
     if (index === VOLUMES_MAX)
@@ -60,6 +61,8 @@ export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolum
       throw refusal(given, `it must be a folder that this user can write (${messageOf(error)})`);
     }
   }
+  // This process may have started in a dead mount, which is gone now.
+  process.chdir(workingDirectory);
   return volumes;
 }
 
