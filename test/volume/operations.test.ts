@@ -156,3 +156,17 @@ test('a full disk gives ENOSPC, and a SQLite file outside the volume is reported
   assert.equal(await inVolume(machines, 'rm large; cat small'), 'kept');
   assert.doesNotMatch(node.stderr, /application was killed/);
 });
+
+test('a database that was only partly filled never passes for an empty one', async () => {
+  await using machines = await oneMachine();
+  await using db = machines.client();
+  await inVolume(
+    machines,
+    "sqlite3 b.db 'CREATE TABLE t AS SELECT randomblob(3e6); CREATE TABLE u (a)'",
+  );
+  const [, partial] = await db.databases.history('b');
+  await db.databases.restore('b', { at: partial?.index ?? 0 });
+  await nextStart(machines);
+  await assert.rejects(inVolume(machines, 'cat b.db > /dev/null'), /Input\/output error/);
+  await logs(machines.programs[0], /b.db.*lacks its database/);
+});

@@ -6,6 +6,7 @@
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseSettings, NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { type DatabaseToken, ROOT } from '../../volume/core/protocol.ts';
 import { namesFor } from '../application/file-names.ts';
@@ -17,6 +18,7 @@ import { configure } from '../catalog/transitions.ts';
 import { warningsOf } from '../history/undos.ts';
 import { bytesOfName, nameOfBytes } from './folder-schema.ts';
 import { persist, type TermParts, VolumeGroup } from './group.ts';
+import { isFilled, partOf } from './page-parts.ts';
 
 /** Only the application writes, so the cluster neither optimizes nor vacuums. */
 const UNTENDED = { optimizeIntervalMs: 0, vacuumIntervalMs: 0, maxBytes: 0 };
@@ -62,19 +64,15 @@ export class VolumeDatabases {
     return [this.#folder, ...this.#groups.values()].some(({ id }) => !databases.has(id));
   }
 
-  /** Returns null if the cluster lacks the database. */
-  async find(token: DatabaseToken): Promise<VolumeGroup | null> {
-    const known = this.#groups.get(token);
-    if (known !== undefined) return known;
-    const record =
-      this.#records().get(token) ?? (await persist(this.#parts, () => this.#current(token)));
-    if (record === null) return null;
-    const group = new VolumeGroup(this.#parts, record.id);
-    this.#groups.set(token, group);
-    return group;
+  /** Opens a database. Returns null if the cluster lacks it, or a part of it. */
+  async pageCountOf(token: DatabaseToken): Promise<number | null> {
+    const group = await this.#open(token);
+    if (group === null) return null;
+    const pageCount = await group.pageCount();
+    return pageCount > 0 && isFilled(await group.pages([1])) ? pageCount : null;
   }
 
-  /** Like `find`, for a database that was found or created before. */
+  /** Returns a database that this term has opened or created. */
   get(token: DatabaseToken): VolumeGroup {
     return must(this.#groups.get(token), () => `The database with the token ${token} is not open`);
   }
@@ -98,7 +96,7 @@ export class VolumeDatabases {
         await createDatabase(this.#parts, name, creation);
       }
     });
-    await this.find(token);
+    await this.#open(token);
   }
 
   /** Gives the volume a database that the application has used through the drivers. */
@@ -109,6 +107,9 @@ export class VolumeDatabases {
       while ((await this.#current(token)) === null)
         await table.change(configure(operations.get(name).record, patch, true), STEP_MS);
     });
+    // Without pages, it would count as one whose filling has not begun.
+    if ((await this.pageCountOf(token)) === null)
+      await this.get(token).commit([partOf([[1, emptyFirstPage()]])]);
   }
 
   /** Drops the databases that no file uses, and gives each other one the name of its path. */
@@ -169,6 +170,17 @@ export class VolumeDatabases {
       if (isUsable(name) && (await this.#folder.change([[claim, key, name]])).length > 0)
         return name;
     throw new Error(`No name is left for ${path}`);
+  }
+
+  async #open(token: DatabaseToken): Promise<VolumeGroup | null> {
+    const known = this.#groups.get(token);
+    if (known !== undefined) return known;
+    const record =
+      this.#records().get(token) ?? (await persist(this.#parts, () => this.#current(token)));
+    if (record === null) return null;
+    const group = new VolumeGroup(this.#parts, record.id);
+    this.#groups.set(token, group);
+    return group;
   }
 
   async #current(token: DatabaseToken): Promise<DatabaseRecord | null> {

@@ -11,6 +11,9 @@ export type NumberedPage = readonly [page: number, content: Uint8Array];
 
 const NUMBER_BYTES = 4;
 
+/** Marks page 1 until the last commit of a filling: "fill", in bytes that SQLite keeps zero. */
+const UNFILLED = { at: 72, mark: 0x66_69_6c_6c };
+
 /** Returns pages in the form of `PagePart.pages`. */
 export function partOf(pages: readonly NumberedPage[]): Uint8Array {
   const part = Buffer.allocUnsafe(pages.length * (NUMBER_BYTES + PAGE_BYTES));
@@ -38,8 +41,22 @@ export class Filling {
     }
     const first = isLast
       ? must(this.#firstPage, () => 'A database has no pages')
-      : emptyFirstPage();
-    if (!isLast) viewOf(first).setUint32(28, this.#pageCount);
+      : interimPage(this.#pageCount);
     return partOf([[1, first], ...pages]);
   }
+}
+
+/**
+ * Whether a database with this page 1 has all pages of its file. One that was restored from an
+ * archive may not, although the folder's database already names it.
+ */
+export function isFilled(firstPage: Uint8Array): boolean {
+  return viewOf(firstPage).getUint32(UNFILLED.at) !== UNFILLED.mark;
+}
+
+function interimPage(pageCount: number): Uint8Array {
+  const page = emptyFirstPage();
+  viewOf(page).setUint32(28, pageCount);
+  viewOf(page).setUint32(UNFILLED.at, UNFILLED.mark);
+  return page;
 }

@@ -16,6 +16,7 @@ import { STEP_MS } from '../catalog/parts.ts';
 import { Peers } from '../history/peers.ts';
 import { recordsOf } from './databases.ts';
 import type { VolumeParts } from './group.ts';
+import { isFilled } from './page-parts.ts';
 import type { VolumeStore } from './store.ts';
 
 /** Begins a snapshot's bytes, as JSON after its length. The pages of each database follow. */
@@ -98,7 +99,9 @@ export class VolumeSnapshots {
     } finally {
       if (!isSteady) release();
     }
-    return isSteady ? { pieces: piecesOf(pinned), [Symbol.dispose]: release } : null;
+    return isSteady
+      ? { pieces: piecesOf(pinned.filter(isWhole)), [Symbol.dispose]: release }
+      : null;
   }
 
   async #namesOf(volume: string): Promise<(readonly [DatabaseToken, string])[]> {
@@ -135,6 +138,10 @@ async function renew(pinned: readonly Pinned[]): Promise<boolean> {
     isSame &&= content === 'same';
   }
   return isSame;
+}
+
+function isWhole({ token, connection, pageCount }: Pinned): boolean {
+  return token === '' || (pageCount > 0 && isFilled(connection.read(1, 1)));
 }
 
 function* piecesOf(pinned: readonly Pinned[]): Iterable<Uint8Array> {

@@ -173,7 +173,7 @@ export class VolumeStore {
       case 'list':
         return await this.#table.list(question);
       case 'page count':
-        return (await (await this.databases.find(question.token))?.pageCount()) ?? null;
+        return await this.databases.pageCountOf(question.token);
       case 'bytes':
         await this.#shipper.durable(
           (one) => one instanceof FolderBatch && one.changesBytesOf(question.ino),
