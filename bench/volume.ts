@@ -104,9 +104,9 @@ function compare(name: string, operation: Operation): void {
     { length: ROUNDS + 1 },
     () => sides.map(rateOf) as [number, number],
   ).slice(1);
-  const rate = Math.round(median(rounds.map(([, volume]) => volume)));
+  const rate = median(rounds.map(([, volume]) => volume))?.toFixed(0);
   const ratio = median(rounds.map(([own, volume]) => volume / own));
-  console.log(`${name}: ${rate}/s, ${ratio.toFixed(2)} times the local rate`);
+  console.log(`${name}: ${rate}/s, ${ratio?.toFixed(2)} times the local rate`);
 }
 
 function rateOf(run: (step: number) => unknown): number {

@@ -59,7 +59,8 @@ export class Recording {
 
   /** Runs real SQLite on this folder. Connections may be used only inside such calls. */
   withSqlite<T>(use: (open: (path: string) => Connection) => T): T {
-    const shared = (sqlite ??= makeSqlite());
+    const shared = sqlite ?? makeSqlite();
+    sqlite = shared;
     running = { recording: this, draw: this.#draw };
     shared.reseed();
     return use((path) => shared.open(path, { readOnly: false, defensive: false }));

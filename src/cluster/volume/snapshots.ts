@@ -71,7 +71,11 @@ export class VolumeSnapshots {
     let snapshot = await this.#attempt(volume);
     for (let attempts = 1; snapshot === null && attempts < ATTEMPTS_MAX; attempts++) {
       await this.#pause({ volume, ms: PAUSE_MS });
-      snapshot = await this.#attempt(volume).finally(() => this.#pause({ volume, ms: 0 }));
+      try {
+        snapshot = await this.#attempt(volume);
+      } finally {
+        await this.#pause({ volume, ms: 0 });
+      }
     }
     if (snapshot !== null) return snapshot;
     throw new QuorliteError(

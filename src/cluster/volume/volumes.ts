@@ -276,8 +276,7 @@ export class Volumes {
   async #volumeRow(volume: string): Promise<VolumeRow | null> {
     const { agent, databases, operations } = this.#parts;
     const name = folderDatabaseOf(volume);
-    // This catches up with the catalog, and fails while the cluster is being restored.
-    await databases.listPage({ limit: 1 }, STEP_MS);
+    await agent.catchUp(STEP_MS);
     operations.checkNotPlanned(name);
     const record = agent.named.get(name)?.record;
     if (record === undefined) return null;

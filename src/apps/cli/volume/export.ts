@@ -27,7 +27,8 @@ export async function exportVolume(options: ExportOptions, directory: string): P
   try {
     return await interruptible(async (signal) => {
       const input = new Input(progress.count(await port.volumeSnapshot(volume, signal)));
-      const databases = await receive(input, received, progress).finally(() => input.close());
+      await using _closing = { [Symbol.asyncDispose]: () => input.close() };
+      const databases = await receive(input, received, progress);
       using unpacker = new Unpacker(databases, directory, signal);
       const { root, files, lacking } = await unpacker.run();
       fs.rmSync(received, { recursive: true });
@@ -35,7 +36,7 @@ export async function exportVolume(options: ExportOptions, directory: string): P
       applyAttributes(pathUnder(directory, ''), root);
       progress.finish(
         `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ` +
-          `${directory}`,
+          directory,
       );
       for (const file of lacking)
         console.error(`quorlite: ${file} is left out: the cluster lacks its database`);
