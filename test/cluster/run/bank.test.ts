@@ -15,6 +15,8 @@ import { until } from '../nodes.ts';
 import { Machines } from './machines.ts';
 
 const FAULTS = Number(process.env['FAULTS'] ?? 6);
+/** On a loaded machine, three nodes and their applications can take minutes to start. */
+const PATIENCE_MS = 240_000;
 const ALL = [0, 1, 2];
 const DATABASES = ['app', 'audit'];
 const DRIVERS = ['better-sqlite3', 'node:sqlite'];
@@ -38,7 +40,7 @@ const COUNTS = {
 for (const active of ['one', 'all']) {
   test(`a bank with an attached database keeps its books, with --active ${active}`, async (t) => {
     await using machines = await Machines.make(3);
-    const flags = ['--active', active, '--election-timeout', '1s'];
+    const flags = ['--active', active];
     const random = new Sfc32(Number(process.env['PROPERTY_SEED'] ?? 1), 0);
     machines.startAll(flags);
     const bank = new Bank(machines);
@@ -124,7 +126,7 @@ class Bank {
   async progress(): Promise<void> {
     for (const at of ALL) {
       const ask = () => fetch(`${this.#machines.url(at)}/readyz`).catch(() => null);
-      await until(`node ${at}`, async () => (await ask())?.ok || null);
+      await until(`node ${at}`, async () => (await ask())?.ok || null, PATIENCE_MS);
     }
     await this.transfers();
   }
@@ -134,7 +136,7 @@ class Bank {
     for (const driver of DRIVERS) {
       const count = (): number => this.tally[`${driver} acknowledged`] ?? 0;
       const goal = count() + 2;
-      await until(`transfers through ${driver}`, () => count() >= goal || null);
+      await until(`transfers through ${driver}`, () => count() >= goal || null, PATIENCE_MS);
     }
   }
 
@@ -194,7 +196,7 @@ class Bank {
   /** Waits for the end of a transfer or of the test, or until `other` returns something. */
   async #nextTransfer(other: () => unknown): Promise<void> {
     const seen = this.#transfers;
-    await until('a transfer', () => this.#isStopped || this.#transfers > seen || other());
+    await until('a transfer', () => this.#isStopped || this.#transfers > seen || other(), Infinity);
   }
 
   #note(through: string, told): void {

@@ -15,8 +15,8 @@ let client: ReturnType<Machines['client']>;
 before(async () => {
   machines = await Machines.make(1);
   machines.start(0, ['--exclude', 'local/**']);
-  await machines.active();
   client = machines.client();
+  await machines.active();
   await call(({ state, require }) => {
     state.open = (...given) => new (require('node:sqlite').DatabaseSync)(...given);
     state.value = (db, sql) => Object.values(db.prepare(sql).get())[0];
