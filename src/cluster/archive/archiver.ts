@@ -231,6 +231,8 @@ export class Archiver {
     const reason = messageOf(error);
     const isBroken = error instanceof AssertionError;
     if (isBroken) this.#writer = null;
+    // The requests of a deposed writer fail, for example in a partition. Its successor goes on.
+    if (!isBroken && !this.#parts.node.isLeader) return;
     this.#counts.failures++;
     if (reason === this.#error?.reason && clock.now() < this.#error.loggedAt + LOG_MS) return;
     this.#error = { reason, loggedAt: clock.now() };
