@@ -1,0 +1,117 @@
+/** Takes an application on volumes through kills, partitions, a power failure and a restore. */
+
+import assert from 'node:assert/strict';
+import { existsSync, writeFileSync } from 'node:fs';
+
+import type { NodeLine } from '../../../src/apps/cli/processes.ts';
+import { isolatedTest } from '../../fault/isolated.ts';
+import { NETWORK_NEEDS } from '../../fault/network.ts';
+import { DISK_NEEDS, PowerlessDisk } from '../../fault/powerless-disk.ts';
+import { type Application, HttpApi, installed } from './application.ts';
+import { ApplicationClients } from './clients.ts';
+import { VolumeHosts } from './hosts.ts';
+
+/** Every fourth failover follows a partition, and the others a kill. */
+const FAILOVERS = Number(process.env.FAILOVERS ?? 13);
+
+/** The image is sparse. */
+const DISK_BYTES = 8 * 1024 ** 3;
+
+/** Declares the test of `file`. A run leaves its logs and figures beside the application. */
+export function volumeTest(file: string, application: Application): void {
+  const { name } = application;
+  assert.ok(
+    existsSync(installed(name, 'installed')),
+    `This test needs ${name}: test/services/volumes/install ${name}`,
+  );
+  isolatedTest({
+    file,
+    name: `${name} loses nothing in kills, partitions, a power failure and a restore`,
+    own: 'processes',
+    needs: `test -w /dev/fuse; sqlite3 -version; ${NETWORK_NEEDS}; ${DISK_NEEDS}`,
+    scenario: async () => {
+      await using disk = await PowerlessDisk.make(DISK_BYTES);
+      await using hosts = new VolumeHosts(application, disk);
+      try {
+        const figures = await runFaults(application, hosts);
+        writeFileSync(installed(name, 'figures.json'), JSON.stringify(figures));
+        assert.deepEqual(hosts.cluster.lines.filter(isError), []);
+      } finally {
+        const log = hosts.cluster.lines.map(({ id, text }) => `${id} ${text}\n`).join('');
+        writeFileSync(installed(name, 'trial.log'), log);
+        process.stderr.write(log.slice(-4000));
+      }
+    },
+  });
+}
+
+/** Returns the counts of acknowledged actions, and the times until the application served again. */
+async function runFaults(application: Application, hosts: VolumeHosts): Promise<object> {
+  const clients = new ApplicationClients(application.actions);
+  const servedMs = { kill: [] as number[], partition: [] as number[] };
+  hosts.startNew();
+  let at = await hosts.serving();
+  await application.setUp?.(hosts.url(at));
+  const checkAll = async (event: string): Promise<void> => {
+    assert.deepEqual({ event, lost: await clients.lost(hosts.url(at), 0) }, { event, lost: [] });
+    await inspectFiles(application, hosts, at);
+  };
+  const failOver = async (kind: keyof typeof servedMs): Promise<number> => {
+    const startedMs = performance.now();
+    if (kind === 'kill') await hosts.cluster.kill(at);
+    else hosts.cutOff(at);
+    const next = await hosts.serving(at);
+    servedMs[kind].push(Math.round(performance.now() - startedMs));
+    return next;
+  };
+
+  for (let count = 1; count <= FAILOVERS; count++) {
+    const from = clients.acknowledged.length;
+    at = await clients.during(hosts.url(at), () => failOver(count % 4 ? 'kill' : 'partition'));
+    // A later action could hide a loss, for example of a setting.
+    assert.deepEqual({ count, lost: await clients.lost(hosts.url(at), from) }, { count, lost: [] });
+    await hosts.repair();
+  }
+  await checkAll('failovers');
+
+  await clients.during(hosts.url(at), () => hosts.losePower());
+  at = await hosts.serving();
+  await checkAll('power failure');
+
+  await hosts.loseDisks();
+  at = await hosts.serving();
+  await checkAll('restore');
+  const kinds = Map.groupBy(clients.acknowledged, ({ kind }) => kind);
+  const acknowledged = Object.fromEntries([...kinds].map(([kind, all]) => [kind, all.length]));
+
+  // The restored application must also take each kind of action.
+  await clients.during(hosts.url(at), async () => {});
+  return { acknowledged, servedMs };
+}
+
+/** Checks each SQLite file, both in the mount and as a database of the cluster. */
+async function inspectFiles(
+  { volumes, databases, inspect }: Application,
+  hosts: VolumeHosts,
+  at: number,
+): Promise<void> {
+  const search = `grep -rlazx --exclude='*-wal' --exclude='*-journal' 'SQLite format 3'`;
+  // A temporary file may vanish during the search.
+  const found = hosts.shell(at, `${search} ${volumes.join(' ')} || true`);
+  assert.deepEqual(found.split('\n').toSorted(), Object.values(databases).toSorted());
+  const sql = 'PRAGMA integrity_check';
+  for (const [name, path] of Object.entries(databases)) {
+    assert.equal(hosts.shell(at, `sqlite3 -readonly -cmd '.timeout 60000' ${path} '${sql}'`), 'ok');
+    await new HttpApi().shows(`/db/query?db=${name}&q=${sql}`, 'ok')(hosts.cluster.url(at));
+  }
+  if (inspect !== undefined) hosts.shell(at, inspect);
+}
+
+/** Whether a node has printed anything but information or a warning. */
+function isError({ stream, text }: NodeLine): boolean {
+  if (text.includes('This is a bug')) return true;
+  return (
+    stream === 'stderr' &&
+    !/^quorlite \S+ serves |^Load(?:ing|ed) |"level":"(?:info|warn)"/.test(text)
+  );
+}
