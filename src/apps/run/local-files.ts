@@ -7,7 +7,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { readKeepingLocks } from '../../base/system/read-keeping-locks.ts';
 import type { FileEntry, LocalFiles, Marking } from '../../cluster/application/local-files.ts';
 import { placeholderText, readPlaceholder } from '../../cluster/application/placeholder.ts';
-import { isLocal } from '../../sdk/driver/store/link.ts';
+import { isAlwaysLocal, isLocal } from '../../sdk/driver/store/link.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
 import { FOLDERS_MAX, foldersUnder, isLink, withoutLinks } from './watcher/folders.ts';
@@ -53,8 +53,9 @@ export class DiskFiles implements LocalFiles {
     this.names = new Map(names.map(([file, name]) => [this.shorten(file), name]));
   }
 
-  isExcluded(file: string): boolean {
-    return isLocal({ local: this.#excluded }, this.#resolve(file));
+  isExcluded(file: string, known?: 'has a database'): boolean {
+    const matches = known === undefined ? isLocal : isAlwaysLocal;
+    return matches({ local: this.#excluded }, this.#resolve(file));
   }
 
   /** A link that leads out of the directory is kept: its target may differ between machines. */

@@ -134,7 +134,8 @@ export class ApplicationFiles {
   async #align(record: FileRecord): Promise<void> {
     const { path } = record;
     try {
-      if (!this.#local.isExcluded(path)) await this.#marks.align(record, this.#local);
+      if (!this.#local.isExcluded(path, 'has a database'))
+        await this.#marks.align(record, this.#local);
     } catch (error) {
       this.parts.unprotected.add({
         path,

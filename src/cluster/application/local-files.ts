@@ -21,7 +21,7 @@ export interface Marking {
 export interface LocalFiles {
   /** The databases that the user has chosen, by path. */
   readonly names: ReadonlyMap<string, string>;
-  isExcluded(path: string): boolean;
+  isExcluded(path: string, known?: 'has a database'): boolean;
   /** Returns the form of a path that the catalog has. */
   shorten(path: string): string;
   /** Returns the absolute path without symbolic links. */

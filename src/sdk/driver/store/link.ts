@@ -43,10 +43,15 @@ export function findLink(): Link {
 
 /** Whether the user has excluded the absolute path `file` from replication. */
 export function isLocal({ local }: Pick<Link, 'local'>, file: string): boolean {
-  if (local.some((pattern) => pattern === file || path.matchesGlob(file, pattern))) return true;
+  if (isAlwaysLocal({ local }, file)) return true;
   const isHidden = local.some((pattern) => path.matchesGlob(unhidden(file), unhidden(pattern)));
   // Release 0.4 has replicated such files, and their data is in the cluster.
   return isHidden && readPlaceholder(file) === null;
+}
+
+/** Whether `file` is excluded even if it has a database. No wildcard then matches a leading dot. */
+export function isAlwaysLocal({ local }: Pick<Link, 'local'>, file: string): boolean {
+  return local.some((pattern) => pattern === file || path.matchesGlob(file, pattern));
 }
 
 /** Replaces the dot at the start of each name, which Node's wildcards do not match. */
