@@ -252,6 +252,11 @@ function drawTeams(seed: number, draw: Draw): Plan {
   };
 }
 
+/** Whether the databases of a run's volume get no entries for a long time, in place of faults. */
+export function starvesVolume({ seed }: Pick<Plan, 'seed'>): boolean {
+  return seed % 9 === 0;
+}
+
 function drawVolume(seed: number, draw: Draw): Plan {
   const plan = drawEras(seed, draw);
   const kinds = [...draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8)), 'blackout'] as const;
@@ -265,8 +270,8 @@ function drawVolume(seed: number, draw: Draw): Plan {
     ...plan,
     roles: draw.pick(CLUSTERS),
     thinkMs: 100,
-    hasArchive: draw.percent(20),
-    faults: faults.sort((a, b) => a.atMs - b.atMs),
+    hasArchive: draw.percent(20) && !starvesVolume(plan),
+    faults: starvesVolume(plan) ? [] : faults.sort((a, b) => a.atMs - b.atMs),
     aim: draw.percent(50)
       ? draw.pick(PHASES.filter((phase) => /^(?:drop|rename|configure)/.test(phase)))
       : null,

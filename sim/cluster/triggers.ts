@@ -1,7 +1,7 @@
 /** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
 
 import { jumpOf } from './faults.ts';
-import type { Fault, FaultKind, Plan } from './plan.ts';
+import { type Fault, type FaultKind, type Plan, starvesVolume } from './plan.ts';
 import { hasReplicas, movesReplicas, replacesPositions } from './replicas.ts';
 
 type Trigger = (plan: Plan) => boolean;
@@ -24,6 +24,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     volume?.journalModes.includes('OFF') === true,
   'volume: a super-journal decides nothing': ({ volume }) =>
     volume?.journalModes.includes('WAL') === false,
+  'volume: a retry has a new key': (plan) => starvesVolume(plan) && plan.roles.length > 1,
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
   'teams: relayed pages are out of order': hasReplicas,

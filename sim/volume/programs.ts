@@ -2,7 +2,7 @@ import { assert } from '../../src/base/pure/assert.ts';
 import type { VolumeStart } from '../../src/volume/core/protocol.ts';
 import type { Draw } from '../common/random.ts';
 import { FileProgram } from './file-program.ts';
-import { type Folder, inodeAt } from './folder.ts';
+import { type FileCall, type Folder, inodeAt } from './folder.ts';
 import { SimulatedKernel, type StorePort } from './kernel.ts';
 import type { VolumeModel } from './model.ts';
 import { type RecordedCall, Recording } from './recording.ts';
@@ -17,6 +17,8 @@ export interface ProgramParts {
   readonly habits: SqliteHabits;
   readonly draw: Draw;
   readonly nowNs: () => bigint;
+  /** Called before each call, so that a fault can aim at it. */
+  readonly beforeCall?: (call: FileCall) => void;
 }
 
 const JOURNAL_MODES = [
@@ -87,6 +89,7 @@ export class Programs {
 
   async #call({ call, folder, isPromise }: RecordedCall): Promise<void> {
     const { model, term } = this.#parts;
+    this.#parts.beforeCall?.(call);
     model.onCall(term, folder);
     const result = await this.#kernel.call(call);
     if (isPromise) check(model.onPromise(term, folder));

@@ -12,6 +12,7 @@ import { insertOf, type SqliteHabits, TABLE } from '../../volume/sqlite-program.
 import { DAMAGED, ROWS, rowsIn } from '../../volume/view.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Machine, Running } from '../machine.ts';
+import { starvesVolume } from '../plan.ts';
 import type { Workload } from '../workload.ts';
 import { VolumeCopy } from './copy.ts';
 import { firstFolder, VOLUME } from './folders.ts';
@@ -20,6 +21,8 @@ const CLIENT = 'outsider';
 
 /** How long after the faults a copy must run again. One of its requests may first time out. */
 const SOON_MS = 90_000;
+
+const STARVED_MS = 35_000;
 
 /** The file of each database, by the rule for names. */
 const FILES: Readonly<Record<string, string>> = {
@@ -37,6 +40,8 @@ export class VolumeApplication implements Workload {
   readonly #habits: SqliteHabits;
   readonly #copies: VolumeCopy[] = [];
   readonly #supervising = new Set<AssembledNode>();
+  /** Called before a call whose change would fail if it were committed twice. */
+  #onNewName: () => void = () => {};
   #isOver = false;
 
   constructor(cluster: Cluster, habits: SqliteHabits) {
@@ -48,10 +53,12 @@ export class VolumeApplication implements Workload {
   async run(): Promise<void> {
     const { world } = this.#cluster;
     void this.#superviseAll();
+    const starving = starvesVolume(world.plan) ? this.#starve() : null;
     while (world.isWorking) {
       await world.sleep(this.#draw.below(3000));
       if (this.#copies.length > 0) await this.#interfere();
     }
+    await starving;
     await this.#idleCopy();
   }
 
@@ -104,6 +111,7 @@ export class VolumeApplication implements Workload {
         const store = must(stores[0], () => 'The volume is not open');
         const shared = {
           model: this.#model,
+          onNewName: () => this.#onNewName(),
           habits: this.#habits,
           draw: world.drawFor(`copy ${term}`),
         };
@@ -128,6 +136,17 @@ export class VolumeApplication implements Workload {
     const { kind } = await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what, run });
     if (writes && kind === 'done')
       cluster.world.violate('volume', `SQL from outside wrote to ${name}`);
+  }
+
+  /** Lets no database commit for so long that a request times out, while the term goes on. */
+  async #starve(): Promise<void> {
+    const { world, machines } = this.#cluster;
+    const start = Promise.withResolvers<void>();
+    world.clock.after(world.plan.workMs / 4, () => (this.#onNewName = start.resolve));
+    await Promise.race([start.promise, world.sleep(world.plan.workMs)]);
+    for (const { id } of machines) world.starved.add(id);
+    await world.sleep(STARVED_MS);
+    world.starved.clear();
   }
 
   async #idleCopy(): Promise<VolumeCopy | null> {

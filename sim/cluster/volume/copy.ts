@@ -4,6 +4,7 @@ import { sleep } from '../../../src/base/system/waiting.ts';
 import type { Copy } from '../../../src/cluster/application/supervisor.ts';
 import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { FileCall } from '../../volume/folder.ts';
 import { type ProgramParts, Programs } from '../../volume/programs.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
@@ -14,6 +15,7 @@ export interface VolumeCopyParts extends Pick<ProgramParts, 'term' | 'model' | '
   readonly machine: Machine;
   readonly node: AssembledNode;
   readonly store: VolumeStore;
+  readonly onNewName: () => void;
 }
 
 /** Why a store may end: its term or its node has. Any other failure must be waited out. */
@@ -61,7 +63,12 @@ export class VolumeCopy implements Copy {
       ? { ...given, limits: { ...given.limits, commitPages: 12 } }
       : given;
     const nowNs = (): bigint => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n;
-    const programs = await Programs.start({ ...this.parts, start, nowNs });
+    const beforeCall = (call: FileCall): void => {
+      if (call.kind === 'make') this.parts.onNewName();
+      const isJointCommit = call.kind === 'remove' && call.path.includes('-mj');
+      if (isJointCommit && draw.percent(50)) this.stop(draw.exponential(draw.pick([2, 8])));
+    };
+    const programs = await Programs.start({ ...this.parts, start, nowNs, beforeCall });
     this.#programs = programs;
     world.count('volume compared');
     while (world.isWorking) {

@@ -53,6 +53,7 @@ function entryOf(path: string, ino: number, { content, ...inode }: ModelInode): 
   return {
     path,
     attributes: { ...inode, ...times, ino, gid: 0, links: 2, size: content.size, device: 0 },
+    identity: String(ino),
     isDatabase: path.endsWith('.db'),
     // Small pieces let a fault meet a file that is half loaded.
     read: async function* read() {
