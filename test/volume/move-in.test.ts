@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 
 import { Machines } from '../cluster/run/machines.ts';
 import { describe, IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
@@ -98,4 +99,31 @@ test('an application moves from the drivers to a volume, and never starts withou
   await nextStart(machines);
   await using db = machines.client();
   assert.deepEqual(await db.database('orders').query('SELECT count(*) n FROM t'), [{ n: 2 }]);
+});
+
+test('files of two disks are not taken for hard links of each other', async () => {
+  await using machines = await Machines.make(1);
+  await sh(
+    machines.path(0),
+    `for d in data/m/{1,2}; do
+    mkdir -p $d; mount -t tmpfs none $d; echo $d > $d/f; ln $d/f $d/g; done`,
+  );
+  const { stdout } = await machines.start(0, VOLUME, ['sh', '-c', 'cat data/m/*/g']).ended();
+  assert.equal(stdout, 'data/m/1\ndata/m/2\n');
+});
+
+test('no program goes on writing to the folder below a volume', async () => {
+  await using machines = await Machines.make(1);
+  await sh(machines.path(0), 'mkdir data; ln -s /srv data/uploads');
+  const old = await open(machines.path(0, 'data/orders'), 'w');
+  const node = machines.start(0, VOLUME, IDLE);
+  await logs(node, /orders open for writing/);
+  await old.write('last');
+  await old.close();
+  await nextStart(machines);
+  await logs(node, /uploads.*leads out of its volume/);
+  await using _keepsMount = await open(machines.path(0, 'data/orders'));
+  await sh(machines.path(0), 'umount -l data');
+  await nextStart(machines);
+  assert.equal(await sh(machines.path(0), 'cat data/orders'), 'last');
 });

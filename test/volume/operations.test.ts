@@ -51,6 +51,7 @@ test('clients read a database of a volume, and cannot change it', async () => {
   await assert.rejects(db.databases.drop('a'), refused);
   await assert.rejects(db.databases.rename('a', 'b'), refused);
   await assert.rejects(db.databases.configure('a', { changes: true }), refused);
+  await assert.rejects(db.databases.restore('quorlite-volume-data', { at: new Date() }), refused);
   await db.databases.fork('a', 'copy');
   await db.database('copy').execute('DELETE FROM t');
   assert.deepEqual(await a.query('SELECT n, (SELECT count(*) FROM sqlite_schema) AS s FROM t'), [
@@ -94,7 +95,10 @@ test('a path keeps its name and its history when its file is replaced', async ()
   await nextStart(machines);
   await assert.rejects(inVolume(machines, 'cat bob/a.db'), /Input\/output error/);
   await logs(machines.programs[0], /bob\/a.db.*lacks its database/);
-  await db.databases.restore('data-bob-a');
+  await assert.rejects(db.databases.restore('a'), /no longer uses it/);
+  await db.databases.fork('a', 'earlier', { at });
+  assert.deepEqual(await db.database('earlier').query('SELECT n FROM t'), [{ n: 1 }]);
+  await db.databases.restore('data-bob-a', { force: true });
   assert.equal(await inVolume(machines, "sqlite3 bob/a.db 'SELECT count(*) FROM t'"), '0');
 });
 
@@ -118,7 +122,7 @@ test('only an administrator reaches the files of a volume', async () => {
     ['GET', `/db/backup?db=${folder}`],
     ['GET', '/volumes/data'],
     ['POST', `/databases/${folder}/fork?to=mine`],
-    ['POST', `/databases/${folder}/restore?at=${new Date().toISOString()}`],
+    ['POST', `/databases/${folder}/restore?force&at=${new Date().toISOString()}`],
   ] as const) {
     assert.equal((await ask('analyst', method, path)).status, 401, path);
     assert.equal((await ask('root', method, path)).status, 200, path);
@@ -169,4 +173,26 @@ test('a database that was only partly filled never passes for an empty one', asy
   await nextStart(machines);
   await assert.rejects(inVolume(machines, 'cat b.db > /dev/null'), /Input\/output error/);
   await logs(machines.programs[0], /b.db.*lacks its database/);
+});
+
+test('only what a pattern names is local, and that is kept without the pattern', async () => {
+  await using machines = await oneMachine(['--exclude', 'data/log*/*', '--exclude', 'data/tmp']);
+  const time = await inVolume(
+    machines,
+    `mkdir logs tmp; echo 1 > logs/a; echo 2 > logins; echo 3 > tmp-journal
+     (cd tmp; for n in {1..18}; do mkdir ${'n'.repeat(240)}; cd -P n*; done; echo deep > f)
+     sqlite3 a.db 'DELETE FROM t'; stat --cached=never -c %y a.db`,
+  );
+  machines.programs[0]?.signal('SIGTERM');
+  await machines.programs[0]?.ended();
+  // A deployment makes the folder anew.
+  await sh(machines.path(0), 'rm -r data');
+  await machines.start(0, [...VOLUME, '--exclude', 'data/logs'], ['true']).ended();
+  await logs(machines.start(0, VOLUME, IDLE), /formerly-excluded.*while --exclude named them/);
+  await nextStart(machines);
+  const kept = '../quorlite-data/volumes/data/formerly-excluded/*/logs/a';
+  assert.equal(
+    await inVolume(machines, `cat ${kept} logins tmp-journal; stat -c %y a.db`),
+    `1\n2\n3\n${time}`,
+  );
 });

@@ -23,6 +23,7 @@ import type { Operations } from './operations.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import type { DatabaseRecord } from './records.ts';
 import type { LoadOptions } from './registry.ts';
+import { keepFolder } from './volume-rules.ts';
 
 /** A script of this size runs on a copy even if the database is larger. */
 const ALWAYS_COPY_BYTES = 268_435_456;
@@ -68,6 +69,7 @@ export class Load implements Disposable {
     const made = await operations.run([name], force, async () => {
       const named = agent.named.get(name);
       const old = named?.record ?? null;
+      if (old !== null && !force) keepFolder(old, 'load');
       const isForced = named !== undefined && (await operations.mustForce(named, force));
       const state = await after(this.#parts, named, isForced);
       ofUndo = old === null ? [] : warningsOf(name, await undos.reserve(old, 'load'));

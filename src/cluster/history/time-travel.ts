@@ -21,6 +21,7 @@ import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { CommitsRequest, RestoreRequest } from '../catalog/registry.ts';
 import { cancelled } from '../catalog/staging.ts';
+import { keepDropped, keepFolder } from '../catalog/volume-rules.ts';
 import { holdersFirst } from '../placement/placement.ts';
 import { Admission } from './admission.ts';
 import { type OwnHolder, retiredIn, timelineOf } from './holders.ts';
@@ -214,6 +215,7 @@ export class TimeTravel {
     const model = question.kind === 'fork' ? last : (newest ?? last);
     node.checkMayFound(model.settings.protocol === 'chain');
     const isForced = question.kind === 'restore' && question.isForced === true;
+    if (question.kind === 'restore' && !isInPlace && !isForced) keepDropped(model);
     const rebuilt = await withSource(parts, record, async (source) => {
       this.#checkExists(record, moment, source.end !== null);
       // Now, so that a refusal comes before the work. `check` renews the reservation.
@@ -259,6 +261,7 @@ export class TimeTravel {
 
   /** @throws {QuorliteError} unless the undo is reserved, or the restore is forced */
   async #reserveUndo(record: DatabaseRecord, isForced: boolean): Promise<Reservation> {
+    if (!isForced) keepFolder(record, 'restore');
     const found = await this.#parts.undos.reserve(record, 'undo');
     if (found.kind === 'reserved') return found;
     const reason = 'reason' in found ? found.reason : 'it keeps no history';

@@ -1,5 +1,6 @@
 import { unreachable } from '../../base/pure/assert.ts';
 import {
+  type DatabaseToken,
   type FolderChange,
   type InodeNumber,
   PIECE_BYTES,
@@ -79,6 +80,11 @@ export class FolderBatch {
       default:
         unreachable(change);
     }
+  }
+
+  /** Sets the time of a database's file. Call it before `add`. */
+  touch(token: DatabaseToken, timeNs: bigint): void {
+    this.#steps.push(['UPDATE inode SET mtime = ?1, ctime = ?1 WHERE token = ?2', timeNs, token]);
   }
 
   statements(): Change[] {

@@ -11,10 +11,12 @@ export type FolderState =
   /** Its own content. Equal files give equal fingerprints, and none give null. */
   | { readonly kind: 'own'; readonly fingerprint: string | null };
 
-/** A name in a folder. Hard links have the same `ino`. A SQLite file includes its WAL. */
+/** A name in a folder. A SQLite file includes its WAL. */
 export interface SourceEntry {
   readonly path: string;
   readonly attributes: Attributes;
+  /** The same text for all hard links of a file, or null if it has only this name. */
+  readonly identity: string | null;
   /** Whether it is a SQLite file that can become a database as it is. */
   readonly isDatabase: boolean;
   /** Yields the content of a regular file, in pieces of `PIECE_BYTES` and a last one. */

@@ -30,8 +30,8 @@ export class MoveIn {
   readonly #limits = volumeLimits();
   readonly #usage = { bytes: 0, inodes: 0, databases: 0 };
   readonly #directories = new Map<string, Inode>();
-  /** The files with several names, by their number in the folder. */
-  readonly #linked = new Map<number, Inode>();
+  /** The files with several names, by their identity. */
+  readonly #linked = new Map<string | null, Inode>();
 
   constructor(store: VolumeStore, source: MoveInSource) {
     this.#store = store;
@@ -76,11 +76,11 @@ export class MoveIn {
   }
 
   async #add(entry: SourceEntry): Promise<void> {
-    const { path, attributes } = entry;
-    const known = this.#linked.get(attributes.ino);
+    const { path, attributes, identity } = entry;
+    const known = this.#linked.get(identity);
     if (known !== undefined) return await this.#link(path, known);
     const inode = await this.#create(attributes);
-    if (!inode.isDirectory && attributes.links > 1) this.#linked.set(attributes.ino, inode);
+    if (identity !== null) this.#linked.set(identity, inode);
     if (entry.isDatabase && this.#usage.databases < this.#limits.databases)
       await this.#fill(inode, entry);
     else if (inode.isFile) await this.#copy(inode, entry);

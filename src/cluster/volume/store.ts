@@ -1,4 +1,5 @@
 import { unreachable } from '../../base/pure/assert.ts';
+import type { Timer } from '../../base/pure/clock.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { deposed } from '../../database/state/failure.ts';
 import { pageAt } from '../../volume/core/page-set.ts';
@@ -40,6 +41,9 @@ type Shipment = FolderBatch | DatabaseShipment;
 /** How often a store that waits for a change of the catalog looks whether it was closed. */
 const LOOK_MS = 1000;
 
+/** The time of a commit is stored with the next change of the folder, or else after this long. */
+const TIMES_MS = 1000;
+
 /** The cluster's side of one volume in one term: it commits what the core tells it, in order. */
 export class VolumeStore {
   readonly name: string;
@@ -56,6 +60,9 @@ export class VolumeStore {
   readonly #onNotice: StoreOptions['onNotice'];
   /** The parts of the commit whose last part has not arrived. */
   #commit: Uint8Array[] = [];
+  /** The times of files that are not stored yet. */
+  readonly #times = new Map<DatabaseToken, bigint>();
+  #timesTimer: Timer | null = null;
   #filling = new Filling();
   #tidying: Promise<void> = Promise.resolve();
   #isTidyDue = false;
@@ -113,6 +120,7 @@ export class VolumeStore {
 
   /** Like `durable`, and also waits until the databases have the names of their files. */
   async settled(): Promise<void> {
+    this.#storeTimes();
     await this.durable();
     await this.#tidying;
   }
@@ -131,7 +139,7 @@ export class VolumeStore {
     switch (message.kind) {
       case 'changes': {
         const { open } = this.#shipper;
-        const batch = open instanceof FolderBatch && !open.isFull ? open : new FolderBatch();
+        const batch = open instanceof FolderBatch && !open.isFull ? open : this.#newBatch();
         for (const change of message.changes) batch.add(change);
         if (batch !== open) this.#shipper.add(batch);
         return;
@@ -154,12 +162,27 @@ export class VolumeStore {
         if (!message.isLast) return;
         this.#addCommit(message.token, this.#commit);
         this.#commit = [];
+        this.#timesTimer ??= this.#parts.clock.after(TIMES_MS, () => this.#storeTimes());
+        this.#times.set(message.token, message.timeNs);
         return;
       case 'notice':
         return this.#onNotice(message);
       default:
         unreachable(message);
     }
+  }
+
+  #newBatch(): FolderBatch {
+    const batch = new FolderBatch();
+    for (const [token, timeNs] of this.#times) batch.touch(token, timeNs);
+    this.#times.clear();
+    return batch;
+  }
+
+  #storeTimes(): void {
+    this.#timesTimer?.cancel();
+    this.#timesTimer = null;
+    if (this.#times.size > 0 && !this.ended.aborted) this.#shipper.add(this.#newBatch());
   }
 
   #addCommit(token: DatabaseToken, parts: readonly Uint8Array[]): void {

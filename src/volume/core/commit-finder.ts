@@ -23,9 +23,6 @@ import {
 } from './sqlite-format.ts';
 import { WalIndex } from './wal-index.ts';
 
-/** A commit stores the file's time at most this often, because that takes a round of its own. */
-const TIME_STEP_NS = 5_000_000_000n;
-
 /** The commits of one SQLite file. Each `on…` method is called after its change. */
 export class CommitFinder {
   readonly inode: Inode;
@@ -42,7 +39,6 @@ export class CommitFinder {
   #touched = new PageSet();
   /** The pages that a checkpoint has written since their last commit. */
   #checkpointed = new PageSet();
-  #timeStoredNs = 0n;
 
   constructor(context: VolumeContext, inode: Inode, pageCount: number) {
     this.inode = inode;
@@ -190,9 +186,10 @@ export class CommitFinder {
     yield* this.main.preserve(changed);
     yield* this.main.preserve(pagesAfter({ after: pageCount, last: this.#pageCount }));
     this.#pageCount = pageCount;
+    this.inode.touch(this.#context.nowNs());
     if (changed.size > limits.commitPages) yield* this.#rewrite();
     else yield* this.#commit(changed);
-    this.#saveInode(first);
+    if (first !== null) this.#saveMode(first);
     outbox.mustWait = true;
     return true;
   }
@@ -205,8 +202,9 @@ export class CommitFinder {
 
   *#commit(changed: PageSet): Steps {
     const { token } = this.main.link;
+    const timeNs = this.inode.mtimeNs;
     for (const { numbers, isLast } of piecesOf(changed, (page) => page <= this.#pageCount))
-      yield { kind: 'commit', token, numbers, data: yield* this.#read(numbers), isLast };
+      yield { kind: 'commit', token, timeNs, numbers, data: yield* this.#read(numbers), isLast };
   }
 
   /** Fills a new database, and then lets the file name that. No node must hold it all in memory. */
@@ -223,16 +221,12 @@ export class CommitFinder {
     outbox.add({ kind: 'release', token: old.token });
   }
 
-  /** Stores the time of the file now and then, and its journal mode when that has changed. */
-  #saveInode(first: Uint8Array | null): void {
-    const nowNs = this.#context.nowNs();
+  /** Stores the journal mode in page 1, if that has changed. */
+  #saveMode(first: Uint8Array): void {
     const { link } = this.main;
-    const header = first === null ? link.header : unstoredHeaderOf(first);
-    const isRecent = nowNs >= this.#timeStoredNs && nowNs < this.#timeStoredNs + TIME_STEP_NS;
-    if (isRecent && header[0] === link.header[0]) return;
-    this.#timeStoredNs = nowNs;
+    const header = unstoredHeaderOf(first);
+    if (header[0] === link.header[0]) return;
     this.inode.database = { ...link, header };
-    this.inode.touch(nowNs);
     this.#context.outbox.save(this.inode);
   }
 

@@ -97,6 +97,8 @@ export type Message =
   /** A part of a commit. The numbers ascend through all its parts. */
   | {
       readonly kind: 'commit';
+      /** The file's new time. The store saves it later, because that takes a round of its own. */
+      readonly timeNs: bigint;
       readonly token: DatabaseToken;
       readonly numbers: readonly number[];
       readonly data: Uint8Array;

@@ -190,9 +190,11 @@ export class Tree {
       const stored = entriesOf(parent).get(name);
       if (stored !== undefined && !(stored.isDirectory && isDirectory))
         excluded.remove(pathOf(slot));
-      if (stored !== undefined || !isExcluded(excluded, pathOf(slot), isDirectory)) continue;
+      if (stored !== undefined || (isDirectory && !isExcluded(excluded, pathOf(slot), true)))
+        continue;
       // The journal of an earlier, local file must not be applied to a stored one.
-      if (entriesOf(parent).get(companionOf(name)?.main ?? name)?.home === 'store') continue;
+      const main = entriesOf(parent).get(companionOf(name)?.main ?? name);
+      if (main?.home === 'store' && main.isFile) continue;
       const inode = this.#add({ ...attributes, links: isDirectory ? 2 : 1 }, 'excluded');
       inode.slot = slot;
       if (inode.isFile) excluded.adopt(inode.path, inode.ino);
@@ -203,15 +205,15 @@ export class Tree {
 
 /**
  * Whether an inode at `path` stays on its machine. The top directory of an excluded tree is stored,
- * so that it exists everywhere. A journal goes with its database.
+ * so that it exists everywhere.
  */
 export function isExcluded(
   patterns: Pick<ExcludedFiles, 'matches'>,
   path: string,
   isDirectory: boolean,
 ): boolean {
-  if (!isDirectory) return patterns.matches(companionOf(path)?.main ?? path);
-  return path.includes('/') && patterns.matches(path.slice(0, path.lastIndexOf('/')));
+  if (!isDirectory) return patterns.matches(path);
+  return path.includes('/') && patterns.matches(path.slice(0, path.lastIndexOf('/') + 1));
 }
 
 function entriesOf(directory: Inode): Map<string, Inode> {

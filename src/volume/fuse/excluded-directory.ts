@@ -8,6 +8,9 @@ import type { MountedVolume } from './channel.ts';
 import { applyAttributes, attributesAt, pathUnder } from './disk-files.ts';
 import type { ScratchFiles } from './scratch-files.ts';
 
+/** PATH_MAX of Linux. */
+const PATH_BYTES_MAX = 4096;
+
 /** Returns the test whether a path of a volume, or one of its directories, matches a pattern. */
 export function matcherOf(patterns: readonly string[]): ExcludedFiles['matches'] {
   if (patterns.length === 0) return () => false;
@@ -18,7 +21,7 @@ export function matcherOf(patterns: readonly string[]): ExcludedFiles['matches']
     '?': '[^/]',
   };
   const sources = patterns.map((pattern) =>
-    Buffer.from(pattern.replace(/\/\*\*?$/, ''))
+    Buffer.from(pattern)
       .toString('latin1')
       .replaceAll(/\*\*\/?|\W/g, (part) => wildcards[part] ?? `\\${part}`),
   );
@@ -28,7 +31,8 @@ export function matcherOf(patterns: readonly string[]): ExcludedFiles['matches']
 
 /**
  * Keeps the excluded files of a volume under their own names, in a directory of the node. Sockets
- * and pipes are left out, because they mean nothing in a later term.
+ * and pipes are left out, because they mean nothing in a later term. So are paths that are too long
+ * for the disk.
  */
 export class ExcludedDirectory implements ExcludedFiles {
   readonly matches: ExcludedFiles['matches'];
@@ -43,7 +47,9 @@ export class ExcludedDirectory implements ExcludedFiles {
 
   list(directory: string): ReadonlyMap<string, Attributes> {
     if (this.#find(directory)?.isDirectory() !== true) return new Map();
-    const names = fs.readdirSync(this.#at(directory), 'latin1');
+    const names = fs
+      .readdirSync(this.#at(directory), 'latin1')
+      .filter((name) => this.#fits(`${directory}/${name}`));
     return new Map(names.map((name) => [name, attributesAt(this.#at(`${directory}/${name}`))]));
   }
 
@@ -53,6 +59,7 @@ export class ExcludedDirectory implements ExcludedFiles {
 
   create(path: string, attributes: Attributes): void {
     const { ino, mode, target } = attributes;
+    if (!this.#fits(path)) return;
     this.remove(path);
     fs.mkdirSync(this.#at(posix.dirname(path)), { recursive: true });
     if (target !== null) fs.symlinkSync(Buffer.from(target, 'latin1'), this.#at(path));
@@ -70,6 +77,7 @@ export class ExcludedDirectory implements ExcludedFiles {
 
   move(from: string, to: string): void {
     this.remove(to);
+    if (!this.#fits(to)) this.remove(from);
     if (this.#find(from) === undefined) return;
     fs.mkdirSync(this.#at(posix.dirname(to)), { recursive: true });
     fs.renameSync(this.#at(from), this.#at(to));
@@ -82,7 +90,11 @@ export class ExcludedDirectory implements ExcludedFiles {
   }
 
   #find(path: string): fs.Stats | undefined {
-    return fs.lstatSync(this.#at(path), { throwIfNoEntry: false });
+    return this.#fits(path) ? fs.lstatSync(this.#at(path), { throwIfNoEntry: false }) : undefined;
+  }
+
+  #fits(path: string): boolean {
+    return this.#at(path).length < PATH_BYTES_MAX;
   }
 
   #at(path: string): Buffer {

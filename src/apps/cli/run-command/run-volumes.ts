@@ -10,6 +10,7 @@ import { checkSettings } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
 import { DiskFolder } from '../../run/volume/disk-folder.ts';
+import { setAsideUnexcluded } from '../../run/volume/exclusions.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { findVisibility } from '../../run/volume/mounts.ts';
 import { VolumeLauncher } from '../../run/volume/volume-launcher.ts';
@@ -52,6 +53,7 @@ export async function runOnVolumes(
     const report = application.unprotected;
     for (const { scratch } of given)
       await fs.promises.rm(scratch, { recursive: true, force: true });
+    for (const volume of given) await setAsideUnexcluded(volume);
     const isIgnored = ignoredBy(options, given);
     await using watcher = await SqliteWatcher.start({
       directory: process.cwd(),
@@ -62,7 +64,7 @@ export async function runOnVolumes(
     });
     using folders = FolderWatch.start({
       volumes,
-      folders: given.map((one) => one.path),
+      folders: given,
       report,
       logger,
     });

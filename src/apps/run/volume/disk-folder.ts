@@ -1,23 +1,21 @@
 import { createHash } from 'node:crypto';
-import fs from 'node:fs';
 import path from 'node:path';
 
+import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import type {
   FolderState,
   LocalFolder,
   SourceEntry,
 } from '../../../cluster/volume/local-folder.ts';
-import type { ExcludedFiles } from '../../../volume/core/ports.ts';
 import { companionOf } from '../../../volume/core/sqlite-format.ts';
-import { isExcluded } from '../../../volume/core/tree.ts';
-import type { MountedVolume } from '../../../volume/fuse/channel.ts';
-import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
-import { matcherOf } from '../../../volume/fuse/excluded-directory.ts';
 import { Progress } from '../../cli/progress.ts';
+import { exclusionUnder, keepExcluded } from './exclusions.ts';
 import { beginNote, finishNote, isReserved, readNote } from './note.ts';
 import { entriesOf, filesUnder, type FoundFile, readPieces } from './source-files.ts';
 import { type GivenVolume, relativeIn } from './volume-options.ts';
+import { findWriter } from './writers.ts';
 
 /** The files of a folder at one time. The stamp changes with any of them. */
 interface Measured {
@@ -31,14 +29,14 @@ export class DiskFolder implements LocalFolder {
   readonly path: string;
   readonly #volume: GivenVolume;
   readonly #logger: Logger;
-  readonly #patterns: Pick<ExcludedFiles, 'matches'>;
+  readonly #isExcluded: (found: FoundFile) => boolean;
   #hashed: { readonly stamp: string; readonly fingerprint: string } | null = null;
 
   constructor(volume: GivenVolume, logger: Logger) {
     this.path = volume.path;
     this.#volume = volume;
     this.#logger = logger;
-    this.#patterns = { matches: matcherOf(volume.excluded) };
+    this.#isExcluded = exclusionUnder(volume.path, volume.excluded);
   }
 
   relativeOf(driverPath: string): string | null {
@@ -51,6 +49,7 @@ export class DiskFolder implements LocalFolder {
     if (note !== null) return { kind: 'moved in', id: note.id };
     const { stamp, count } = await this.#measure(ignored);
     if (count === 0) return { kind: 'own', fingerprint: null };
+    await this.#checkUnused();
     if (this.#hashed?.stamp !== stamp)
       this.#hashed = { stamp, fingerprint: await this.#hash(ignored) };
     return { kind: 'own', fingerprint: this.#hashed.fingerprint };
@@ -60,8 +59,10 @@ export class DiskFolder implements LocalFolder {
     const { bytes, count } = await this.#measure(ignored);
     const progress = new Progress(process.stderr, bytes);
     try {
-      for await (const entry of entriesOf(this.#files(ignored)))
+      for await (const entry of entriesOf(this.#files(ignored))) {
+        this.#warnOfLink(entry);
         yield { ...entry, read: () => progress.count(entry.read()) };
+      }
       if (count > 0)
         progress.finish(
           `Loaded ${this.path} (${count} ${count === 1 ? 'file' : 'files'}, ${progress.counted})`,
@@ -73,12 +74,29 @@ export class DiskFolder implements LocalFolder {
 
   async setAside(id: string): Promise<void> {
     if (readNote(this.path) === null) {
-      await this.#keepExcluded(this.#volume);
+      await keepExcluded(this.#volume);
       await beginNote(this.path, { volume: this.#volume.name, id });
     }
     const aside = await finishNote(this.path);
     const text = 'The files of a folder are in its volume now. The originals are no longer used';
     if (aside !== null) this.#logger.warn?.(text, { path: this.path, originals: aside });
+  }
+
+  /** Later writes of such a program would go to the files that are set aside. */
+  async #checkUnused(): Promise<void> {
+    const writer = await findWriter(this.path);
+    if (writer === null) return;
+    const reason = `process ${writer.pid} has ${writer.file} open for writing. Stop it first`;
+    throw new QuorliteError('configuration', `Cannot move ${this.path} in: ${reason}`);
+  }
+
+  #warnOfLink({ path: name, attributes: { target } }: SourceEntry): void {
+    if (target === null) return;
+    const link = path.join(this.path, bytesOfName(name).toString());
+    const leadsTo = path.resolve(path.dirname(link), bytesOfName(target).toString());
+    const text = 'A link leads out of its volume. Its target is protected only if it is in another';
+    if (relativeIn(this.#volume, leadsTo) === null)
+      this.#logger.warn?.(text, { path: link, target: leadsTo });
   }
 
   async #measure(ignored: ReadonlySet<string>): Promise<Measured> {
@@ -114,31 +132,5 @@ export class DiskFolder implements LocalFolder {
       this.path,
       (found) => isReserved(found.path) || isIgnored(found.path) || this.#isExcluded(found),
     );
-  }
-
-  /** Copies the excluded files to where the mount finds them, so that this machine keeps them. */
-  async #keepExcluded({ local, excluded }: MountedVolume): Promise<void> {
-    await fs.promises.rm(local, { recursive: true, force: true });
-    if (excluded.length === 0) return;
-    for await (const found of filesUnder(this.path, (one) => isReserved(one.path))) {
-      const { file, attributes, type } = found;
-      const copy = pathUnder(local, found.path);
-      if (!this.#isExcluded(found) || (type === 'other' && attributes.target === null)) continue;
-      fs.mkdirSync(type === 'directory' ? copy : pathUnder(local, path.dirname(found.path)), {
-        recursive: true,
-        mode: 0o700,
-      });
-      if (type === 'file') await fs.promises.copyFile(file, copy, fs.constants.COPYFILE_FICLONE);
-      if (attributes.target !== null)
-        fs.symlinkSync(Buffer.from(attributes.target, 'latin1'), copy);
-      applyAttributes(
-        copy,
-        type === 'directory' ? { ...attributes, mode: attributes.mode | 0o700 } : attributes,
-      );
-    }
-  }
-
-  #isExcluded({ path: name, type }: FoundFile): boolean {
-    return isExcluded(this.#patterns, name, type === 'directory');
   }
 }

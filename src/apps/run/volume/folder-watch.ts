@@ -1,3 +1,4 @@
+import fs from 'node:fs';
 import path from 'node:path';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
@@ -9,14 +10,15 @@ import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import type { LocalFolder } from '../../../cluster/volume/local-folder.ts';
 import type { Volumes } from '../../../cluster/volume/volumes.ts';
 import type { Notice } from '../../../volume/core/protocol.ts';
+import type { MountedVolume } from '../../../volume/fuse/channel.ts';
+import { formerlyExcluded } from './exclusions.ts';
 import { isMounted } from './mounts.ts';
 import { strayNames } from './note.ts';
 
 /** What a `FolderWatch` looks at, and where it reports. */
 export interface FolderWatchOptions {
   readonly volumes: Volumes;
-  /** The absolute paths of the volumes' folders. */
-  readonly folders: readonly string[];
+  readonly folders: readonly MountedVolume[];
   readonly report: UnprotectedFiles;
   readonly logger: Logger;
 }
@@ -33,10 +35,16 @@ const STRAY = {
   remedy: 'Move it away. Programs that use the folder must run where the volume is mounted',
 };
 
+const UNEXCLUDED = {
+  reason: 'its files were written while --exclude named them, so they are not in the volume',
+  remedy: 'Copy those that you need into the mounted volume, and delete this folder',
+};
+
 const MISSING = {
   reason: 'the cluster lacks its database, so it cannot be opened',
   remedy:
-    'Bring that back with quorlite database restore, restore the archive to an earlier time, ' +
+    'Bring that back with quorlite database restore --force, restore the archive to an ' +
+    'earlier time, ' +
     'or delete the file',
 };
 
@@ -90,7 +98,7 @@ export class FolderWatch implements Disposable {
       if (remedy !== this.#told) logger.error?.(remedy);
       this.#told = remedy;
       report.add({
-        path: folders[0] ?? process.cwd(),
+        path: folders[0]?.path ?? process.cwd(),
         reason: 'this node cannot run the application',
         remedy,
       });
@@ -102,7 +110,11 @@ export class FolderWatch implements Disposable {
   /** Reports the files that lie where no volume is mounted. */
   async findStrays(): Promise<void> {
     const { report, folders } = this.#options;
-    for (const folder of folders) {
+    for (const aside of folders.map(formerlyExcluded)) {
+      if (fs.existsSync(aside)) report.add({ path: aside, ...UNEXCLUDED });
+      else report.remove(aside);
+    }
+    for (const { path: folder } of folders) {
       if (isMounted(folder)) continue;
       const names = await strayNames(folder);
       if (names === null) continue;
@@ -151,7 +163,7 @@ export class FolderWatch implements Disposable {
 
   #clear(): void {
     const { report, folders } = this.#options;
-    report.remove(folders[0] ?? process.cwd());
+    report.remove(folders[0]?.path ?? process.cwd());
     this.#told = '';
   }
 }

@@ -49,6 +49,6 @@ test('prepareVolumes() refuses folders that could not work', async () => {
 test('matcherOf() matches paths, and all below them', () => {
   const matches = matcherOf(['cache', '**/*.log', 'u/*/tmp/**', 'a+(b)']);
   const excluded = ['cache', 'cache/.a/b', '.x.log', 'd/e/x.log', 'u/1/tmp/f', 'a+(b)'];
-  const others = ['cache2', 'd/cache', 'xlog', 'x.logs', 'u/1/2/tmp/f', 'aab'];
+  const others = ['cache2', 'd/cache', 'xlog', 'x.logs', 'u/1/2/tmp/f', 'aab', 'u/1/tmp'];
   assert.deepEqual([...excluded, ...others].filter(matches), excluded);
 });

@@ -16,10 +16,13 @@ import {
   type MountRequest,
 } from '../../../volume/fuse/channel.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
-import { unmount, UNSHARE } from './mounts.ts';
+import { isMounted, unmount, UNSHARE } from './mounts.ts';
 
 /** Changes to the directory $0, and runs the command. A volume may have covered that directory. */
 const IN_DIRECTORY = 'cd "$0" && exec "$@"';
+
+/** How often the node looks whether its volumes are still mounted. */
+const LOOK_MS = 250;
 
 /** The process that mounts the volumes of one term, as its node sees it. */
 export class Mount {
@@ -68,6 +71,7 @@ export class Mount {
     }
     await Promise.race([this.#mounted, this.#exited]);
     this.failed.throwIfAborted();
+    if (!this.#plan.isPrivate) this.#watchMounts();
   }
 
   /**
@@ -119,6 +123,15 @@ export class Mount {
       }
     });
     return this.#closing;
+  }
+
+  /** After `umount -l`, the command would write to the bare folder, while the mount lives on. */
+  #watchMounts(): void {
+    const timer = setInterval(() => {
+      const gone = this.#plan.volumes.find(({ path }) => !isMounted(path));
+      if (gone !== undefined) this.#failing.abort(new Error(`${gone.path} was unmounted`));
+    }, LOOK_MS);
+    this.failed.addEventListener('abort', () => clearInterval(timer));
   }
 
   #socket(descriptor: number): Socket {

@@ -80,6 +80,7 @@ export async function* readPieces({
  */
 export async function* entriesOf(files: AsyncIterable<FoundFile>): AsyncGenerator<SourceEntry> {
   const databases = new Set<string | undefined>();
+  // Locks also show the processes of other users and of containers, whose open files are hidden.
   const locked = fs.readFileSync('/proc/locks', 'latin1');
   for await (const found of files) {
     const { path, file, attributes, type } = found;
@@ -91,13 +92,14 @@ export async function* entriesOf(files: AsyncIterable<FoundFile>): AsyncGenerato
         'it stands for a database that this cluster does not have at that path. Check --data ' +
           'and --join, or move the file away',
       );
-    if (isSqlite(head) && locked.includes(lockNameOf(file)))
+    if (isSqlite(head) && locked.includes(identityOf(file)))
       throw refusal(file, 'a program has it open. Stop that first');
     const isDatabase = isSqlite(head) && (await canBeDatabase(found, head));
     if (isDatabase) databases.add(path);
     yield {
       path,
       attributes,
+      identity: type !== 'directory' && attributes.links > 1 ? identityOf(file) : null,
       isDatabase,
       read: () => (isDatabase ? readWithWal(found) : readPieces(found)),
     };
@@ -149,7 +151,7 @@ function headOf(file: fs.PathLike): Buffer {
 }
 
 /** Returns how /proc/locks names a file: by the two numbers of its device, and its inode. */
-function lockNameOf(file: Buffer): string {
+function identityOf(file: Buffer): string {
   const { dev, ino } = fs.lstatSync(file, { bigint: true });
   const numbers = [(dev >> 8n) & 0xf_ffn, (dev & 0xffn) | ((dev >> 12n) & 0xf_ff_00n)];
   return ` ${numbers.map((one) => one.toString(16).padStart(2, '0')).join(':')}:${ino} `;

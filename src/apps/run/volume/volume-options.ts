@@ -93,7 +93,7 @@ function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
   const place = { path: resolved(given), given };
   const own = path.resolve(data, 'volumes', name);
   const excluded = exclude.flatMap((pattern) => patternIn(place, pattern) ?? []);
-  if (excluded.some((pattern) => /^\*{0,2}$/.test(pattern)))
+  if (excluded.some((pattern) => /^[*/]*$/.test(pattern)))
     throw refusal(given, '--exclude leaves nothing of it');
   return { ...place, name, scratch: `${own}/scratch`, local: `${own}/excluded`, excluded };
 }
@@ -103,7 +103,9 @@ export function patternIn(
   volume: Pick<GivenVolume, 'path' | 'given'>,
   pattern: string,
 ): string | null {
-  return pattern.startsWith('**/') ? pattern : relativeIn(volume, path.resolve(pattern));
+  return pattern.startsWith('**/')
+    ? pattern.replace(/\/$/, '/*')
+    : relativeIn(volume, path.resolve(pattern));
 }
 
 function checkApart(volume: GivenVolume, other: GivenVolume): void {

@@ -1,0 +1,82 @@
+/** The excluded files of a volume on this machine's disk, before the volume is mounted. */
+
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { companionOf } from '../../../volume/core/sqlite-format.ts';
+import { isExcluded } from '../../../volume/core/tree.ts';
+import type { MountedVolume } from '../../../volume/fuse/channel.ts';
+import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
+import { matcherOf } from '../../../volume/fuse/excluded-directory.ts';
+import { isReserved } from './note.ts';
+import { filesUnder, type FoundFile } from './source-files.ts';
+
+/** Returns the test whether a file under `root` is excluded. A journal goes with its database. */
+export function exclusionUnder(
+  root: string,
+  patterns: readonly string[],
+): (found: FoundFile) => boolean {
+  const matches = matcherOf(patterns);
+  const isFile = (name: string): boolean =>
+    fs.lstatSync(pathUnder(root, name), { throwIfNoEntry: false })?.isFile() === true;
+  return ({ path: name, type }) => {
+    const main = type === 'file' ? companionOf(name)?.main : undefined;
+    return isExcluded(
+      { matches },
+      main !== undefined && isFile(main) ? main : name,
+      type === 'directory',
+    );
+  };
+}
+
+/** Copies the excluded files of a folder to where its mount finds them. */
+export async function keepExcluded({
+  path: folder,
+  local,
+  excluded,
+}: MountedVolume): Promise<void> {
+  if (excluded.length === 0) return;
+  const isLocal = exclusionUnder(folder, excluded);
+  for await (const found of filesUnder(folder, (one) => isReserved(one.path))) {
+    const { path: name, file, attributes, type } = found;
+    const copy = pathUnder(local, name);
+    const isDirectory = type === 'directory';
+    // An earlier attempt, or an earlier folder, may have left something at this path.
+    const old = fs.lstatSync(copy, { throwIfNoEntry: false });
+    if (old?.isDirectory() === false) fs.unlinkSync(copy);
+    else if (old !== undefined && !isDirectory) fs.rmSync(copy, { recursive: true });
+    if (!isLocal(found) || (type === 'other' && attributes.target === null)) continue;
+    fs.mkdirSync(isDirectory ? copy : pathUnder(local, path.dirname(name)), {
+      recursive: true,
+      mode: 0o700,
+    });
+    if (type === 'file') await fs.promises.copyFile(file, copy, fs.constants.COPYFILE_FICLONE);
+    if (attributes.target !== null) fs.symlinkSync(Buffer.from(attributes.target, 'latin1'), copy);
+    applyAttributes(
+      copy,
+      isDirectory ? { ...attributes, mode: attributes.mode | 0o700 } : attributes,
+    );
+  }
+}
+
+/** Returns where files are kept that no pattern excludes any more. */
+export function formerlyExcluded({ local }: MountedVolume): string {
+  return path.join(path.dirname(local), 'formerly-excluded');
+}
+
+/**
+ * Moves the files aside that no pattern excludes any more. They are not put into the volume,
+ * because each machine has its own, and those of a standby may be old.
+ */
+export async function setAsideUnexcluded(volume: MountedVolume): Promise<void> {
+  const { local, excluded } = volume;
+  if (!fs.existsSync(local)) return;
+  const aside = path.join(formerlyExcluded(volume), new Date().toISOString());
+  const files: FoundFile[] = [];
+  for await (const found of filesUnder(local, exclusionUnder(local, excluded)))
+    if (found.type !== 'directory') files.push(found);
+  for (const { path: name, file } of files) {
+    fs.mkdirSync(pathUnder(aside, path.dirname(name)), { recursive: true });
+    await fs.promises.rename(file, pathUnder(aside, name));
+  }
+}
