@@ -85,6 +85,8 @@ export class Names {
     yield* this.#sqlite.beforeNaming(second, from);
     yield* this.#publishUnlessExcluded(first, null);
     yield* this.#publishUnlessExcluded(second, null);
+    // All in them is stored now, so this machine has only their empty directories.
+    for (const slot of [from, to]) this.#context.excluded?.remove(pathOf(slot));
     this.#tree.unlink(from, first);
     this.#tree.unlink(to, second);
     this.#arrive(to, first);

@@ -141,7 +141,8 @@ async function* readWithWal(found: FoundFile): AsyncGenerator<Uint8Array, void> 
 /** Returns the first bytes of a regular file, and none if there is no such file. */
 function headOf(file: fs.PathLike): Buffer {
   const head = Buffer.allocUnsafe(HEAD_BYTES);
-  if (fs.lstatSync(file, { throwIfNoEntry: false })?.isFile() !== true) return head.subarray(0, 0);
+  // The name of a journal can also be too long to exist.
+  if (!fs.existsSync(file) || !fs.lstatSync(file).isFile()) return head.subarray(0, 0);
   const descriptor = fs.openSync(file, 'r');
   try {
     return head.subarray(0, fs.readSync(descriptor, head));
