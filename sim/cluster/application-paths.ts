@@ -53,11 +53,12 @@ export class ApplicationPaths {
   }
 
   /** Returns what a new copy would find wrong on a machine, or null. */
-  async judge(machine: Machine, running: Running): Promise<string | null> {
+  async judge(machines: readonly Machine[], running: Running): Promise<string | null> {
     const { files } = await running.node.application.share();
-    // An interrupted rename may have left a file, which an operator is told to remove.
+    // An interrupted rename may have left a file on its machine, which an operator removes.
     for (const [number, step] of this.#steps.entries())
-      if (step === 'renaming') machine.applicationFiles.entries.delete(pathsOf(number)[1]);
+      for (const machine of step === 'renaming' ? machines : [])
+        machine.applicationFiles.entries.delete(pathsOf(number)[1]);
     await files.prepare();
     for (const [number, step] of this.#steps.entries()) {
       const tables: string[] = [];

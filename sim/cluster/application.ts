@@ -116,7 +116,9 @@ export class Application implements Workload {
 
   async #judgePaths(): Promise<string | null> {
     const machine = this.#draw.pick(this.#hosts);
-    const outcome = await machine.ask((running) => this.#paths.judge(machine, running));
+    const outcome = await machine.ask((running) =>
+      this.#paths.judge(this.#cluster.machines, running),
+    );
     return outcome.kind === 'done' ? outcome.value : `the check of the paths is ${outcome.kind}`;
   }
 
