@@ -11,6 +11,7 @@ import { VolumeModel } from './model.ts';
 import { drawHabits, Programs } from './programs.ts';
 import type { Recording } from './recording.ts';
 import { insertOf, type SqliteHabits, TABLE } from './sqlite-program.ts';
+import { rowsIn } from './view.ts';
 
 const [FROM = 0, TO = 0] = (process.env['VOLUME_SEEDS'] ?? '1-4').split('-').map(Number);
 
@@ -126,4 +127,32 @@ test('a database that differs at the end of a WAL is corrected, and reported', a
   );
   await failOver();
   assert.deepEqual(store.notices, ['repaired']);
+});
+
+test('two commits over two files each may overlap', async () => {
+  const { failOver } = volumeOf(1);
+  const programs = await failOver();
+  const rows = { rows: 5, bytes: 3000 };
+  const joint = (main: string, other: string) =>
+    sql(
+      main,
+      `ATTACH '${other}' AS o; BEGIN; UPDATE t SET k = random(); UPDATE o.t SET k = ` +
+        'random(); COMMIT',
+    );
+  for (const name of 'abcd')
+    await programs.perform(sql(`${name}.db`, `${TABLE}; ${insertOf(rows)}`));
+  await programs.perform((recording) => {
+    const before = recording.folder;
+    joint('c.db', 'd.db')(recording);
+    const calls = recording.calls.splice(0).map(({ call }) => call);
+    const decided = calls.findIndex((call) => call.kind === 'remove');
+    const halfway = calls.findLastIndex((call) => call.kind === 'write');
+    recording.folder = before;
+    for (const call of calls.slice(0, halfway)) recording.add(call);
+    joint('a.db', 'b.db')(recording);
+    for (const call of calls.slice(halfway, decided + 1)) recording.add(call);
+    recording.promise();
+  });
+  const { folder } = await failOver();
+  assert.equal(rowsIn(folder, 'd.db'), rowsIn(programs.folder, 'd.db'));
 });

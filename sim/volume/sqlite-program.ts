@@ -54,7 +54,9 @@ export class SqliteProgram {
     const mode = this.#recording.withSqlite(() => textFrom(connection, 'PRAGMA journal_mode'));
     if (draw.percent(6)) return this.close();
     if (mode === 'wal' && this.#knowsWal && draw.percent(20)) return this.#commitUnannounced(path);
-    const did = draw.percent(8) ? this.#commitJointly(path) : this.#work(mode);
+    const did = draw.percent(mode === 'wal' ? 5 : 25)
+      ? this.#commitJointly(path)
+      : this.#work(mode);
     return draw.percent(5) ? this.#kill() : did;
   }
 

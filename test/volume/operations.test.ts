@@ -181,7 +181,7 @@ test('only what a pattern names is local, and that is kept without the pattern',
     machines,
     `mkdir logs tmp; echo 1 > logs/a; echo 2 > logins; echo 3 > tmp-journal
      (cd tmp; for n in {1..18}; do mkdir ${'n'.repeat(240)}; cd -P n*; done; echo deep > f)
-     sqlite3 a.db 'DELETE FROM t'; stat --cached=never -c %y a.db`,
+     sqlite3 a.db 'DELETE FROM t'; stat --cached=never -c %y a.db; sha256sum a.db`,
   );
   machines.programs[0]?.signal('SIGTERM');
   await machines.programs[0]?.ended();
@@ -192,7 +192,7 @@ test('only what a pattern names is local, and that is kept without the pattern',
   await nextStart(machines);
   const kept = '../quorlite-data/volumes/data/formerly-excluded/*/logs/a';
   assert.equal(
-    await inVolume(machines, `cat ${kept} logins tmp-journal; stat -c %y a.db`),
+    await inVolume(machines, `cat ${kept} logins tmp-journal; stat -c %y a.db; sha256sum a.db`),
     `1\n2\n3\n${time}`,
   );
 });

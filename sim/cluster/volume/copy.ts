@@ -27,6 +27,7 @@ export class VolumeCopy implements Copy {
   readonly parts: VolumeCopyParts;
   /** Its programs, once they have stopped working by themselves. */
   idle: Programs | null = null;
+  #callsLeft = Infinity;
   #programs: Programs | null = null;
 
   constructor(parts: VolumeCopyParts) {
@@ -63,11 +64,7 @@ export class VolumeCopy implements Copy {
       ? { ...given, limits: { ...given.limits, commitPages: 12 } }
       : given;
     const nowNs = (): bigint => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n;
-    const beforeCall = (call: FileCall): void => {
-      if (call.kind === 'make') this.parts.onNewName();
-      const isJointCommit = call.kind === 'remove' && call.path.includes('-mj');
-      if (isJointCommit && draw.percent(50)) this.stop(draw.exponential(draw.pick([2, 8])));
-    };
+    const beforeCall = (call: FileCall): void => this.#aimAt(call);
     const programs = await Programs.start({ ...this.parts, start, nowNs, beforeCall });
     this.#programs = programs;
     world.count('volume compared');
@@ -82,6 +79,16 @@ export class VolumeCopy implements Copy {
       if (draw.percent(30)) await sleep(node.clock, draw.exponential(world.plan.thinkMs));
     }
     this.idle = programs;
+  }
+
+  /** Lets the mount die during a commit over two files, or between the ends of their journals. */
+  #aimAt(call: FileCall): void {
+    const { store, draw, onNewName } = this.parts;
+    if (call.kind === 'make') onNewName();
+    if (--this.#callsLeft === 0) store.close();
+    if (call.kind !== 'remove' || !call.path.includes('-mj')) return;
+    if (draw.percent(25)) this.stop(draw.exponential(5));
+    else if (draw.percent(50)) this.#callsLeft = draw.between(1, 4);
   }
 
   #judge(reason: unknown): void {

@@ -1,5 +1,6 @@
 import { unreachable } from '../../base/pure/assert.ts';
 import {
+  type CommitStamp,
   type DatabaseToken,
   type FolderChange,
   type InodeNumber,
@@ -82,9 +83,14 @@ export class FolderBatch {
     }
   }
 
-  /** Sets the time of a database's file. Call it before `add`. */
-  touch(token: DatabaseToken, timeNs: bigint): void {
-    this.#steps.push(['UPDATE inode SET mtime = ?1, ctime = ?1 WHERE token = ?2', timeNs, token]);
+  /** Stores what the commits of a database have changed in its inode. Call it before `add`. */
+  stamp(token: DatabaseToken, { timeNs, header }: CommitStamp): void {
+    this.#steps.push([
+      'UPDATE inode SET mtime = ?1, ctime = ?1, header = ?2 WHERE token = ?3',
+      timeNs,
+      header,
+      token,
+    ]);
   }
 
   statements(): Change[] {

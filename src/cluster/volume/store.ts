@@ -4,6 +4,7 @@ import { hexadecimal } from '../../base/pure/prng.ts';
 import { deposed } from '../../database/state/failure.ts';
 import { pageAt } from '../../volume/core/page-set.ts';
 import type {
+  CommitStamp,
   DatabaseToken,
   Message,
   Notice,
@@ -41,8 +42,8 @@ type Shipment = FolderBatch | DatabaseShipment;
 /** How often a store that waits for a change of the catalog looks whether it was closed. */
 const LOOK_MS = 1000;
 
-/** The time of a commit is stored with the next change of the folder, or else after this long. */
-const TIMES_MS = 1000;
+/** The stamp of a commit is stored with the next change of the folder, or else after this long. */
+const STAMPS_MS = 1000;
 
 /** The cluster's side of one volume in one term: it commits what the core tells it, in order. */
 export class VolumeStore {
@@ -60,9 +61,9 @@ export class VolumeStore {
   readonly #onNotice: StoreOptions['onNotice'];
   /** The parts of the commit whose last part has not arrived. */
   #commit: Uint8Array[] = [];
-  /** The times of files that are not stored yet. */
-  readonly #times = new Map<DatabaseToken, bigint>();
-  #timesTimer: Timer | null = null;
+  /** The stamps of commits that are not stored yet. */
+  readonly #stamps = new Map<DatabaseToken, CommitStamp>();
+  #stampsTimer: Timer | null = null;
   #filling = new Filling();
   #tidying: Promise<void> = Promise.resolve();
   #isTidyDue = false;
@@ -120,7 +121,7 @@ export class VolumeStore {
 
   /** Like `durable`, and also waits until the databases have the names of their files. */
   async settled(): Promise<void> {
-    this.#storeTimes();
+    this.#storeStamps();
     await this.durable();
     await this.#tidying;
   }
@@ -162,8 +163,8 @@ export class VolumeStore {
         if (!message.isLast) return;
         this.#addCommit(message.token, this.#commit);
         this.#commit = [];
-        this.#timesTimer ??= this.#parts.clock.after(TIMES_MS, () => this.#storeTimes());
-        this.#times.set(message.token, message.timeNs);
+        this.#stampsTimer ??= this.#parts.clock.after(STAMPS_MS, () => this.#storeStamps());
+        this.#stamps.set(message.token, message.stamp);
         return;
       case 'notice':
         return this.#onNotice(message);
@@ -174,15 +175,15 @@ export class VolumeStore {
 
   #newBatch(): FolderBatch {
     const batch = new FolderBatch();
-    for (const [token, timeNs] of this.#times) batch.touch(token, timeNs);
-    this.#times.clear();
+    for (const [token, stamp] of this.#stamps) batch.stamp(token, stamp);
+    this.#stamps.clear();
     return batch;
   }
 
-  #storeTimes(): void {
-    this.#timesTimer?.cancel();
-    this.#timesTimer = null;
-    if (this.#times.size > 0 && !this.ended.aborted) this.#shipper.add(this.#newBatch());
+  #storeStamps(): void {
+    this.#stampsTimer?.cancel();
+    this.#stampsTimer = null;
+    if (this.#stamps.size > 0 && !this.ended.aborted) this.#shipper.add(this.#newBatch());
   }
 
   #addCommit(token: DatabaseToken, parts: readonly Uint8Array[]): void {

@@ -94,12 +94,20 @@ export class CommitFinder {
     return yield* this.#send(changed);
   }
 
-  /** Returns the journal if it is hot, and ends with the name of a super-journal. */
-  get jointJournal(): Inode | null {
+  /**
+   * Returns the journal if it is hot, and ends with a super-journal whose path ends with `name`.
+   */
+  journalNaming(name: string): Inode | null {
     const journal = this.companions.get('journal');
-    if (journal === undefined || this.journal !== 'hot') return null;
-    const end = this.#context.scratch.read(journal.ino, { position: journal.size - 8, length: 8 });
-    return isJournalMagic(end) ? journal : null;
+    // The path is followed by its length, its checksum, and the journal's magic number.
+    const length = name.length + 16;
+    if (journal === undefined || this.journal !== 'hot' || journal.size < length) return null;
+    const end = this.#context.scratch.read(journal.ino, {
+      position: journal.size - length,
+      length,
+    });
+    const isNamed = String.fromCharCode(...end.subarray(0, name.length)) === name;
+    return isNamed && isJournalMagic(end.subarray(-8)) ? journal : null;
   }
 
   /** Sends the pages of a transaction that is not decided. The store must have its journal. */
@@ -186,10 +194,10 @@ export class CommitFinder {
     yield* this.main.preserve(changed);
     yield* this.main.preserve(pagesAfter({ after: pageCount, last: this.#pageCount }));
     this.#pageCount = pageCount;
+    if (first !== null) this.#takeHeader(first);
     this.inode.touch(this.#context.nowNs());
     if (changed.size > limits.commitPages) yield* this.#rewrite();
     else yield* this.#commit(changed);
-    if (first !== null) this.#saveMode(first);
     outbox.mustWait = true;
     return true;
   }
@@ -201,10 +209,10 @@ export class CommitFinder {
   }
 
   *#commit(changed: PageSet): Steps {
-    const { token } = this.main.link;
-    const timeNs = this.inode.mtimeNs;
+    const { token, header } = this.main.link;
+    const stamp = { timeNs: this.inode.mtimeNs, header };
     for (const { numbers, isLast } of piecesOf(changed, (page) => page <= this.#pageCount))
-      yield { kind: 'commit', token, timeNs, numbers, data: yield* this.#read(numbers), isLast };
+      yield { kind: 'commit', token, stamp, numbers, data: yield* this.#read(numbers), isLast };
   }
 
   /** Fills a new database, and then lets the file name that. No node must hold it all in memory. */
@@ -221,13 +229,12 @@ export class CommitFinder {
     outbox.add({ kind: 'release', token: old.token });
   }
 
-  /** Stores the journal mode in page 1, if that has changed. */
-  #saveMode(first: Uint8Array): void {
+  /** Notes the header in page 1. A new journal mode is stored at once, and a new counter later. */
+  #takeHeader(first: Uint8Array): void {
     const { link } = this.main;
     const header = unstoredHeaderOf(first);
-    if (header[0] === link.header[0]) return;
     this.inode.database = { ...link, header };
-    this.#context.outbox.save(this.inode);
+    if (header[0] !== link.header[0]) this.#context.outbox.save(this.inode);
   }
 
   /** Returns the committed content of pages. */

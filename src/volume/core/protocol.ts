@@ -81,6 +81,11 @@ export type FolderChange =
   /** The path of a database may have changed. */
   | { readonly kind: 'moved' };
 
+/** What a commit changes in its inode. The store saves it later, as that takes another round. */
+export interface CommitStamp extends Pick<DatabaseLink, 'header'> {
+  readonly timeNs: bigint;
+}
+
 /** Something that the core tells its store. */
 export type Message =
   /** All of these take effect together. */
@@ -97,8 +102,7 @@ export type Message =
   /** A part of a commit. The numbers ascend through all its parts. */
   | {
       readonly kind: 'commit';
-      /** The file's new time. The store saves it later, because that takes a round of its own. */
-      readonly timeNs: bigint;
+      readonly stamp: CommitStamp;
       readonly token: DatabaseToken;
       readonly numbers: readonly number[];
       readonly data: Uint8Array;

@@ -87,7 +87,7 @@ export class SqliteFiles {
 
   /** Takes a name from its inode. A journal's name is its end, and so a commit. */
   *unlink(slot: Slot, inode: Inode): Steps {
-    if (isSuperJournal(slot.name)) yield* this.#prepareJointCommit();
+    if (isSuperJournal(slot.name)) yield* this.#prepareJointCommit(slot.name);
     const head = yield* this.#journalHead(inode);
     yield* this.beforeRemoval(inode);
     this.#tree.unlink(slot, inode);
@@ -162,7 +162,7 @@ export class SqliteFiles {
     if (role === 'wal') isUnderstood = yield* finder.onWalCut(size);
     else if (size === 0) isUnderstood = yield* finder.onJournalEnded();
     // SQLite cuts a journal after the name of a super-journal, and to `journal_size_limit`.
-    else isUnderstood = finder.journal === 'idle' || finder.jointJournal !== null;
+    else isUnderstood = finder.journal === 'idle' || finder.journalNaming('') !== null;
     if (isUnderstood) yield* this.#takeBackJournal(inode, finder);
     else yield* this.#conversions.toBytes(finder);
   }
@@ -171,9 +171,9 @@ export class SqliteFiles {
    * Lets the deletion of a super-journal decide for all its databases at once, as on a disk. The
    * store gets their journals and their new pages first, so SQLite can finish after a failover.
    */
-  *#prepareJointCommit(): Steps {
+  *#prepareJointCommit(superJournal: string): Steps {
     for (const finder of this.#contents.finders.values()) {
-      const journal = finder.jointJournal;
+      const journal = finder.journalNaming(superJournal);
       if (journal === null) continue;
       yield* this.#tree.publish(journal);
       yield* this.#context.outbox.flush();
