@@ -86,6 +86,7 @@ test('an application moves from the drivers to a volume, and never starts withou
     "mkdir data; touch data/upload; sqlite3 data/shop.db 'CREATE TABLE t (a)'",
   );
   assert.match((await start(['--file', 'data/shop.db=orders']).ended()).stdout, /rows 1 /);
+  await sh(machines.path(0), 'chmod 640 data/shop.db');
   assert.match((await start(VOLUME).ended()).stdout, /rows 2 shop.db,upload\n/);
   for (const [flags, message] of [
     [[], /volume data, which this node was not given/],
@@ -98,6 +99,7 @@ test('an application moves from the drivers to a volume, and never starts withou
   }
   machines.start(0, VOLUME, IDLE);
   await nextStart(machines);
+  assert.equal(await sh(machines.path(0), 'stat -c %a data/shop.db'), '640');
   await using db = machines.client();
   assert.deepEqual(await db.database('orders').query('SELECT count(*) n FROM t'), [{ n: 2 }]);
 });

@@ -33,6 +33,7 @@ export function localFolder(hasFiles: boolean): LocalFolder {
   return {
     path: `/${VOLUME}`,
     relativeOf: () => null,
+    accessOf: () => null,
     state: () => Promise.resolve(noted === null ? own : { kind: 'moved in', id: noted }),
     setAside: (id) => {
       noted = id;

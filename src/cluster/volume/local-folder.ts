@@ -32,6 +32,8 @@ export interface LocalFolder {
   readonly path: string;
   /** Returns where in the folder a file of the drivers is, or null if it is elsewhere. */
   relativeOf(driverPath: string): string | null;
+  /** Returns the mode and the owner of such a file, or null if this machine has none. */
+  accessOf(path: string): Pick<Attributes, 'mode' | 'uid' | 'gid'> | null;
   /** `ignored` are the paths whose content the cluster has already. */
   state(ignored: ReadonlySet<string>): Promise<FolderState>;
   /** Yields the folder itself, with an empty path, and each directory before its entries. */

@@ -91,7 +91,8 @@ export class MoveIn {
   async #adopt(path: string, name: string): Promise<void> {
     const { databases } = this.#store;
     const parent = (await this.#directory(posix.dirname(path))).snapshot();
-    const inode = await this.#create({ ...parent, mode: MODE.file | 0o644 });
+    const access = this.#source.folder.accessOf(path) ?? { mode: MODE.file | 0o600 };
+    const inode = await this.#create({ ...parent, ...access });
     const token = this.#store.newToken();
     await databases.adopt(name, token);
     inode.database = { token, header: unstoredHeaderOf(emptyFirstPage()) };

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import fs from 'node:fs';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
@@ -10,6 +11,7 @@ import type {
   SourceEntry,
 } from '../../../cluster/volume/local-folder.ts';
 import { companionOf } from '../../../volume/core/sqlite-format.ts';
+import { pathUnder } from '../../../volume/fuse/disk-files.ts';
 import { Progress } from '../../cli/progress.ts';
 import { exclusionUnder, keepExcluded } from './exclusions.ts';
 import { beginNote, finishNote, isReserved, readNote } from './note.ts';
@@ -42,6 +44,11 @@ export class DiskFolder implements LocalFolder {
   relativeOf(driverPath: string): string | null {
     const relative = relativeIn(this.#volume, path.resolve(driverPath));
     return relative === null ? null : Buffer.from(relative).toString('latin1');
+  }
+
+  accessOf(name: string): ReturnType<LocalFolder['accessOf']> {
+    const found = fs.statSync(pathUnder(this.path, name), { throwIfNoEntry: false });
+    return found?.isFile() === true ? { mode: found.mode, uid: found.uid, gid: found.gid } : null;
   }
 
   async state(ignored: ReadonlySet<string>): Promise<FolderState> {
