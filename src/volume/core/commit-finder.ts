@@ -15,7 +15,8 @@ import { PAGE_BYTES, type Steps } from './protocol.ts';
 import {
   isHot,
   isJournalHeader,
-  isJournalMagic,
+  JOURNAL_END_BYTES,
+  superJournalIn,
   restoreHeader,
   unstoredHeaderOf,
   usablePageCount,
@@ -94,20 +95,14 @@ export class CommitFinder {
     return yield* this.#send(changed);
   }
 
-  /**
-   * Returns the journal if it is hot, and ends with a super-journal whose path ends with `name`.
-   */
-  journalNaming(name: string): Inode | null {
+  /** The name of the super-journal that decides the transaction under way, or null. */
+  get superJournal(): string | null {
     const journal = this.companions.get('journal');
-    // The path is followed by its length, its checksum, and the journal's magic number.
-    const length = name.length + 16;
-    if (journal === undefined || this.journal !== 'hot' || journal.size < length) return null;
-    const end = this.#context.scratch.read(journal.ino, {
-      position: journal.size - length,
-      length,
-    });
-    const isNamed = String.fromCharCode(...end.subarray(0, name.length)) === name;
-    return isNamed && isJournalMagic(end.subarray(-8)) ? journal : null;
+    if (journal === undefined || this.journal !== 'hot') return null;
+    const length = Math.min(journal.size, JOURNAL_END_BYTES);
+    return superJournalIn(
+      this.#context.scratch.read(journal.ino, { position: journal.size - length, length }),
+    );
   }
 
   /** Sends the pages of a transaction that is not decided. The store must have its journal. */

@@ -162,7 +162,7 @@ export class SqliteFiles {
     if (role === 'wal') isUnderstood = yield* finder.onWalCut(size);
     else if (size === 0) isUnderstood = yield* finder.onJournalEnded();
     // SQLite cuts a journal after the name of a super-journal, and to `journal_size_limit`.
-    else isUnderstood = finder.journal === 'idle' || finder.journalNaming('') !== null;
+    else isUnderstood = finder.journal === 'idle' || finder.superJournal !== null;
     if (isUnderstood) yield* this.#takeBackJournal(inode, finder);
     else yield* this.#conversions.toBytes(finder);
   }
@@ -173,8 +173,8 @@ export class SqliteFiles {
    */
   *#prepareJointCommit(superJournal: string): Steps {
     for (const finder of this.#contents.finders.values()) {
-      const journal = finder.journalNaming(superJournal);
-      if (journal === null) continue;
+      const journal = finder.companions.get('journal');
+      if (journal === undefined || finder.superJournal !== superJournal) continue;
       yield* this.#tree.publish(journal);
       yield* this.#context.outbox.flush();
       if (!(yield* finder.prepare())) yield* this.#conversions.toBytes(finder);

@@ -107,3 +107,18 @@ export function isZero(data: Uint8Array): boolean {
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
+
+/** The last bytes of a journal have the name of its super-journal, if it has one. */
+export const JOURNAL_END_BYTES = 512;
+
+/**
+ * Returns the base name of the super-journal that a journal with these last bytes names, or null.
+ */
+export function superJournalIn(end: Uint8Array): string | null {
+  if (end.length < 16 || !isJournalMagic(end.subarray(-8))) return null;
+  // The path is followed by its length, its checksum, and the magic number.
+  const path = String.fromCharCode(
+    ...end.subarray(-16 - viewOf(end).getUint32(end.length - 16), -16),
+  );
+  return path.slice(path.lastIndexOf('/') + 1);
+}

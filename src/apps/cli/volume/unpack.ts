@@ -23,7 +23,12 @@ import {
   ROOT,
   type StoredInode,
 } from '../../../volume/core/protocol.ts';
-import { HEADER_BYTES, restoreHeader } from '../../../volume/core/sqlite-format.ts';
+import {
+  HEADER_BYTES,
+  JOURNAL_END_BYTES,
+  restoreHeader,
+  superJournalIn,
+} from '../../../volume/core/sqlite-format.ts';
 import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
 
 /** What was written. */
@@ -118,7 +123,7 @@ export class Unpacker implements Disposable {
   }
 
   async #writeBlocks({ ino, size }: StoredInode, file: Buffer): Promise<void> {
-    await using handle = await fs.promises.open(file, 'wx', 0o600);
+    await using handle = await fs.promises.open(file, 'wx+', 0o600);
     const sql = 'SELECT id - ? AS step, data FROM block WHERE id BETWEEN ? AND ?';
     for (const row of this.#select(sql, blockAt(ino, 0), blockAt(ino, 0), blockAt(ino, size))) {
       const data = row['data'] as Uint8Array;
@@ -132,7 +137,22 @@ export class Unpacker implements Disposable {
       if (written < data.length) throw new Error('the disk is full');
     }
     await handle.truncate(size);
+    if (file.toString().endsWith('-journal')) await this.#detachJournal(handle, size);
     await handle.sync();
+  }
+
+  /**
+   * Makes the journal of an undecided commit over several files an ordinary one, which SQLite rolls
+   * back. It would look for the super-journal in the live volume, and take its absence for a
+   * commit.
+   */
+  async #detachJournal(journal: fs.promises.FileHandle, size: number): Promise<void> {
+    const end = Buffer.alloc(Math.min(size, JOURNAL_END_BYTES));
+    await journal.read(end, 0, end.length, size - end.length);
+    const name = superJournalIn(end);
+    if (name === null) return;
+    const found = this.#folder.prepare('SELECT 1 FROM entry WHERE name = ?').get(bytesOfName(name));
+    if (found !== undefined) await journal.truncate(size - 1);
   }
 
   async #writeDatabase({ token, header }: DatabaseLink, file: Buffer): Promise<void> {
