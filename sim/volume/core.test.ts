@@ -156,3 +156,31 @@ test('two commits over two files each may overlap', async () => {
   const { folder } = await failOver();
   assert.equal(rowsIn(folder, 'd.db'), rowsIn(programs.folder, 'd.db'));
 });
+
+for (const isFailover of [false, true])
+  test(`a journal that SQLite ignores covers no commit (failover: ${isFailover})`, async () => {
+    const { store, failOver } = volumeOf(1);
+    let programs = await failOver();
+    const insert = insertOf({ rows: 1, bytes: 1 });
+    for (const name of 'ab') await programs.perform(sql(`${name}.db`, TABLE));
+    await programs.perform((recording) => {
+      sql(
+        'a.db',
+        `ATTACH 'b.db' AS o; BEGIN; ${insert}; INSERT INTO o.t VALUES (1, 1); COMMIT`,
+      )(recording);
+      // The process dies when it has deleted the super-journal.
+      recording.calls.length = recording.calls.findIndex(({ call }) => call.kind === 'remove') + 1;
+      recording.folder = recording.calls.at(-1)?.folder ?? EMPTY_FOLDER;
+      for (const handle of recording.folder.handles.keys())
+        recording.add({ kind: 'close', handle });
+    });
+    if (isFailover) programs = await failOver();
+    const modes =
+      'PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = OFF; PRAGMA synchronous = 0';
+    await programs.perform((recording) => {
+      recording.withSqlite((open) => open('a.db').exec(`${modes}; ${insert}; ${insert}`));
+      recording.promise();
+    });
+    store.start(() => 0);
+    assert.match(rowsIn((await failOver()).folder, 'a.db'), /^3 rows/);
+  });

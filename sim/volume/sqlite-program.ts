@@ -6,6 +6,7 @@
 
 import { textFrom } from '../../src/sqlite/execute/schema.ts';
 import type { Connection } from '../../src/sqlite/wasm/connection.ts';
+import { JOURNAL_END_BYTES, superJournalIn } from '../../src/volume/core/sqlite-format.ts';
 import type { Draw } from '../common/random.ts';
 import { inodeAt } from './folder.ts';
 import { Recording } from './recording.ts';
@@ -72,6 +73,7 @@ export class SqliteProgram {
     const path = draw.pick(PATHS);
     if (!this.#isSound(path)) return this.#remove(path);
     const mode = draw.pick(this.#habits.journalModes);
+    if (mode !== 'OFF' && mode !== 'MEMORY') this.#finishJointCommit(path);
     const isExclusive = mode === 'WAL' || this.#hasWal(path) || draw.percent(20);
     const connection = recording.withSqlite((open) => open(path));
     this.#process = { connection, path };
@@ -82,6 +84,23 @@ export class SqliteProgram {
       PRAGMA wal_autocheckpoint = ${draw.pick([20, 1000])}; PRAGMA secure_delete = 0;
       PRAGMA journal_size_limit = ${draw.pick([-1, -1, 0, 20_000])}; ${TABLE}`);
     return 'connect';
+  }
+
+  /**
+   * Lets a connection in normal mode delete the journal of an interrupted joint commit. In
+   * exclusive mode, SQLite would reuse it with the old super-journal's name, and then skip its own
+   * rollbacks.
+   */
+  #finishJointCommit(path: string): void {
+    const { folder } = this.#recording;
+    if (!folder.names.has(path) || !folder.names.has(`${path}-journal`)) return;
+    const end = inodeAt(folder, `${path}-journal`).content.read().subarray(-JOURNAL_END_BYTES);
+    if (superJournalIn(end) === null || inodeAt(folder, path).content.read(18, 1)[0] === 2) return;
+    this.#recording.withSqlite((open) => {
+      const connection = open(path);
+      connection.exec('PRAGMA user_version');
+      connection.close();
+    });
   }
 
   #work(mode: string): string {

@@ -78,6 +78,7 @@ export class VolumeCopy implements Copy {
       world.count(`volume ${did}`);
       if (draw.percent(30)) await sleep(node.clock, draw.exponential(world.plan.thinkMs));
     }
+    await store.settled();
     this.idle = programs;
   }
 

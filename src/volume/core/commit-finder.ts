@@ -30,7 +30,7 @@ export class CommitFinder {
   readonly main: MainFile;
   /** The WAL and the journal that SQLite has made beside the file. */
   readonly companions: Map<'wal' | 'journal', Inode> = new Map();
-  /** While it is not idle, SQLite would roll the journal back. `joint` names a super-journal. */
+  /** SQLite would roll a `hot` journal back. A `joint` one is stored, and its commit decided. */
   journal: 'idle' | 'hot' | 'joint' = 'idle';
   readonly #context: VolumeContext;
   /** The size of the database. */
@@ -60,9 +60,11 @@ export class CommitFinder {
 
   /** Without a journal, only a checkpoint may write, and its pages have been sent. */
   onMainWritten(range: ByteRange): boolean {
+    // SQLite can leave the journal of a decided commit behind, and go on without one.
+    const hasJournal = this.journal === 'hot' && this.companions.get('journal')?.opens !== 0;
     for (const page of pagesIn(range)) {
       this.#touched.add(page);
-      if (this.journal !== 'idle') continue;
+      if (hasJournal) continue;
       if (this.#wal?.has(page) !== true) return false;
       this.#checkpointed.add(page);
     }

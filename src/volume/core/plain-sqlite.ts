@@ -90,7 +90,10 @@ export class PlainSqlite {
     for (const [role, companion] of yield* this.#conversions.companionsAt(inode.ownSlot)) {
       if (!companion.isFile || companion.database !== null) continue;
       const head = yield* this.#contents.head(companion);
-      if (role === 'wal' ? frameBytesOf(head) !== null : isHot(head)) return;
+      if (role === 'wal' ? frameBytesOf(head) === null : !isHot(head)) continue;
+      // One that this writer has only found may be a leftover, which SQLite ignores.
+      outbox.mustWait ||= role === 'wal' ? companion.opens === 0 : !companion.isWritten;
+      return;
     }
     outbox.mustWait = true;
     if (this.#writesOf(inode).hasOverwritten) yield* outbox.notice(inode, 'kept as bytes');
