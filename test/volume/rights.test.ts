@@ -51,3 +51,14 @@ test('without root, the package mounts for its command, or says at its start why
     'cat more/f; sqlite3 data/a.db "SELECT * FROM t"; id -u; grep CapEff /proc/self/status';
   assert.match(await run(reads), /^1\n2\n65534\nCapEff:\s+0+$/);
 });
+
+test('the command gets all variables, and may be a program in its working volume', async () => {
+  await using machines = await Machines.make(1);
+  await sh(machines.path(0), 'cp -L "$(command -v printenv)" .');
+  process.env['server.port'] = '80';
+  const flags = ['--volume', '.', '--data', '../node', '--restarts', '0'];
+  assert.equal(
+    (await machines.start(0, flags, ['./printenv', 'server.port']).ended()).stdout,
+    '80\n',
+  );
+});

@@ -36,7 +36,9 @@ export function nextStart({ programs }: Machines): Promise<number> {
   const look = (): number | null => {
     const at = programs.findIndex((program) => program?.stdout.includes('started'));
     const program = programs[at];
-    if (!program) return null;
+    // A command can print before its node has learnt its process id.
+    if (!program?.stderr.includes('Started the application')) return null;
+    program.stderr = program.stderr.replace('Started the application', 'Seen');
     program.stdout = program.stdout.replace('started', 'seen');
     return at;
   };

@@ -13,6 +13,11 @@ import { until } from '../nodes.ts';
 import { isAlive, Program } from '../program.ts';
 import { Machines } from './machines.ts';
 
+/** A command can print before its node has learnt its process id. */
+function knowsCommand(node: Program) {
+  return until('the start', () => /Started the application/.exec(node.stderr));
+}
+
 test('the output and the exit code of the command pass through, after its restarts', async () => {
   await using machines = await Machines.make(1);
   const once = await machines.start(0, [], ['sh', '-c', 'echo "$0"', 'a  b;$x']).ended();
@@ -31,6 +36,7 @@ test('signals reach the command, and none of its processes outlives the node', a
   const script = 'trap "echo hung up" HUP; sleep 600 & echo "child $!"; while :; do wait; done';
   const program = machines.start(0, [], ['sh', '-c', script]);
   const [, child] = await program.prints(/child (\d+)/);
+  await knowsCommand(program);
   program.signal('SIGHUP');
   await program.prints(/hung up/);
   program.signal('SIGKILL');
@@ -41,6 +47,7 @@ test('the command is paused for as long as its node is', async () => {
   await using machines = await Machines.make(1);
   const program = machines.start(0, [], ['sh', '-c', 'sleep 600 & echo "child $!"; wait']);
   const [, child] = await program.prints(/child (\d+)/);
+  await knowsCommand(program);
   const isPaused = () => execFileSync('ps', ['-o', 'stat=', '-p', child]).includes('T');
   program.signal('SIGSTOP');
   await until('the child to pause', () => isPaused() || null);

@@ -18,9 +18,6 @@ import {
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
 import { isMounted, unmount, UNSHARE } from './mounts.ts';
 
-/** Changes to the directory $0, and runs the command. A volume may have covered that directory. */
-const IN_DIRECTORY = 'cd "$0" && exec "$@"';
-
 /** How often the node looks whether its volumes are still mounted. */
 const LOOK_MS = 250;
 
@@ -75,11 +72,14 @@ export class Mount {
   }
 
   /**
-   * Returns a command line that runs `words` where the volumes are visible. A shell looks for the
+   * Returns a command line that runs `words` where the volumes are visible. `env` looks for the
    * program, because `spawn` would block the node while that has to read it from a volume.
    */
   enter(words: readonly string[]): string[] {
-    const inside = ['/bin/sh', '-c', IN_DIRECTORY, process.cwd(), ...words];
+    // The working directory must be entered anew if a mount covers it, or in another namespace.
+    const isCovered = this.#plan.volumes.some(({ path }) => path === process.cwd());
+    const directory = isCovered || this.#plan.isPrivate ? ['-C', process.cwd()] : [];
+    const inside = ['/usr/bin/env', ...directory, '--', ...words];
     if (!this.#plan.isPrivate) return inside;
     const target = String(this.#child.pid);
     return [
