@@ -184,3 +184,15 @@ for (const isFailover of [false, true])
     store.start(() => 0);
     assert.match(rowsIn((await failOver()).folder, 'a.db'), /^3 rows/);
   });
+
+test("files that only have the names of SQLite's are all kept", async () => {
+  const { failOver } = volumeOf(1);
+  const names = ['x', 'x-wal', 'x-shm'];
+  await (
+    await failOver()
+  ).perform((recording) => {
+    for (const name of names) recording.add({ kind: 'close', handle: recording.open(name) });
+    recording.promise();
+  });
+  assert.deepEqual([...(await failOver()).folder.names.keys()], names);
+});

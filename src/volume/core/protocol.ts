@@ -176,3 +176,12 @@ export interface VolumeStart {
 export function* ask<Q extends Question>(question: Q): Steps<Answers[Q['kind']]> {
   return (yield { kind: 'question', question }) as Answers[Q['kind']];
 }
+
+/** Times are stored in 64 bits, which reach from 1678 to 2262. */
+const TIME_NS_MAX = 2n ** 63n - 1n;
+
+/** Returns the nearest time that an inode can have. */
+export function storableTime(timeNs: bigint): bigint {
+  if (timeNs > TIME_NS_MAX) return TIME_NS_MAX;
+  return timeNs < -TIME_NS_MAX ? -TIME_NS_MAX : timeNs;
+}

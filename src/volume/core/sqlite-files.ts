@@ -6,7 +6,7 @@ import { type Binding, Conversions } from './conversions.ts';
 import type { Home, Inode, Slot } from './inode.ts';
 import { PlainSqlite } from './plain-sqlite.ts';
 import type { Steps } from './protocol.ts';
-import { companionOf, isSuperJournal, isZero, statedBytes } from './sqlite-format.ts';
+import { companionOf, frameBytesOf, isSuperJournal, isZero, statedBytes } from './sqlite-format.ts';
 import type { Tree } from './tree.ts';
 
 /** Decides what each change of a file or a name means for the SQLite files of a volume. */
@@ -34,10 +34,13 @@ export class SqliteFiles {
     const { role, main } = (yield* this.#mainBeside(slot)) ?? {};
     if (role === undefined || main?.isFile !== true) return make(null);
     if (main.home === 'excluded') return make('excluded');
-    // The index of a WAL is rebuilt by whoever opens the database first.
+    // The index of a WAL is rebuilt by whoever opens the database first. SQLite makes it while it
+    // has both other files open.
     if (role === 'shm') {
-      const companions = yield* this.#conversions.companionsAt(main.ownSlot);
-      return make(companions.has('wal') ? 'scratch' : 'store');
+      const wal = (yield* this.#conversions.companionsAt(main.ownSlot)).get('wal');
+      if (wal === undefined || wal.opens === 0 || main.opens === 0) return make('store');
+      const isWal = wal.size === 0 || frameBytesOf(yield* this.#contents.head(wal)) !== null;
+      return make(isWal && main.size > 0 && main.size % 512 === 0 ? 'scratch' : 'store');
     }
     const finder = this.#contents.finderOf(main);
     if (finder === null) return make('store');
