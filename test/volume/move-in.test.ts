@@ -14,6 +14,7 @@ const CRASHED = `mkdir -p data/uploads data/logs; cd data
   echo picture > uploads/a; echo old > logs/log
   sqlite3 uploads/attached.sqlite 'CREATE TABLE t (a); INSERT INTO t VALUES (1)'
   cp uploads/attached.sqlite uploads/${'n'.repeat(255)}
+  touch -d 2300-01-01 far
   die='.shell kill -9 $PPID'; table='CREATE TABLE t AS SELECT 1 AS n, zeroblob(90000) AS b'
   ! sqlite3 wal.db 'PRAGMA journal_mode = WAL' "$table" "$die"
   ! sqlite3 hot.db "$table" 'PRAGMA cache_size = 1; BEGIN;

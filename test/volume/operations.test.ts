@@ -6,7 +6,7 @@ import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
-const test = volumeTests(import.meta.filename, 'sqlite3 -version');
+const test = volumeTests(import.meta.filename, 'sqlite3 -version; strace -V');
 
 async function oneMachine(flags: readonly string[] = []) {
   const machines = await Machines.make(1);
@@ -194,5 +194,24 @@ test('only what a pattern names is local, and that is kept without the pattern',
   assert.equal(
     await inVolume(machines, `cat ${kept} logins tmp-journal; stat -c %y a.db; sha256sum a.db`),
     `1\n2\n3\n${time}`,
+  );
+});
+
+test('a load leaves no journal of the replaced content', async () => {
+  await using machines = await oneMachine();
+  await using db = machines.client();
+  const joint = "ATTACH 'b.db' AS b; BEGIN; DELETE FROM t; DELETE FROM u; COMMIT";
+  // The process dies when it has deleted the super-journal, so the volume stores both journals.
+  await inVolume(
+    machines,
+    `sqlite3 b.db 'CREATE TABLE u AS SELECT 1'; sqlite3 ../new 'CREATE TABLE kept (a)'
+     ! strace -o /dev/null -e 'inject=/^unlink:signal=KILL:when=2' sqlite3 a.db "${joint}"
+     test -s a.db-journal`,
+  );
+  await db.databases.load('a', machines.path(0, 'new'));
+  await nextStart(machines);
+  assert.equal(
+    await inVolume(machines, 'echo *; sqlite3 a.db .tables'),
+    'a.db b.db b.db-journal\nkept',
   );
 });

@@ -34,6 +34,7 @@ export function localFolder(hasFiles: boolean): LocalFolder {
     path: `/${VOLUME}`,
     relativeOf: () => null,
     accessOf: () => null,
+    notedId: () => noted,
     state: () => Promise.resolve(noted === null ? own : { kind: 'moved in', id: noted }),
     setAside: (id) => {
       noted = id;

@@ -34,6 +34,12 @@ const PATHS = `WITH RECURSIVE up(token, parent, path) AS (
   SELECT token, path, name FROM up LEFT JOIN naming USING (path)
   WHERE parent = ${ROOT} ORDER BY path`;
 
+/** The stored journals of the database with the token ?1, unless its group ?2 was seen before. */
+const OLD_JOURNALS = `SELECT journal.ino FROM token JOIN inode USING (token)
+  JOIN entry AS main USING (ino) JOIN entry AS journal
+  ON journal.parent = main.parent AND journal.name = CAST(main.name || '-journal' AS BLOB)
+  WHERE token = ?1 AND holder IS NOT ?2`;
+
 /** Returns the databases of a volume's files that have a name, by token. */
 export function recordsOf(
   { volumes }: Catalog,
@@ -80,7 +86,7 @@ export class VolumeDatabases {
   /** Makes an empty database. The next term drops it, unless an inode names it by then. */
   async create(token: DatabaseToken, path: string): Promise<void> {
     const { agent } = this.#parts;
-    await this.#folder.change([['INSERT INTO token VALUES (?, 0)', token]]);
+    await this.#folder.change([['INSERT INTO token VALUES (?, 0, NULL)', token]]);
     const wanted = await this.#nameOf(path);
     const former = agent.named.get(wanted)?.record.settings;
     const kept = former && {
@@ -110,6 +116,22 @@ export class VolumeDatabases {
     // Without pages, it would count as one whose filling has not begun.
     if ((await this.pageCountOf(token)) === null)
       await this.get(token).commit([partOf([[1, emptyFirstPage()]])]);
+  }
+
+  /**
+   * Deletes the journals that an interrupted joint commit has left beside databases which were
+   * loaded or restored since. SQLite would roll them back into the new content.
+   */
+  async discardOldJournals(): Promise<void> {
+    for (const [token, { id, lineage }] of this.#records()) {
+      if (id === lineage) continue;
+      const statements = [
+        `UPDATE inode SET links = 0 WHERE ino IN (${OLD_JOURNALS})`,
+        `DELETE FROM entry WHERE ino IN (${OLD_JOURNALS})`,
+        'UPDATE token SET holder = ?2 WHERE token = ?1',
+      ];
+      await this.#folder.change(statements.map((sql) => [sql, token, BigInt(id)]));
+    }
   }
 
   /** Drops the databases that no file uses, and gives each other one the name of its path. */

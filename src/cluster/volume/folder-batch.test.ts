@@ -42,7 +42,7 @@ test('FolderBatch stores the rows of format 1', () => {
     '1,61ff,2',
     '33554433,8000ff00fe',
     '33554434,33555657',
-    'cd1,1',
+    'cd1,1,',
   ]);
   assert.deepEqual(inodeOf(rowOf('inode')), inode);
 });

@@ -72,7 +72,7 @@ export class FolderBatch {
       case 'cut':
         return this.#cut(change);
       case 'release':
-        steps.push(['REPLACE INTO token VALUES (?, 1)', change.token]);
+        steps.push(['REPLACE INTO token VALUES (?, 1, NULL)', change.token]);
         this.movesDatabases = true;
         return;
       case 'moved':

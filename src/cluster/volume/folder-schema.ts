@@ -32,7 +32,9 @@ export const FOLDER_TABLES: readonly Change[] = [
   'INDEX IF NOT EXISTS entry_by_inode ON entry (ino)',
   'TABLE IF NOT EXISTS block (id INTEGER PRIMARY KEY, data BLOB NOT NULL) STRICT',
   'TABLE IF NOT EXISTS cut (low INTEGER NOT NULL, high INTEGER NOT NULL) STRICT',
-  'TABLE IF NOT EXISTS token (token TEXT PRIMARY KEY, released INTEGER) STRICT, WITHOUT ROWID',
+  `TABLE IF NOT EXISTS token (
+  token TEXT PRIMARY KEY, released INTEGER, holder INTEGER
+) STRICT, WITHOUT ROWID`,
   'TABLE IF NOT EXISTS naming (path BLOB PRIMARY KEY, name TEXT UNIQUE) STRICT, WITHOUT ROWID',
 ].map((definition) => [`CREATE ${definition}`]);
 

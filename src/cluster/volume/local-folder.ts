@@ -34,6 +34,8 @@ export interface LocalFolder {
   relativeOf(driverPath: string): string | null;
   /** Returns the mode and the owner of such a file, or null if this machine has none. */
   accessOf(path: string): Pick<Attributes, 'mode' | 'uid' | 'gid'> | null;
+  /** Returns the id in its note, or null. Unlike `state`, it reads no other file. */
+  notedId(): string | null;
   /** `ignored` are the paths whose content the cluster has already. */
   state(ignored: ReadonlySet<string>): Promise<FolderState>;
   /** Yields the folder itself, with an empty path, and each directory before its entries. */

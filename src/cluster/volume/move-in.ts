@@ -52,7 +52,7 @@ export class MoveIn {
     const id = this.#store.newToken();
     await this.#store.folder.change([
       // Only from now on may an adopted database be dropped with its file.
-      ['INSERT OR IGNORE INTO token SELECT token, 0 FROM inode WHERE token NOT NULL'],
+      ['INSERT OR IGNORE INTO token SELECT token, 0, NULL FROM inode WHERE token NOT NULL'],
       ['UPDATE volume SET id = ?', id],
     ]);
     return id;

@@ -93,6 +93,7 @@ export class VolumeStore {
 
   /** Returns what a core starts from. It copies no content. */
   async start(): Promise<VolumeStart> {
+    await this.databases.discardOldJournals();
     await this.clean();
     return {
       ...(await this.#table.summary()),

@@ -147,10 +147,10 @@ export class Volumes {
   async #settle(name: string, folder: LocalFolder): Promise<boolean> {
     if (this.#settled.has(name) && this.#parts.agent.named.has(folderDatabaseOf(name))) return true;
     this.#settled.delete(name);
-    const state = await this.#stateOf(folder);
     const { id = null, fingerprint } = (await this.#volumeRow(name)) ?? {};
-    if (state.kind === 'moved in' && state.id !== id) throw refusal(elsewhere(folder.path));
+    if ((folder.notedId() ?? id) !== id) throw refusal(elsewhere(folder.path));
     if (id === null) return false;
+    const state = await this.#stateOf(folder);
     if (state.kind === 'own' && state.fingerprint !== null && state.fingerprint !== fingerprint)
       throw refusal(
         `${folder.path} on node ${this.#parts.node.id} has files that are not those from ` +

@@ -89,6 +89,8 @@ export class FrameSplitter {
 
 /** The mount's end of the first socket. */
 export class BlockingChannel {
+  /** How much it has sent and received, each time in new buffers. */
+  bytes = 0;
   readonly #descriptor: number;
   #unsent: Buffer[] = [];
   #unsentBytes = 0;
@@ -100,6 +102,7 @@ export class BlockingChannel {
   /** Copies a request. A small one waits for `flush`, so that the node wakes once for a call. */
   send(request: MountRequest): void {
     const frame = encodeFrame(request);
+    this.bytes += frame.length;
     this.#unsent.push(frame);
     this.#unsentBytes += frame.length;
     if (this.#unsentBytes > 65_536) this.flush();
@@ -121,6 +124,7 @@ export class BlockingChannel {
   }
 
   #read(length: number): Buffer {
+    this.bytes += length;
     const bytes = Buffer.allocUnsafe(length);
     for (let at = 0; at < length;) {
       const count = fs.readSync(this.#descriptor, bytes, at, length - at, null);

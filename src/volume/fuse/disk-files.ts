@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 
 import { MODE } from '../core/inode.ts';
-import type { Attributes } from '../core/protocol.ts';
+import { type Attributes, storableTime } from '../core/protocol.ts';
 
 /** Returns where a path of a volume is under `root`. Its bytes need not be UTF-8. */
 export function pathUnder(root: string, path: string): Buffer {
@@ -21,9 +21,9 @@ export function attributesAt(file: Buffer): Attributes {
     links: Number(found.nlink),
     size: found.isDirectory() ? 0 : Number(found.size),
     device: Number(found.rdev),
-    atimeNs: found.atimeNs,
-    mtimeNs: found.mtimeNs,
-    ctimeNs: found.ctimeNs,
+    atimeNs: storableTime(found.atimeNs),
+    mtimeNs: storableTime(found.mtimeNs),
+    ctimeNs: storableTime(found.ctimeNs),
     target: found.isSymbolicLink() ? fs.readlinkSync(file, 'latin1') : null,
   };
 }
@@ -36,5 +36,9 @@ export function applyAttributes(
   if (process.geteuid?.() === 0) fs.lchownSync(file, uid, gid);
   if (target === null) fs.chmodSync(file, mode & MODE.permissions);
   // Node takes a negative number for the present time, but not its text.
-  fs.lutimesSync(file, String(Number(atimeNs) / 1e9), String(Number(mtimeNs) / 1e9));
+  fs.lutimesSync(
+    file,
+    String(Number(atimeNs / 1000n) / 1e6),
+    String(Number(mtimeNs / 1000n) / 1e6),
+  );
 }

@@ -1,6 +1,8 @@
 // Answers the kernel's requests for one volume, one at a time. A reply that must wait for the
 // cluster goes through the node to the main thread, so other calls go on meanwhile.
 
+import v8 from 'node:v8';
+import vm from 'node:vm';
 import { workerData } from 'node:worker_threads';
 
 import type { Steps, VolumeStart } from '../core/protocol.ts';
@@ -22,6 +24,13 @@ export interface KernelThreadData {
   readonly held: Int32Array;
 }
 
+/** Dead buffers are freed after this much traffic. V8 by itself would let 64 MiB pile up. */
+const GARBAGE_BYTES_MAX = 4_194_304;
+
+v8.setFlagsFromString('--expose-gc');
+const collect = vm.runInNewContext('gc') as (options: { type: 'minor' }) => void;
+let collectedAt = 0;
+
 const { volume, device, requests, soleOwner, held } = workerData as KernelThreadData;
 const channel = new BlockingChannel(requests);
 const scratch = new ScratchFiles(volume.scratch);
@@ -42,6 +51,10 @@ for (;;) {
 function drive<T>(steps: Steps<T>): T {
   for (let step = steps.next(); ;) {
     if (step.done === true) return step.value;
+    if (channel.bytes - collectedAt > GARBAGE_BYTES_MAX) {
+      collectedAt = channel.bytes;
+      collect({ type: 'minor' });
+    }
     const isQuestion = step.value.kind === 'question';
     channel.send(step.value);
     hasNewChanges ||= !isQuestion;

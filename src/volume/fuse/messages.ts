@@ -2,7 +2,7 @@
 
 import { constants } from 'node:os';
 
-import { type Attributes, PAGE_BYTES, PIECE_BYTES } from '../core/protocol.ts';
+import { type Attributes, PAGE_BYTES, PIECE_BYTES, storableTime } from '../core/protocol.ts';
 
 /** A user and a group. */
 export type Owner = Pick<Attributes, 'uid' | 'gid'>;
@@ -17,9 +17,6 @@ const REPLY_HEADER_BYTES = 16;
 const VALID_SECONDS = 1_000_000_000;
 
 const NS_PER_SECOND = 1_000_000_000n;
-
-/** Times are stored in 64 bits, which reach from 1678 to 2262. */
-const TIME_NS_MAX = 2n ** 63n - 1n;
 
 /** A request of the kernel. Offsets count from the end of its header. */
 export class FuseRequest {
@@ -56,9 +53,7 @@ export class FuseRequest {
 
   timeNs(at: { readonly seconds: number; readonly nanoseconds: number }): bigint {
     const seconds = this.#bytes.readBigInt64LE(REQUEST_HEADER_BYTES + at.seconds);
-    const time = seconds * NS_PER_SECOND + BigInt(this.u32(at.nanoseconds));
-    if (time > TIME_NS_MAX) return TIME_NS_MAX;
-    return time < -TIME_NS_MAX ? -TIME_NS_MAX : time;
+    return storableTime(seconds * NS_PER_SECOND + BigInt(this.u32(at.nanoseconds)));
   }
 
   /** Returns the text that ends with a zero, with a character for each byte. */

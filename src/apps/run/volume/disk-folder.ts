@@ -51,6 +51,10 @@ export class DiskFolder implements LocalFolder {
     return found?.isFile() === true ? { mode: found.mode, uid: found.uid, gid: found.gid } : null;
   }
 
+  notedId(): string | null {
+    return readNote(this.path)?.id ?? null;
+  }
+
   async state(ignored: ReadonlySet<string>): Promise<FolderState> {
     const note = readNote(this.path);
     if (note !== null) return { kind: 'moved in', id: note.id };

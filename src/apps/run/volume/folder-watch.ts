@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { type ErrorCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { sleep } from '../../../base/system/waiting.ts';
@@ -27,6 +27,14 @@ const LOOK_MS = 1000;
 
 /** A look at a large folder is followed by a pause this many times as long, up to a limit. */
 const REST = { factor: 5, msMax: 30_000 };
+
+/** The errors that a further attempt would only repeat. */
+const LASTING: ReadonlySet<ErrorCode> = new Set([
+  'configuration',
+  'invalid-request',
+  'too-large',
+  'sql',
+]);
 
 const STRAY = {
   reason:
@@ -92,8 +100,8 @@ export class FolderWatch implements Disposable {
       await step();
     } catch (error) {
       const isOfDisk = error instanceof Error && 'syscall' in error;
-      if (!isOfDisk && !(error instanceof QuorliteError && error.code === 'configuration'))
-        throw error;
+      const isLasting = error instanceof QuorliteError && LASTING.has(error.code);
+      if (!isOfDisk && !isLasting) throw error;
       const remedy = messageOf(error);
       if (remedy !== this.#told) logger.error?.(remedy);
       this.#told = remedy;
