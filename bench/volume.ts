@@ -12,6 +12,7 @@ import { median } from './statistics.ts';
 
 const [MEGABYTES = 2000, FILES = 100_000] = process.argv.slice(2).map(Number);
 const ROWS = MEGABYTES * 1000;
+const KEYS = 2000;
 const FILES_IN_DIRECTORY = 500;
 const FLAGS = [...VOLUME, '--election-timeout', '1s'];
 const TAKEOVERS = 5;
@@ -26,7 +27,10 @@ type Operation = (folder: string, db: DatabaseSync) => (step: number) => unknown
 const OPERATIONS: Readonly<Record<string, Operation>> = {
   'warm read by key': (_, db) => {
     const select = db.prepare('SELECT length(v) FROM t WHERE id = ?');
-    return (step) => select.get(1 + (((step % 2000) * 7919) % ROWS));
+    const read = (step: number): unknown => select.get(1 + (((step % KEYS) * 7919) % ROWS));
+    // One round is too short to bring all these rows into the cache.
+    for (let step = 0; step < KEYS; step++) read(step);
+    return read;
   },
   'warm scan of 20 MB': (_, db) => () => db.exec('SELECT sum(length(v)) FROM t WHERE id <= 20000'),
   'warm open, read and close of a small file': (folder) => (step) =>
@@ -50,12 +54,8 @@ const takeovers: number[] = [];
 while (takeovers.length < TAKEOVERS) takeovers.push(await takeOver());
 console.log(`from kill -9 to the start of the standby's command: ${takeovers.join(', ')} ms`);
 const mounted = machines.path(active, 'data');
-const walkedAt = performance.now();
-await sh(mounted, 'du -s .; cat app.db > /dev/null');
-console.log(
-  'first stat of all files and read of the database: ' +
-    `${Math.round(performance.now() - walkedAt)} ms`,
-);
+await timeOnce('first stat of all files', 'du -s .');
+await timeOnce('first read of the database', 'cat app.db > /dev/null');
 for (const [name, operation] of Object.entries(OPERATIONS)) compare(name, operation);
 const pid = await sh('/', `pgrep -P ${machines.programs[active]?.pid} -f isPrivate`);
 console.log(`the mount's peak memory: ${await sh('/', `grep VmHWM /proc/${pid}/status`)}`);
@@ -92,6 +92,12 @@ async function takeOver(): Promise<number> {
     async () => (await fetch(`${machines.url(killed)}/readyz?sync`).catch(() => null))?.ok || null,
   );
   return tookMs;
+}
+
+async function timeOnce(name: string, command: string): Promise<void> {
+  const beganAt = performance.now();
+  await sh(mounted, command);
+  console.log(`${name}: ${Math.round(performance.now() - beganAt)} ms`);
 }
 
 function compare(name: string, operation: Operation): void {
