@@ -37,8 +37,11 @@ TestCluster.start = async (_count, options) => {
 const startProcesses = FaultCluster.start.bind(FaultCluster);
 FaultCluster.start = async (...[makeSpecs = stableSpecs]: Parameters<typeof startProcesses>) => {
   const cluster = await startProcesses(async (directory) => withFourth(await makeSpecs(directory)));
+  await using undo = new AsyncDisposableStack();
+  undo.use(cluster);
   await until('the stand-in', () => cluster.output(0).includes(READY) || null);
   await cluster.ready();
+  undo.move();
   process.once('exit', () => cluster.output(0).includes(RELAYED) && said.emit(RELAYED));
   return cluster;
 };

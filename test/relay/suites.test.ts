@@ -39,8 +39,9 @@ for (const [suite, exceptions] of Object.entries(SUITES)) {
     const file = join(import.meta.dirname, '..', `${suite}.test.ts`);
     const flags = Object.keys(exceptions).map((name) => `--test-skip-pattern=^${name}`);
     const args = [`--import=${PRELOAD}`, '--test-reporter=tap', ...flags, file];
-    // Without this variable, the child reports in text.
-    const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+    // Without these variables, the child reports in text, and its nodes run the source modules
+    // that the preload changes.
+    const env = { ...process.env, NODE_TEST_CONTEXT: undefined, QUORLITE_TEST_BUILT: undefined };
     const { stdout } = await promisify(execFile)(process.execPath, args, { env, signal: t.signal });
     assert(stdout.includes(RELAYED), 'The suite has not used n1');
     const passed = Number(/^# pass (\d+)$/m.exec(stdout)?.[1]);
