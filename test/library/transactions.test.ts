@@ -86,6 +86,9 @@ test('a transaction commits as the first write to a loaded database', async () =
     for (const [at, node] of cluster.nodes.entries())
       await node.database(name).transaction((tx) => tx.execute`INSERT INTO t VALUES (${at})`);
     const rows = await cluster.node(2).database(name).query`SELECT n FROM t`;
-    assert.deepEqual(rows, [{ n: 0 }, { n: 1 }, { n: 2 }]);
+    assert.deepEqual(
+      rows,
+      cluster.nodes.map((_, n) => ({ n })),
+    );
   }
 });

@@ -64,8 +64,12 @@ async function prepare(databases: NodeDatabases, isComplete: () => boolean): Pro
   const isUsable = (): Promise<boolean> => succeeds(databases.main.caughtUp(TIMEOUT_MS));
   while (!isComplete() || !(await isUsable())) await delay(20, null, { ref: false });
   if (hasStandIn(databases)) return;
-  await databases.placement.drain('n1');
-  await databases.create(STAND_IN, TIMEOUT_MS);
+  // A cluster that has just formed can refuse each of these steps.
+  await until('the drain', async () => (await succeeds(databases.placement.drain('n1'))) || null);
+  await until('the stand-in', async () => {
+    await succeeds(databases.create(STAND_IN, TIMEOUT_MS));
+    return hasStandIn(databases) || null;
+  });
   await until('n3 to lead', async () => {
     await succeeds(databases.main.transferLeadership('n3', TIMEOUT_MS));
     await succeeds(databases.main.caughtUp(TIMEOUT_MS));

@@ -32,13 +32,15 @@ const SUITES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 const PRELOAD = new URL('preload.ts', import.meta.url).href;
+/** The nodes of a failed start stay open, and would keep a suite from ending. */
+const RUNNER = ['--test-reporter=tap', '--test-force-exit'];
 
 for (const [suite, exceptions] of Object.entries(SUITES)) {
   const skip = suite.startsWith('compat/') && lacksClients;
   test(`${suite} passes through a node without a copy`, { skip }, async (t) => {
     const file = join(import.meta.dirname, '..', `${suite}.test.ts`);
     const flags = Object.keys(exceptions).map((name) => `--test-skip-pattern=^${name}`);
-    const args = [`--import=${PRELOAD}`, '--test-reporter=tap', ...flags, file];
+    const args = [`--import=${PRELOAD}`, ...RUNNER, ...flags, file];
     // Without these variables, the child reports in text, and its nodes run the source modules
     // that the preload changes.
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined, QUORLITE_TEST_BUILT: undefined };
