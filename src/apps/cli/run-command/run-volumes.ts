@@ -3,9 +3,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { abortable } from '../../../base/system/abortable.ts';
-import type { Supervision } from '../../../cluster/application/supervisor.ts';
-import type { AssembledNode } from '../../../node/assemble.ts';
 import { checkSettings } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
@@ -21,9 +18,10 @@ import {
   relativeIn,
 } from '../../run/volume/volume-options.ts';
 import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
-import { FLAGS, runNode } from '../serve/serve.ts';
+import { FLAGS } from '../serve/serve.ts';
+import { type ApplicationNode, runApplication } from './application-node.ts';
 import type { RunOptions } from './options.ts';
-import { limitsOf, passSignals, refusal } from './supervised.ts';
+import { refusal } from './supervised.ts';
 
 const REMEDY =
   'Move it into a volume, or add --volume for its folder. If it may be lost, name it in --exclude';
@@ -41,15 +39,8 @@ export async function runOnVolumes(
   const isPrivate = (await findVisibility()) === 'private';
   if (isPrivate)
     logger.info?.('Only the command will see its volumes. As root, the whole machine would');
-  let launcher: VolumeLauncher | null = null;
-  passSignals((name) => launcher?.signal(name));
-  const accompany = async (
-    { application }: AssembledNode,
-    signal: AbortSignal,
-  ): Promise<number> => {
-    const entered = await abortable(() => application.share(), signal).catch(() => null);
-    if (entered === null) return 0;
-    const { volumes } = entered;
+  const use = async (node: ApplicationNode): Promise<number> => {
+    const { application, volumes, signal } = node;
     const report = application.unprotected;
     for (const { scratch } of given)
       await fs.promises.rm(scratch, { recursive: true, force: true });
@@ -69,7 +60,7 @@ export async function runOnVolumes(
       logger,
     });
     const plan = { volumes: given, isPrivate };
-    await using launching = new VolumeLauncher({
+    await using launcher = new VolumeLauncher({
       words,
       plan,
       volumes,
@@ -78,18 +69,15 @@ export async function runOnVolumes(
       logger,
       signal,
     });
-    launcher = launching;
-    const supervision: Supervision = {
-      check: () => folders.reporting(() => volumes.check()),
-      begin: (term, over) => folders.reporting(() => launching.begin(term, over)),
-      start: () => launching.start(),
-      runsEverywhere: false,
-      ...limitsOf(options),
-    };
-    return await application.supervise(supervision, signal);
+    return await node.supervise({
+      folders,
+      begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
+      start: () => launcher.start(),
+      signal: (name) => launcher.signal(name),
+    });
   };
   const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, logger)]));
-  return await runNode({ ...settings, volumeFolders }, () => {}, accompany);
+  return await runApplication(options, { ...settings, volumeFolders }, use);
 }
 
 async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<GivenVolume[]> {

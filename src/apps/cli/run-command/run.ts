@@ -3,9 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import type { Logger } from '../../../base/pure/logger.ts';
-import { abortable } from '../../../base/system/abortable.ts';
 import { checkName } from '../../../cluster/catalog/names.ts';
-import type { AssembledNode } from '../../../node/assemble.ts';
 import { checkSettings } from '../../../node/check.ts';
 import { makeLinkDirectory } from '../../../server/driver/link-directory.ts';
 import { Launcher } from '../../run/launcher.ts';
@@ -13,10 +11,11 @@ import { DiskFiles } from '../../run/local-files.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
 import { createLogger } from '../logger.ts';
-import { FLAGS, runNode, settingsOf } from '../serve/serve.ts';
+import { FLAGS, settingsOf } from '../serve/serve.ts';
+import { type ApplicationNode, runApplication } from './application-node.ts';
 import type { RunOptions } from './options.ts';
 import { runOnVolumes } from './run-volumes.ts';
-import { limitsOf, passSignals, refusal } from './supervised.ts';
+import { refusal } from './supervised.ts';
 
 /** The drivers write a backup under such a name, and then rename it. */
 const UNFINISHED_BACKUP = /-partial-[\da-f]+$/;
@@ -40,15 +39,8 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
   const settings = { ...settingsOf(options, logger), applicationFiles: local };
   checkSettings(settings, FLAGS);
   checkTemporaryFolder();
-  let launcher: Launcher | null = null;
-  passSignals((name) => launcher?.signal(name));
-  const accompany = async (
-    { application }: AssembledNode,
-    signal: AbortSignal,
-  ): Promise<number> => {
-    const entered = await abortable(() => application.share(), signal).catch(() => null);
-    if (entered === null) return 0;
-    const { files } = entered;
+  const use = async (node: ApplicationNode): Promise<number> => {
+    const { application, files, volumes, signal } = node;
     // A file that does not belong here is reported now, and not when this node must take over.
     await files.prepare();
     const data = realpathSync(settings.directory);
@@ -59,25 +51,20 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
       report: application.unprotected,
       logger,
     });
-    const launching = new Launcher({ files, words, excluded, watcher, signal });
-    launcher = launching;
-    const { volumes } = entered;
+    const launcher = new Launcher({ files, words, excluded, watcher, signal });
     using folders = FolderWatch.start({
       volumes,
       folders: [],
       report: application.unprotected,
       logger,
     });
-    const supervision = {
-      // The application must not start here if its files are in a volume.
-      check: () => folders.reporting(() => volumes.check()),
-      start: launching.start.bind(launching),
-      runsEverywhere: options.active === 'all',
-      ...limitsOf(options),
-    };
-    return await application.supervise(supervision, signal);
+    return await node.supervise({
+      folders,
+      start: (term) => launcher.start(term),
+      signal: (name) => launcher.signal(name),
+    });
   };
-  return await runNode(settings, () => {}, accompany);
+  return await runApplication(options, settings, use);
 }
 
 /** Finds trouble with TMPDIR now, and not when this node must take over. */
