@@ -1,0 +1,111 @@
+// Measures copies, long statements and small requests on a database of ordinary size. It runs the
+// built package, so `npm run build` comes first. Linux only.
+//
+//   node bench/real-data.ts [--megabytes 300] [--rounds 3] [--rows add-node,scan,...]
+//     [--rqlited FILE] [--against COMMIT] [--memory SIZE] [--profile DIR]
+
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+
+import { checkout } from '../scripts/release/checkout.ts';
+import { ROOT } from '../scripts/root.ts';
+import { describeMachine, formatMachine } from './machine.ts';
+import type { ServerKind } from './real-data/growing-cluster.ts';
+import { runRound, SHOP_ROWS, type ShopRound, type ShopSample } from './real-data/round.ts';
+import { createShop } from './real-data/shop.ts';
+import { median } from './statistics.ts';
+import { nameOfRqlite } from './systems/rqlite.ts';
+
+const { values: options } = parseArgs({
+  options: {
+    megabytes: { type: 'string', default: '300' },
+    rounds: { type: 'string', default: '3' },
+    rows: { type: 'string', default: SHOP_ROWS.join(',') },
+    rqlited: { type: 'string' },
+    against: { type: 'string' },
+    memory: { type: 'string' },
+    profile: { type: 'string' },
+  },
+});
+const rows = options.rows.split(',');
+for (const row of rows)
+  assert(SHOP_ROWS.includes(row), `There is no row ${row}. The rows: ${SHOP_ROWS.join(', ')}`);
+
+const ours = { kind: quorlite('quorlite', ROOT), rounds: [] as ShopRound[] };
+const systems = [ours];
+if (options.against !== undefined)
+  systems.push({ kind: quorlite(options.against, await checkout(options.against)), rounds: [] });
+if (options.rqlited !== undefined) systems.push({ kind: rqlite(options.rqlited), rounds: [] });
+
+using directory = mkdtempDisposableSync(path.join(tmpdir(), 'quorlite-bench-'));
+console.log(formatMachine(describeMachine(directory.path)));
+const shop = createShop(path.join(directory.path, 'shop.db'), Number(options.megabytes));
+const shopBytes = statSync(shop.file).size;
+for (let round = 0; round < Number(options.rounds); round++) {
+  for (const { kind, rounds } of round % 2 === 0 ? systems : systems.toReversed()) {
+    rounds.push(await runRound(kind, shop, rows));
+    assert.deepEqual(rounds.at(-1)?.totals, ours.rounds[0]?.totals, `WRONG data in ${kind.name}`);
+  }
+}
+console.log(`Read, written and disk are multiples of the file's ${shopBytes} bytes.`);
+for (const { kind, rounds } of systems) {
+  const measured = SHOP_ROWS.filter((row) => rounds[0]?.samples.has(row));
+  console.log(`\n${kind.name}`);
+  console.table(Object.fromEntries(measured.map((row) => [row, mediansOf(row, rounds)])));
+}
+
+function mediansOf(row: string, rounds: readonly ShopRound[]): Record<string, number> {
+  const medianBy = (read: (sample: ShopSample, our: ShopSample) => number): number => {
+    const values = rounds.map(({ samples }, round) => {
+      const sample = samples.get(row);
+      const our = ours.rounds[round]?.samples.get(row);
+      assert(sample !== undefined && our !== undefined);
+      return read(sample, our);
+    });
+    return Number(median(values)?.toFixed(2));
+  };
+  return {
+    s: medianBy(({ seconds }) => seconds),
+    'CPU s': medianBy(({ cpuSeconds }) => cpuSeconds),
+    read: medianBy(({ readBytes }) => readBytes / shopBytes),
+    written: medianBy(({ writtenBytes }) => writtenBytes / shopBytes),
+    disk: medianBy(({ diskBytes }) => diskBytes / shopBytes),
+    MiB: medianBy(({ memoryBytes }) => Math.round(memoryBytes / 2 ** 20)),
+    ...(rounds !== ours.rounds && {
+      'our time ×': medianBy((sample, our) => our.seconds / sample.seconds),
+      'our CPU ×': medianBy((sample, our) => our.cpuSeconds / sample.cpuSeconds),
+    }),
+  };
+}
+
+function quorlite(name: string, root: string): ServerKind {
+  const { memory, profile } = options;
+  return {
+    name,
+    binary: process.execPath,
+    args: ({ id, data, http, peer, join }) =>
+      [
+        profile === undefined ? [] : ['--cpu-prof', '--cpu-prof-dir', path.join(profile, name, id)],
+        [path.join(root, 'dist/cli/main.js'), 'serve', '--id', id, '--data', data],
+        ['--http', http, '--peer', peer],
+        join === null ? [] : ['--join', join],
+        memory === undefined ? [] : ['--memory', memory],
+      ].flat(),
+  };
+}
+
+function rqlite(binary: string): ServerKind {
+  return {
+    name: nameOfRqlite(binary),
+    binary,
+    args: ({ id, data, http, peer, join }) =>
+      [
+        ['-node-id', id, '-http-addr', http, '-raft-addr', peer],
+        join === null ? [] : ['-join', join],
+        [data],
+      ].flat(),
+  };
+}
