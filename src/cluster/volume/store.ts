@@ -15,12 +15,14 @@ import type {
 import type { Term } from '../application/term.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
 import type { Catalog } from '../catalog/records.ts';
+import { CommitBatch } from './commit-batch.ts';
 import { VolumeDatabases } from './databases.ts';
 import { FolderBatch } from './folder-batch.ts';
 import { FolderTable } from './folder-table.ts';
+import { VolumeGate } from './gate.ts';
 import { DatabaseReplaced, type TermParts, VolumeGroup, type VolumeParts } from './group.ts';
 import { volumeLimits } from './limits.ts';
-import { Filling, partOf } from './page-parts.ts';
+import { Filling, type NumberedPage, partOf } from './page-parts.ts';
 import { Shipper } from './shipper.ts';
 
 /** Which volume to open, and for whom. */
@@ -37,7 +39,7 @@ interface DatabaseShipment {
   readonly send: () => Promise<void>;
 }
 
-type Shipment = FolderBatch | DatabaseShipment;
+type Shipment = FolderBatch | CommitBatch | DatabaseShipment;
 
 /** How often a store that waits for a change of the catalog looks whether it was closed. */
 const LOOK_MS = 1000;
@@ -50,6 +52,7 @@ export class VolumeStore {
   readonly name: string;
   readonly folder: VolumeGroup;
   readonly databases: VolumeDatabases;
+  readonly gate: VolumeGate;
   /**
    * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
    */
@@ -60,13 +63,15 @@ export class VolumeStore {
   readonly #shipper: Shipper<Shipment>;
   readonly #onNotice: StoreOptions['onNotice'];
   /** The parts of the commit whose last part has not arrived. */
-  #commit: Uint8Array[] = [];
+  readonly #commit: Uint8Array[] = [];
   /** The stamps of commits that are not stored yet. */
   readonly #stamps = new Map<DatabaseToken, CommitStamp>();
   #stampsTimer: Timer | null = null;
   #filling = new Filling();
   #tidying: Promise<void> = Promise.resolve();
   #isTidyDue = false;
+  /** Whether the messages come from a core. The gate must not count those of moving in. */
+  #hasCore = false;
 
   /** The folder's database must exist. */
   constructor(parts: VolumeParts, { name, term, onNotice }: StoreOptions) {
@@ -82,6 +87,7 @@ export class VolumeStore {
     this.#table = new FolderTable(this.folder);
     const send = (shipment: Shipment): Promise<void> => this.#send(shipment);
     this.#shipper = new Shipper({ clock: parts.clock, send, ending: this.#ending });
+    this.gate = new VolumeGate(() => this.durable(), this.ended);
     void this.#watch();
   }
 
@@ -95,6 +101,7 @@ export class VolumeStore {
   async start(): Promise<VolumeStart> {
     await this.databases.discardOldJournals();
     await this.clean();
+    this.#hasCore = true;
     return {
       ...(await this.#table.summary()),
       limits: volumeLimits(),
@@ -112,6 +119,7 @@ export class VolumeStore {
     this.ended.throwIfAborted();
     if (request.kind === 'question') return await this.#answer(request.question);
     this.#take(request);
+    if (this.#hasCore) this.gate.onTaken();
     return await this.#shipper.room();
   }
 
@@ -158,12 +166,8 @@ export class VolumeStore {
       case 'fill':
         return this.#addCommit(message.token, [this.#filling.next(message.data, message.isLast)]);
       case 'commit':
-        this.#commit.push(
-          partOf(message.numbers.map((page, at) => [page, pageAt(message.data, at)])),
-        );
+        this.#takePages(message);
         if (!message.isLast) return;
-        this.#addCommit(message.token, this.#commit);
-        this.#commit = [];
         this.#stampsTimer ??= this.#parts.clock.after(STAMPS_MS, () => this.#storeStamps());
         this.#stamps.set(message.token, message.stamp);
         return;
@@ -172,6 +176,20 @@ export class VolumeStore {
       default:
         unreachable(message);
     }
+  }
+
+  #takePages({ token, numbers, data, isLast }: Extract<Message, { kind: 'commit' }>): void {
+    const pages = numbers.map((page, at): NumberedPage => [page, pageAt(data, at)]);
+    if (isLast && this.#commit.length === 0) {
+      const { open } = this.#shipper;
+      const joins = open instanceof CommitBatch && open.accepts(token, data.length);
+      const batch = joins ? open : new CommitBatch(token);
+      batch.add(pages);
+      if (!joins) this.#shipper.add(batch);
+      return;
+    }
+    this.#commit.push(partOf(pages));
+    if (isLast) this.#addCommit(token, this.#commit.splice(0));
   }
 
   #newBatch(): FolderBatch {
@@ -205,7 +223,7 @@ export class VolumeStore {
         );
         return await this.#table.read(question);
       case 'pages':
-        await this.#shipper.durable((one) => 'token' in one && one.token === question.token);
+        await this.#shipper.durable((one) => changesPages(one, question));
         return await this.databases.get(question.token).pages(question.numbers);
       default:
         return unreachable(question);
@@ -213,6 +231,8 @@ export class VolumeStore {
   }
 
   async #send(shipment: Shipment): Promise<void> {
+    if (shipment instanceof CommitBatch)
+      return await this.databases.get(shipment.token).commit([shipment.part()]);
     if (!(shipment instanceof FolderBatch)) return await shipment.send();
     await this.#table.commit(shipment);
     if (shipment.movesDatabases) this.#tidyLater();
@@ -237,4 +257,9 @@ export class VolumeStore {
     if (agent.isStopped) this.close(new Error('its node has stopped'));
     else this.close(term.isOver(agent.catalog) ? deposed() : new DatabaseReplaced());
   }
+}
+
+function changesPages(shipment: Shipment, asked: Extract<Question, { kind: 'pages' }>): boolean {
+  if (shipment instanceof FolderBatch || shipment.token !== asked.token) return false;
+  return !(shipment instanceof CommitBatch) || shipment.changesAnyOf(asked.numbers);
 }

@@ -31,10 +31,16 @@ export interface MountPlan {
   readonly volumes: readonly MountedVolume[];
   /** Whether the process runs in a user namespace of its own. */
   readonly isPrivate: boolean;
+  /** Whether calls return at once, because the proxy holds the application's answers instead. */
+  readonly isGated: boolean;
 }
 
 /** What a mount sends. The node returns a held reply when all earlier messages are durable. */
-export type MountRequest = StoreRequest | { readonly kind: 'hold'; readonly reply: Uint8Array };
+export type MountRequest =
+  | StoreRequest
+  | { readonly kind: 'hold'; readonly reply: Uint8Array }
+  /** What follows must wait until a majority has `count` messages of another volume. */
+  | { readonly kind: 'after'; readonly volume: string; readonly count: number };
 
 const LENGTH_BYTES = 4;
 

@@ -8,14 +8,16 @@ import { workerData } from 'node:worker_threads';
 import type { Steps, VolumeStart } from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
 import { type Answered, FuseCalls } from './calls.ts';
-import { BlockingChannel, type MountedVolume } from './channel.ts';
+import { BlockingChannel, type MountedVolume, type MountPlan } from './channel.ts';
 import { readRequest, writeReply } from './device.ts';
 import { ExcludedDirectory } from './excluded-directory.ts';
+import { MountGate } from './gate-counter.ts';
 import { BUFFER_BYTES, FuseRequest, type Owner } from './messages.ts';
 import { ScratchFiles } from './scratch-files.ts';
 
 /** What the thread is started with. */
 export interface KernelThreadData {
+  readonly plan: MountPlan;
   readonly volume: MountedVolume;
   readonly device: number;
   readonly requests: number;
@@ -31,8 +33,9 @@ v8.setFlagsFromString('--expose-gc');
 const collect = vm.runInNewContext('gc') as (options: { type: 'minor' }) => void;
 let collectedAt = 0;
 
-const { volume, device, requests, soleOwner, held } = workerData as KernelThreadData;
+const { plan, volume, device, requests, soleOwner, held } = workerData as KernelThreadData;
 const channel = new BlockingChannel(requests);
+const gate = plan.isGated ? new MountGate(volume, plan.volumes) : null;
 const scratch = new ScratchFiles(volume.scratch);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
 const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
@@ -56,6 +59,7 @@ function drive<T>(steps: Steps<T>): T {
       collect({ type: 'minor' });
     }
     const isQuestion = step.value.kind === 'question';
+    if (!isQuestion) gate?.beforeMessage(channel);
     channel.send(step.value);
     hasNewChanges ||= !isQuestion;
     step = steps.next(isQuestion ? channel.receive() : undefined);
@@ -63,8 +67,9 @@ function drive<T>(steps: Steps<T>): T {
 }
 
 function deliver({ reply, mustWait }: Answered): void {
+  gate?.publish();
   const isDurable = !hasNewChanges && Atomics.load(held, 0) === 0;
-  if (!mustWait || isDurable) return writeReply(device, reply);
+  if (!mustWait || isDurable || gate !== null) return writeReply(device, reply);
   hasNewChanges = false;
   Atomics.add(held, 0, 1);
   channel.send({ kind: 'hold', reply });

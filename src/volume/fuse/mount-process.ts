@@ -47,7 +47,7 @@ function serve(volume: MountedVolume, index: number): number {
   const { uid, gid } = fs.statSync(volume.scratch);
   const held = new Int32Array(new SharedArrayBuffer(4));
   const soleOwner = plan.isPrivate ? { uid, gid: process.getegid?.() ?? gid } : null;
-  const workerData: KernelThreadData = { volume, device, requests, soleOwner, held };
+  const workerData: KernelThreadData = { plan, volume, device, requests, soleOwner, held };
   const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_HEAP_MB };
   new Worker(programFile('workers/volume'), { workerData, resourceLimits }).on('error', end);
   const splitter = new FrameSplitter();

@@ -59,7 +59,7 @@ export async function runOnVolumes(
       report,
       logger,
     });
-    const plan = { volumes: given, isPrivate };
+    const plan = { volumes: given, isPrivate, isGated: false };
     await using launcher = new VolumeLauncher({
       words,
       plan,

@@ -16,6 +16,7 @@ import {
   type MountRequest,
 } from '../../../volume/fuse/channel.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
 import { isMounted, unmount, UNSHARE } from './mounts.ts';
 
 /** How often the node looks whether its volumes are still mounted. */
@@ -31,6 +32,8 @@ export class Mount {
   readonly #mounted: Promise<unknown>;
   readonly #exited: Promise<unknown>;
   readonly #stores: VolumeStore[] = [];
+  /** Has each store under the gate, and is empty without it. */
+  readonly #counters = new Map<VolumeStore, GateCounter>();
   #closing: Promise<void> | null = null;
 
   /** Starts the process. Calls on its volumes wait until `serve`. */
@@ -58,12 +61,15 @@ export class Mount {
   /** Connects each volume of the plan to its store, and resolves when all can be used. */
   async serve(stores: readonly VolumeStore[]): Promise<void> {
     this.#stores.push(...stores);
+    if (this.#plan.isGated)
+      for (const volume of this.#plan.volumes)
+        this.#counters.set(storeNamed(stores, volume.name), new GateCounter(volume));
     for (const [index, store] of stores.entries()) {
       const { requests, replies } = descriptorsOf(index);
       store.ended.addEventListener('abort', () => this.#failing.abort(store.ended.reason));
       this.#socket(requests).write(encodeFrame(await store.start()));
-      relay(store, this.#socket(requests), this.#socket(replies)).catch((error: unknown) =>
-        store.close(error),
+      relay({ store, stores }, this.#socket(requests), this.#socket(replies)).catch(
+        (error: unknown) => store.close(error),
       );
     }
     await Promise.race([this.#mounted, this.#exited]);
@@ -99,6 +105,17 @@ export class Mount {
     void exited.then(() => this.#socket(0).write('\n'));
   }
 
+  /**
+   * Under the gate, resolves when a majority has the changes of all calls that have returned, and
+   * rejects if they may be lost. Returns null if there is nothing to wait for.
+   */
+  durable(): Promise<unknown> | null {
+    const waits = [...this.#counters]
+      .map(([store, counter]) => store.gate.reach(counter.read()))
+      .filter((wait) => wait !== null);
+    return waits.length === 0 ? null : Promise.all(waits);
+  }
+
   /** Resolves when a majority has all changes so far, or a store has ended. */
   async drain(): Promise<void> {
     await Promise.allSettled(this.#stores.map((store) => store.settled()));
@@ -117,6 +134,7 @@ export class Mount {
     this.abort();
     this.#closing ??= this.#exited.then(async () => {
       for (const socket of this.#child.stdio) socket?.destroy();
+      for (const counter of this.#counters.values()) counter.close();
       for (const { path, scratch } of this.#plan.volumes) {
         await unmount(path);
         await fs.promises.rm(scratch, { recursive: true, force: true });
@@ -140,7 +158,11 @@ export class Mount {
 }
 
 /** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
-async function relay(store: VolumeStore, requests: Socket, replies: Socket): Promise<void> {
+async function relay(
+  { store, stores }: { store: VolumeStore; stores: readonly VolumeStore[] },
+  requests: Socket,
+  replies: Socket,
+): Promise<void> {
   const splitter = new FrameSplitter();
   for await (const chunk of requests as AsyncIterable<Buffer>)
     for (const frame of splitter.add(chunk)) {
@@ -151,8 +173,17 @@ async function relay(store: VolumeStore, requests: Socket, replies: Socket): Pro
           () => replies.write(request.reply),
           () => {},
         );
+      else if (request.kind === 'after')
+        await storeNamed(stores, request.volume).gate.reach(request.count);
       else if (request.kind === 'question')
         requests.write(encodeFrame(await store.handle(request)));
       else await store.handle(request);
     }
+}
+
+function storeNamed(stores: readonly VolumeStore[], volume: string): VolumeStore {
+  return must(
+    stores.find(({ name }) => name === volume),
+    () => `The volume ${volume} has no store`,
+  );
 }

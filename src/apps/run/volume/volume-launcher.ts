@@ -28,6 +28,9 @@ export interface VolumeLaunch {
 /** How long the last changes of a command that has ended may take. Nobody was promised them. */
 const DRAIN_MS = 5000;
 
+/** The same under the gate, where they include commits. */
+const BACKLOG_MS = 30_000;
+
 /** Starts copies of any application on its volumes. For each term, `begin` comes before `start`. */
 export class VolumeLauncher implements AsyncDisposable {
   readonly #launch: VolumeLaunch;
@@ -94,7 +97,8 @@ export class VolumeLauncher implements AsyncDisposable {
     const exited = Promise.all(ends).then(([code]) => code);
     const stop = (graceMs: number): void => {
       command.stopLike(signal, graceMs);
-      setTimeout(kill, graceMs).unref();
+      // The command is killed after `graceMs` in any case. Its backlog needs the mount for longer.
+      setTimeout(kill, graceMs + (this.#launch.plan.isGated ? BACKLOG_MS : 0)).unref();
     };
     return { exited, stop };
   }
@@ -105,13 +109,17 @@ export class VolumeLauncher implements AsyncDisposable {
 
   /** Resolves with the command's exit code, or with null if it must only start again. */
   async #finish(command: Command, mount: Mount): Promise<number | null> {
-    const { folders, logger } = this.#launch;
+    const { folders, logger, plan } = this.#launch;
     const code = await command.exited;
     const failure: unknown = mount.failed.reason;
     this.#running = null;
     if (failure !== undefined)
       logger.warn?.('The application was killed', { reason: messageOf(failure) });
-    const timer = setTimeout(() => mount.abort(), DRAIN_MS);
+    const timer = setTimeout(() => mount.abort(), plan.isGated ? BACKLOG_MS : DRAIN_MS);
+    await mount.durable()?.catch((error: unknown) => {
+      const text = 'The last changes may be lost. No answer that followed them has passed the gate';
+      logger.warn?.(text, { reason: messageOf(error) });
+    });
     await mount.drain();
     clearTimeout(timer);
     await mount.close();
