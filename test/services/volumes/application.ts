@@ -82,7 +82,7 @@ export class HttpApi {
     const bytes = await buffer(response);
     if (Number(response.statusCode) >= 300)
       throw new Error(`${method} ${url}: ${response.statusCode} ${bytes.toString()}`);
-    return { cookie: response.headers['set-cookie']?.[0].split(';')[0] ?? '', bytes };
+    return { cookie: response.headers['set-cookie']?.[0]?.split(';')[0] ?? '', bytes };
   }
 
   async json<T = Record<string, string>>(method: string, url: string, body?: object): Promise<T> {

@@ -1,14 +1,14 @@
-// npm run build && QUORLITE_TEST_BUILT=1 unshare -m node bench/volume.ts [MEGABYTES] [FILES]
+// npm run build && QUORLITE_TEST_BUILT=1 unshare -m node bench/volume/large.ts [MEGABYTES] [FILES]
 // Measures a volume on three nodes, beside a local folder with the same files. It needs root.
 
 import fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { until } from '../test/cluster/nodes.ts';
-import { Machines } from '../test/cluster/run/machines.ts';
-import { IDLE, nextStart, sh, VOLUME } from '../test/volume/volume-test.ts';
-import { median } from './statistics.ts';
+import { until } from '../../test/cluster/nodes.ts';
+import { Machines } from '../../test/cluster/run/machines.ts';
+import { IDLE, nextStart, sh, VOLUME } from '../../test/volume/volume-test.ts';
+import { median } from '../statistics.ts';
 
 const [MEGABYTES = 2000, FILES = 100_000] = process.argv.slice(2).map(Number);
 const ROWS = MEGABYTES * 1000;
