@@ -13,7 +13,7 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   database: 'state changes history replicas machine requests+pages relay session load workers .',
   cluster:
     'discovery objects catalog+placement+history+clock+users+sinks+backups+archive ' +
-    'application+volume',
+    'proxy application+volume',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade . deprecated',

@@ -3,6 +3,7 @@ import type { LocalFiles } from '../cluster/application/local-files.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
+import type { ProxySettings } from '../cluster/proxy/proxy.ts';
 import type { LocalFolder } from '../cluster/volume/local-folder.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
@@ -65,6 +66,8 @@ export interface NodeSettings
   readonly applicationFiles?: LocalFiles;
   /** The folders of that application, by the names of their volumes. */
   readonly volumeFolders?: ReadonlyMap<string, LocalFolder>;
+  /** How clients reach that application through this node. */
+  readonly proxy?: ProxySettings;
   /** An optional sidecar that replicates an application's SQLite file through this node. */
   readonly sidecar?: NodeExtension;
 }

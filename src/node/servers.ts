@@ -18,6 +18,7 @@ import { writeClockMetrics } from '../server/metrics/clock-metrics.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writePlacementMetrics } from '../server/metrics/placement-metrics.ts';
+import { writeProxyMetrics } from '../server/metrics/proxy-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -60,7 +61,8 @@ export async function startServers(
   const { databases, users } = given;
   const parts = { databases, users, logger, ...reportsOf(given, settings) };
   // If both HTTP and gRPC are enabled, each gets half of the available file descriptors.
-  const connectionsMax = Math.ceil(connectionsPossible() / (http && grpc ? 2 : 1));
+  const descriptors = connectionsPossible() / (settings.proxy === undefined ? 1 : 2);
+  const connectionsMax = Math.ceil(descriptors / (http && grpc ? 2 : 1));
   const common = { logger, connectionsMax };
   let grpcAddress = '';
   const server =
@@ -127,6 +129,7 @@ function reportsOf(
     writeMetrics: (out: Exposition): void => {
       writeSinks(out, sinks.reports);
       writeHistoryMetrics(out, databases.history, archive?.status ?? null);
+      writeProxyMetrics(out, application.proxyCounts);
       writeClockMetrics(out, databases.clock);
       writePlacementMetrics(out, databases.placement.counts());
       out.gauge(
@@ -167,7 +170,7 @@ const RESERVED_DESCRIPTORS = 256;
  * Returns how many client connections fit in the file descriptor limit. Running out of descriptors
  * would make the journal fail and stop the node.
  */
-function connectionsPossible(): number {
+export function connectionsPossible(): number {
   try {
     return connectionsWithin(readFileSync('/proc/self/limits', 'utf8'));
   } catch {

@@ -24,6 +24,7 @@ type Share =
   | 'result'
   | 'unread'
   | 'connections'
+  | 'proxied'
   | 'threads'
   | 'rebuilds'
   | 'awake'
@@ -49,6 +50,8 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   unread: [16, 512 * MIB],
   /** Each connection can hold 64 KiB of a request and of a response outside those limits. */
   connections: [262_144, 10_000],
+  /** Connections in the application's proxy. Each can hold its window twice, and some buffers. */
+  proxied: [MIB, 10_000],
   /** Worker threads of all databases. Each takes 15 MiB before it does any work. */
   threads: [64 * MIB, 64],
   /** Restores that run at the same time, and as many listings. Each caches 32 MiB of pages. */

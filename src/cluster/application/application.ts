@@ -3,6 +3,8 @@ import { abortable } from '../../base/system/abortable.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRegistry } from '../catalog/registry.ts';
+import { ApplicationProxy, type ProxyCounts, type ProxySettings } from '../proxy/proxy.ts';
+import { proxyPartsOf, withProxiedCopies } from './proxying.ts';
 import type { LocalFolder } from '../volume/local-folder.ts';
 import { Volumes } from '../volume/volumes.ts';
 import { FileRecords } from './file-records.ts';
@@ -17,6 +19,7 @@ import { Watch } from './watch.ts';
 export interface ApplicationSettings {
   readonly applicationFiles?: LocalFiles;
   readonly volumeFolders?: ReadonlyMap<string, LocalFolder>;
+  readonly proxy?: ProxySettings;
   readonly logger: Logger;
 }
 
@@ -26,6 +29,7 @@ interface Entered {
   readonly watch: Watch;
   readonly files: ApplicationFiles;
   readonly volumes: Volumes;
+  readonly proxy: ApplicationProxy;
 }
 
 /**
@@ -34,6 +38,9 @@ interface Entered {
  */
 export class Application {
   readonly unprotected: UnprotectedFiles;
+  /** The figures of the proxy, if the node has one and is a member. */
+  proxyCounts: ProxyCounts | null = null;
+  readonly #proxy: ProxySettings | null;
   readonly #local: LocalFiles | null;
   readonly #folders: ReadonlyMap<string, LocalFolder> | null;
   readonly #entered = Promise.withResolvers<Entered>();
@@ -42,11 +49,12 @@ export class Application {
   #supervisor: Supervisor | null = null;
   #hold: Promise<void> | null = null;
 
-  constructor({ applicationFiles, volumeFolders, logger }: ApplicationSettings) {
+  constructor({ applicationFiles, volumeFolders, proxy, logger }: ApplicationSettings) {
     const local = applicationFiles ?? null;
     this.#folders = volumeFolders ?? (local && new Map());
     this.unprotected = new UnprotectedFiles(logger);
     this.#local = local;
+    this.#proxy = proxy ?? null;
   }
 
   /** Whether a load balancer should send the application's requests to this machine. */
@@ -78,7 +86,9 @@ export class Application {
       { ...parts, databases, unprotected: this.unprotected },
       this.#local,
     );
-    this.#entered.resolve({ parts, watch, files, volumes });
+    const proxy = new ApplicationProxy(proxyPartsOf(parts, this), this.#proxy);
+    this.proxyCounts = this.#proxy && proxy.counts;
+    this.#entered.resolve({ parts, proxy, watch, files, volumes });
     void watch.run();
   }
 
@@ -86,21 +96,21 @@ export class Application {
    * Resolves once the node is a member and knows the current catalog. `term` is for a copy that
    * runs beside others.
    */
-  async share(): Promise<Pick<Entered, 'files' | 'volumes'> & { readonly term: Term }> {
-    const { parts, files, volumes } = await this.#entered.promise;
+  async share(): Promise<Pick<Entered, 'files' | 'volumes' | 'proxy'> & { readonly term: Term }> {
+    const { parts, files, volumes, proxy } = await this.#entered.promise;
     const { agent } = parts;
     await this.#hold;
     while (!agent.isCurrent && !agent.isStopped) await agent.until(() => agent.isCurrent, STEP_MS);
-    return { files, volumes, term: new Term(parts, 0) };
+    return { files, volumes, proxy, term: new Term(parts, 0) };
   }
 
   /** See `Supervisor.run`. Call it once the node is a member. */
   async supervise(supervision: Supervision, signal: AbortSignal): Promise<number> {
-    const { parts, watch } = await this.#entered.promise;
+    const { parts, watch, proxy } = await this.#entered.promise;
     const hold = this.#hold;
     // Only the signal rejects this, and the supervisor then returns at once.
     if (hold !== null) await abortable(() => hold, signal).catch(() => {});
-    this.#supervisor = new Supervisor(parts, watch, supervision);
+    this.#supervisor = new Supervisor(parts, watch, withProxiedCopies(supervision, proxy));
     return await this.#supervisor.run(signal);
   }
 

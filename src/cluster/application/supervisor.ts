@@ -7,6 +7,7 @@ import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { Catalog } from '../catalog/records.ts';
+import type { AnswerGate } from '../proxy/splice.ts';
 import { Term } from './term.ts';
 import { claim, vacate } from './transitions.ts';
 import type { Watch } from './watch.ts';
@@ -15,6 +16,8 @@ import type { Watch } from './watch.ts';
 export interface Copy {
   /** Resolves with its exit code when all of it has ended, or with null if it must start again. */
   readonly exited: Promise<number | null>;
+  /** Holds its answers in the proxy, if its writes can return before they are durable. */
+  readonly gate?: AnswerGate;
   /** Asks it to end, and ends it by force after `graceMs`. */
   stop(graceMs: number): void;
 }

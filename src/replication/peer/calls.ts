@@ -60,6 +60,13 @@ const CANCEL_TOPICS: Readonly<Record<Channel, number>> = {
 /** The topic of a note that the response to a call is lost. Its body is the id of the call. */
 const DROPPED_TOPIC = 46;
 
+/** Receives the one-way messages of a topic. */
+export interface NoteListener {
+  onNote(from: NodeId, body: Uint8Array): void;
+  /** Notes to and from that peer may have been lost. */
+  onDisconnected(peer: NodeId): void;
+}
+
 /** Options of `Calls`. */
 export interface CallsOptions {
   readonly transport: Pick<Transport, 'send' | 'flush' | 'disconnect'>;
@@ -101,6 +108,7 @@ export class Calls {
   readonly #clock: Clock;
   readonly #outstandingMax: number;
   readonly #handlers = new Map<GroupId, Map<number, CallHandler>>();
+  readonly #listeners = new Map<number, NoteListener>();
   readonly #outstanding = new Map<number, Outstanding>();
   readonly #countOf = new Map<NodeId, number>();
   readonly #longCountOf = new Map<NodeId, number>();
@@ -191,12 +199,18 @@ export class Calls {
     this.#handlers.set(group, handlers);
   }
 
+  /** Registers the listener for the notes of `topic`. Only one may be registered. */
+  listen(topic: number, listener: NoteListener): void {
+    assert(!this.#listeners.has(topic), () => `Topic ${topic} already has a listener`);
+    this.#listeners.set(topic, listener);
+  }
+
   /** Removes all handlers of `group`. */
   forget(group: GroupId): void {
     this.#handlers.delete(group);
   }
 
-  /** Handles a request, a response, or a note about one. Returns false for any other packet. */
+  /** Handles a request, a response, or a known note. Returns false for any other packet. */
   onPacket(from: NodeId, packet: Packet): boolean {
     if (packet.kind === 'answer') this.#onAnswer(from, packet);
     else if (packet.kind === 'call') this.#onCall(from, packet);
@@ -204,6 +218,8 @@ export class Calls {
       this.#cancelHandler(from, new ByteReader(packet.body).varint());
     } else if (packet.kind === 'note' && packet.topic === DROPPED_TOPIC) {
       this.#onDropped(from, new ByteReader(packet.body).varint());
+    } else if (packet.kind === 'note' && this.#listeners.has(packet.topic)) {
+      this.#listeners.get(packet.topic)?.onNote(from, packet.body);
     } else return false;
     return true;
   }
@@ -215,6 +231,7 @@ export class Calls {
   onDisconnected(peer: NodeId): void {
     this.#generations.set(peer, (this.#generations.get(peer) ?? 0) + 1);
     this.#lost.add(peer);
+    for (const listener of this.#listeners.values()) listener.onDisconnected(peer);
     const cancellers = this.#cancellers.get(peer);
     this.#cancellers.delete(peer);
     for (const cancel of cancellers?.values() ?? []) cancel();

@@ -61,6 +61,8 @@ export const TOPIC = {
   formerChanges: 45,
   /** Asks a node for data that the archive lacks. It uses the channel for bulk data. */
   archive: 32_796,
+  /** Carries the application's proxied connections. It uses the channel for bulk data. */
+  proxy: 32_800,
   /** A one-way chain replication message that carries no log entries. */
   chain: 30,
   /** A one-way chain replication message with log entries. It uses the channel for bulk data. */

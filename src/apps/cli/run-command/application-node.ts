@@ -6,6 +6,7 @@ import type { NodeSettings } from '../../../node/node-settings.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { runNode } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
+import { openProxy, withProxy } from './proxy.ts';
 import { limitsOf, passSignals } from './supervised.ts';
 
 /** How the copies are started: with the drivers, or on volumes. */
@@ -36,6 +37,7 @@ export async function runApplication(
     const { application } = node;
     const entered = await abortable(() => application.share(), signal).catch(() => null);
     if (entered === null) return 0;
+    await using _proxy = await openProxy(entered.proxy, options, { ...settings, signal });
     const supervise = (steps: CopySteps): Promise<number> => {
       current = steps;
       const supervision: Supervision = {
@@ -49,5 +51,5 @@ export async function runApplication(
     };
     return await use({ ...entered, application, signal, supervise });
   };
-  return await runNode(settings, () => {}, accompany);
+  return await runNode(await withProxy(options, settings), () => {}, accompany);
 }

@@ -1,6 +1,7 @@
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { count, duration, oneOf, textList } from '../options/value.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
+import { type ProxyOptions, proxyOptions } from './proxy-options.ts';
 
 const group = 'Application:';
 
@@ -32,7 +33,7 @@ export const supervisionOptions: OptionTable<SupervisionOptions> = {
 };
 
 /** Options of `quorlite run`. */
-export interface RunOptions extends ServeOptions, SupervisionOptions {
+export interface RunOptions extends ServeOptions, ProxyOptions, SupervisionOptions {
   readonly volume: readonly string[];
   readonly active: 'one' | 'all';
   readonly file: readonly string[];
@@ -62,5 +63,6 @@ export const runOptions: OptionTable<RunOptions> = {
     default: '',
   }),
   ...supervisionOptions,
+  ...proxyOptions,
   ...serveOptions,
 };

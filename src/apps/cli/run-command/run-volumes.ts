@@ -59,7 +59,7 @@ export async function runOnVolumes(
       report,
       logger,
     });
-    const plan = { volumes: given, isPrivate, isGated: false };
+    const plan = { volumes: given, isPrivate, isGated: options.gate };
     await using launcher = new VolumeLauncher({
       words,
       plan,

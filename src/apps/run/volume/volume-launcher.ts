@@ -100,7 +100,7 @@ export class VolumeLauncher implements AsyncDisposable {
       // The command is killed after `graceMs` in any case. Its backlog needs the mount for longer.
       setTimeout(kill, graceMs + (this.#launch.plan.isGated ? BACKLOG_MS : 0)).unref();
     };
-    return { exited, stop };
+    return { exited, stop, gate: () => mount.durable() };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,0 +1,77 @@
+import { isLoopback, isWildcard, parseAddress } from '../../../base/pure/address.ts';
+import type { Address } from '../../../base/pure/ids.ts';
+import type { ProxyRoute } from '../../run/proxy/sockets.ts';
+import { option, type OptionTable } from '../options/table.ts';
+import { address, duration, flag, textList, ValueError, type ValueType } from '../options/value.ts';
+
+const group = 'Proxy:';
+
+const ROUTES_MAX = 64;
+
+/** Options of the proxy of `quorlite run`. Times are in milliseconds. */
+export interface ProxyOptions {
+  readonly proxy: readonly ProxyRoute[];
+  readonly proxyWait: number;
+  readonly proxyProtocol: boolean;
+  readonly gate: boolean;
+}
+
+/** Their definitions. */
+export const proxyOptions: OptionTable<ProxyOptions> = {
+  proxy: option(routeList(), {
+    group,
+    about: 'pass TCP from "listen" on this node to "target" on the active one; both are host:port',
+    default: '',
+  }),
+  proxyWait: option(duration({ min: '1s', max: '1h' }), {
+    group,
+    about: 'how long a new connection waits for the application, as in a failover',
+    default: '60s',
+  }),
+  proxyProtocol: option(flag(), {
+    group,
+    about: "tell the application each client's address, in version 1 of the PROXY protocol",
+    default: 'false',
+  }),
+  gate: option(flag(), {
+    group,
+    about:
+      "let calls on volumes return at once, and hold the proxy's answers until a majority has " +
+      'all earlier changes',
+    default: 'false',
+  }),
+};
+
+/** Whether a connection to `target` may arrive at a listener of the same machine on `listen`. */
+export function mayReach(target: Address, listen: Address): boolean {
+  if (parseAddress(target)?.port !== parseAddress(listen)?.port) return false;
+  if (target === listen) return true;
+  const hasName = [target, listen].some((one) => one.startsWith('localhost:'));
+  return isLoopback(target) && (isWildcard(listen) || (hasName && isLoopback(listen)));
+}
+
+function routeList(): ValueType<readonly ProxyRoute[]> {
+  const list = textList('listen=target');
+  const parse = (text: string): readonly ProxyRoute[] => {
+    const routes = list.parse(text).map(routeOf);
+    if (routes.length > ROUTES_MAX) throw new ValueError(`give it at most ${ROUTES_MAX} times`);
+    for (const { target } of routes)
+      if (routes.some(({ listen }) => mayReach(target, listen)))
+        throw new ValueError(`${target} is the proxy itself. Give the application another port`);
+    if (new Set(routes.map(({ listen }) => listen)).size < routes.length)
+      throw new ValueError('each address to listen on can have only one target');
+    return routes;
+  };
+  return { ...list, parse };
+}
+
+function routeOf(text: string): ProxyRoute {
+  const [listen, target, ...rest] = text.split('=');
+  if (listen === undefined || target === undefined || rest.length > 0)
+    throw new ValueError('it must be LISTEN=TARGET, such as 0.0.0.0:8080=127.0.0.1:3000');
+  for (const one of [listen, target])
+    if (parseAddress(address().parse(one))?.port === 0)
+      throw new ValueError('the port must be from 1 to 65535');
+  if (isWildcard(target)) throw new ValueError('the target must be one address, such as 127.0.0.1');
+  return { listen, target };
+}

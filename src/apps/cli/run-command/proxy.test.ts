@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { test } from 'node:test';
+
+import { resolveOptions } from '../options/table.ts';
+import { settingsOf } from '../serve/serve.ts';
+import { runOptions } from './options.ts';
+import { withProxy } from './proxy.ts';
+
+async function start(flags: Record<string, string>): Promise<void> {
+  const options = resolveOptions(runOptions, { flags, env: {}, envPrefix: '', file: null });
+  await withProxy(options, settingsOf(options, {}));
+}
+
+test('run refuses a proxy or a gate that cannot work, and says why', async () => {
+  await using taken = createServer().listen(0, '127.0.0.1');
+  await once(taken, 'listening');
+  const listen = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
+  const cases: [Record<string, string>, RegExp][] = [
+    [{ proxy: listen }, /must be LISTEN=TARGET/],
+    [{ proxy: '80=3000' }, /must be host:port/],
+    [{ proxy: `${listen}=http://127.0.0.1:3` }, /without a scheme/],
+    [{ proxy: `${listen}=127.0.0.1:0` }, /from 1 to 65535/],
+    [{ proxy: `${listen}=0.0.0.0:3` }, /must be one address/],
+    [{ proxy: `${listen}=${listen.replace('127.0.0.1', 'localhost')}` }, /the proxy itself/],
+    [{ proxy: `${listen}=127.0.0.1:3,${listen}=127.0.0.1:4` }, /only one target/],
+    [{ proxy: `${listen}=127.0.0.1:3`, http: '127.0.0.1:3' }, /is a port of the node/],
+    [{ proxy: `${listen}=127.0.0.1:3` }, /another process uses this port/],
+    [{ proxy: `${listen}=127.0.0.1:3`, gate: 'true' }, /only with --volume/],
+    [{ volume: 'data', gate: 'true' }, /--gate needs --proxy/],
+    [{ proxyProtocol: 'true' }, /--proxy-protocol needs --proxy/],
+  ];
+  for (const [flags, message] of cases) await assert.rejects(start(flags), { message });
+});

@@ -1,0 +1,71 @@
+// Gives the node of `quorlite run` its proxy.
+
+import { isLoopback } from '../../../base/pure/address.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import { memoryShare } from '../../../base/system/memory.ts';
+import type { ApplicationProxy, ProxySettings } from '../../../cluster/proxy/proxy.ts';
+import type { NodeSettings } from '../../../node/node-settings.ts';
+import { connectionsPossible } from '../../../node/servers.ts';
+import { connectToTarget, listenOnRoutes } from '../../run/proxy/sockets.ts';
+import type { RunOptions } from './options.ts';
+import { mayReach } from './proxy-options.ts';
+import { refusal } from './supervised.ts';
+
+/** More would overwhelm an application that has only just started. */
+const WAITING_MAX = 1024;
+
+/** Adds the proxy to a node's settings. @throws {QuorliteError} `configuration`; `address` */
+export async function withProxy(options: RunOptions, node: NodeSettings): Promise<NodeSettings> {
+  check(options, node);
+  if (options.proxy.length === 0) return node;
+  // Report a port that is taken now, and not when the node has joined its cluster.
+  const stop = await listenOnRoutes(options.proxy, (client) => client.reset(), node.logger);
+  stop();
+  const proxy: ProxySettings = {
+    targets: options.proxy.map(({ target }) => target),
+    connect: (request) => connectToTarget(request, options.proxyProtocol),
+    waitMs: options.proxyWait,
+    waitingMax: WAITING_MAX,
+    // The proxy has half of the descriptors, and a connection takes two.
+    connectionsMax: Math.min(memoryShare('proxied'), Math.ceil(connectionsPossible() / 4)),
+  };
+  return { ...node, proxy };
+}
+
+/** Takes clients until `signal` is aborted. Disposing of the result ends their connections. */
+export async function openProxy(
+  proxy: ApplicationProxy,
+  options: RunOptions,
+  { signal, logger }: { readonly signal: AbortSignal; readonly logger: Logger },
+): Promise<AsyncDisposable> {
+  const stop = await listenOnRoutes(
+    options.proxy,
+    (client, request) => void proxy.accept(client, request),
+    logger,
+  );
+  for (const route of options.proxy) logger.info?.('The proxy listens', { ...route });
+  signal.addEventListener('abort', stop);
+  return {
+    [Symbol.asyncDispose]: async () => {
+      stop();
+      await proxy.close();
+    },
+  };
+}
+
+function check({ proxy, proxyProtocol, gate, volume }: RunOptions, node: NodeSettings): void {
+  if (gate && volume.length === 0)
+    throw refusal('--gate works only with --volume. With the drivers, each commit waits');
+  if (proxy.length === 0 && (gate || proxyProtocol))
+    throw refusal(`${gate ? '--gate' : '--proxy-protocol'} needs --proxy LISTEN=TARGET`);
+  const own = [node.http?.listen, node.grpc?.listen, node.peerAddress];
+  for (const { target } of proxy) {
+    // On a loopback address, these ports need no login.
+    if (own.some((listen) => typeof listen === 'string' && mayReach(target, listen)))
+      throw refusal(`the target ${target} is a port of the node. Give that of the application`);
+    if (gate && !isLoopback(target))
+      node.logger.warn?.('The gate does not protect clients that reach the target directly', {
+        target,
+      });
+  }
+}

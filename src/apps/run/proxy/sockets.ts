@@ -1,0 +1,97 @@
+/** The listeners of the proxy, and its connections to the application. */
+
+import { once } from 'node:events';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+
+import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
+import { must } from '../../../base/pure/assert.ts';
+import type { Address } from '../../../base/pure/ids.ts';
+import { listenError } from '../../../base/pure/listen-error.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
+import type { Endpoint } from '../../../cluster/proxy/endpoint.ts';
+import type { ProxyRequest } from '../../../cluster/proxy/stream-codec.ts';
+import { SOCKET_OPTIONS, SocketEndpoint } from './socket-endpoint.ts';
+
+/** One `--proxy LISTEN=TARGET`. */
+export interface ProxyRoute {
+  readonly listen: Address;
+  readonly target: Address;
+}
+
+/** A target on this machine answers at once, unless its queue of new connections is full. */
+const CONNECT_MS = 2000;
+
+/** How long a client may take no bytes, or stay silent after the application has closed. */
+const STALL_MS = 300_000;
+
+/**
+ * Listens on all routes. The returned function stops that, and leaves open connections alone.
+ *
+ * @throws {QuorliteError} `address`
+ */
+export async function listenOnRoutes(
+  routes: readonly ProxyRoute[],
+  accept: (client: Endpoint, request: ProxyRequest) => void,
+  logger: Logger,
+): Promise<() => void> {
+  const servers: Server[] = [];
+  const stop = (): void => servers.splice(0).forEach((server) => server.close());
+  for (const { listen, target } of routes) {
+    const server = createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (socket) => {
+      const request = requestOf(socket, target);
+      if (request === null) socket.destroy();
+      else accept(new SocketEndpoint(socket, STALL_MS), request);
+    });
+    servers.push(server);
+    await once(server.listen(hostPortOf(listen)), 'listening').catch((error: unknown) => {
+      stop();
+      throw listenError('clients', listen, error);
+    });
+    server.on('error', ({ message }) => {
+      logger.error?.('The proxy cannot accept a connection', { listen, reason: message });
+    });
+  }
+  return stop;
+}
+
+/** Connects to the target of a request. With `sendsHeader`, it begins with the PROXY protocol. */
+export async function connectToTarget(
+  request: ProxyRequest,
+  sendsHeader: boolean,
+): Promise<Endpoint> {
+  const socket = connect({ ...SOCKET_OPTIONS, ...hostPortOf(request.target) }).pause();
+  const endpoint = new SocketEndpoint(socket, 0);
+  const giveUp = (): void => void socket.destroy(new Error(`${request.target} does not accept`));
+  const timer = setTimeout(giveUp, CONNECT_MS);
+  await once(socket, 'connect').finally(() => clearTimeout(timer));
+  // While nothing listens, the kernel can choose the target's port for this very socket.
+  if (socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress) {
+    endpoint.reset();
+    throw new Error(`nothing listens on ${request.target}`);
+  }
+  if (sendsHeader) socket.write(proxyHeaderOf(request));
+  return endpoint;
+}
+
+/** Returns the first line of a connection in version 1 of HAProxy's PROXY protocol. */
+export function proxyHeaderOf({ client, listener }: Omit<ProxyRequest, 'target'>): string {
+  const family = client.host.includes(':') ? 'TCP6' : 'TCP4';
+  return `PROXY ${family} ${client.host} ${listener.host} ${client.port} ${listener.port}\r\n`;
+}
+
+/** Returns null if the client has already gone. */
+function requestOf(socket: Socket, target: Address): ProxyRequest | null {
+  const client = plainAddressOf(socket.remoteAddress, socket.remotePort);
+  const listener = plainAddressOf(socket.localAddress, socket.localPort);
+  return client && listener && { target, client, listener };
+}
+
+/** Removes the zone of an IPv6 address, and the prefix of an IPv4 client on an IPv6 socket. */
+function plainAddressOf(host: string | undefined, port: number | undefined): HostPort | null {
+  if (host === undefined || port === undefined) return null;
+  return { host: host.replace(/^::ffff:(?=\d+\.)|%.*/, ''), port };
+}
+
+function hostPortOf(address: Address): HostPort {
+  return must(parseAddress(address), () => `Malformed address ${address}`);
+}

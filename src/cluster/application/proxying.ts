@@ -1,0 +1,43 @@
+/** Connects the proxy to its node, and to the copies that the node runs. */
+
+import type { Supervision } from './supervisor.ts';
+import type { Parts } from '../catalog/parts.ts';
+import type { ApplicationProxy, ProxyParts } from '../proxy/proxy.ts';
+import { NO_GATE } from '../proxy/splice.ts';
+
+/** Returns what a proxy needs of a cluster's member. */
+export function proxyPartsOf(
+  { agent, clock, logger, node, random }: Parts,
+  application: { readonly isActive: boolean },
+): ProxyParts {
+  const { calls, transport } = node.opened;
+  return {
+    calls,
+    transport,
+    clock,
+    logger,
+    random,
+    isServing: () => application.isActive,
+    isMember: (id) => node.members.some((member) => member.id === id),
+    activePeer: () => {
+      const active = agent.catalog.active.node;
+      return active === node.id || application.isActive ? null : active;
+    },
+  };
+}
+
+/** Returns a supervision that tells the proxy of each copy. */
+export function withProxiedCopies(given: Supervision, proxy: ApplicationProxy): Supervision {
+  const { begin } = given;
+  const start: Supervision['start'] = async (...launch) => {
+    const copy = await given.start(...launch);
+    proxy.follow(copy.exited, copy.gate ?? NO_GATE);
+    return copy;
+  };
+  if (begin === undefined) return { ...given, start };
+  const retireAndBegin: typeof begin = (...opening) => {
+    proxy.retire();
+    return begin(...opening);
+  };
+  return { ...given, start, begin: retireAndBegin };
+}

@@ -1,0 +1,251 @@
+/**
+ * Passes the connections of clients to the active copy of the application, here or on another node.
+ *
+ * - No byte of a client is read before a copy has accepted its connection. So a connection can wait
+ *   and be tried again, and no request arrives twice.
+ * - A node connects only to its own targets, and never passes another node's connection on.
+ * - A connection belongs to one copy, has the gate of that copy, and ends soon after it.
+ */
+
+import { must } from '../../base/pure/assert.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import type { Address, NodeId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { PeerStream } from './peer-stream.ts';
+import { PeerStreams, type PeerStreamsParts } from './peer-streams.ts';
+import { type AnswerGate, NO_GATE, splice } from './splice.ts';
+import type { ProxyRequest } from './stream-codec.ts';
+import { TurnBudget } from './turn-budget.ts';
+import { WaitingLine } from './waiting-line.ts';
+
+/** The proxy of one node. */
+export interface ProxySettings {
+  readonly targets: readonly Address[];
+  /** Connects to a target on this machine. It must settle within a few seconds. */
+  readonly connect: (request: ProxyRequest) => Promise<Endpoint>;
+  /** How long a new connection waits for the application. */
+  readonly waitMs: number;
+  readonly waitingMax: number;
+  /** Counts the connections of clients and of other nodes, also those that wait. */
+  readonly connectionsMax: number;
+}
+
+/** What the proxy needs of its node. */
+export interface ProxyParts extends Omit<PeerStreamsParts, 'onOpen'> {
+  readonly logger: Logger;
+  /** Whether the copy on this node takes new connections. */
+  readonly isServing: () => boolean;
+  /** The node of the active copy, if that is another one. */
+  readonly activePeer: () => NodeId | null;
+  readonly isMember: (id: NodeId) => boolean;
+}
+
+/** The figures of a proxy. */
+export interface ProxyCounts {
+  open: number;
+  waiting: number;
+  /** What has become of the connections of this node's clients. */
+  readonly outcomes: Record<'local' | 'forwarded' | 'timeout' | 'refused', number>;
+  readonly bytesFrom: Record<'client' | 'application', number>;
+}
+
+interface LocalCopy {
+  readonly gate: AnswerGate;
+  readonly clients: Set<Endpoint>;
+}
+
+/** A connection to the application. `copy` is null if that runs on another node. */
+interface Reached {
+  readonly application: Endpoint;
+  readonly copy: LocalCopy | null;
+}
+
+/** How long connections may go on after their copy has ended, or their node was asked to stop. */
+const LINGER_MS = 2000;
+
+/** How often a wait looks whether it still makes sense. */
+const LOOK_MS = 100;
+
+/** A warning is repeated at most this often. */
+const WARN_MS = 60_000;
+
+/** The proxy of a node. Without settings, it only tells other nodes that it has no targets. */
+export class ApplicationProxy {
+  readonly counts: ProxyCounts = {
+    open: 0,
+    waiting: 0,
+    outcomes: { local: 0, forwarded: 0, timeout: 0, refused: 0 },
+    bytesFrom: { client: 0, application: 0 },
+  };
+  readonly #parts: ProxyParts;
+  readonly #settings: ProxySettings | null;
+  readonly #streams: PeerStreams;
+  readonly #budget: TurnBudget;
+  readonly #lines = new Map<Address, WaitingLine>();
+  readonly #clients = new Set<Endpoint>();
+  readonly #warnedAt = new Map<string, number>();
+  /** The latest copy on this node. */
+  #copy: LocalCopy | null = null;
+  #isClosed = false;
+
+  constructor(parts: ProxyParts, settings: ProxySettings | null) {
+    this.#parts = parts;
+    this.#settings = settings;
+    this.#budget = new TurnBudget(parts.clock);
+    this.#streams = new PeerStreams({ ...parts, onOpen: (...open) => void this.#onOpen(...open) });
+    for (const target of settings?.targets ?? [])
+      this.#lines.set(target, new WaitingLine(parts.clock));
+  }
+
+  /**
+   * Resets the connections of this node's previous copy. Call it before the next can change
+   * anything: a target may outlive its copy, and must not answer through the old gate.
+   */
+  retire(): void {
+    resetAll(this.#copy?.clients ?? []);
+    this.#copy = null;
+  }
+
+  /** A copy has started on this node. */
+  follow(exited: Promise<unknown>, gate: AnswerGate): void {
+    const copy = { gate, clients: new Set<Endpoint>() };
+    const linger = (): void => {
+      if (copy.clients.size === 0) return;
+      this.#parts.clock.after(LINGER_MS, () => resetAll(copy.clients)).unref?.();
+    };
+    this.#copy = copy;
+    exited.then(linger, linger);
+  }
+
+  /** Serves a client of this node. Resolves when its connection has closed. */
+  async accept(client: Endpoint, request: ProxyRequest): Promise<void> {
+    const refusal = this.#refusalOf(request);
+    if (refusal !== null) {
+      this.#giveUp('refused', refusal);
+      return client.reset();
+    }
+    await this.#counting(client, async () => {
+      const reached = await this.#reach(request);
+      if (reached === null) return client.reset();
+      this.counts.outcomes[reached.copy === null ? 'forwarded' : 'local']++;
+      await this.#splice(client, reached);
+    });
+  }
+
+  /** Gives the open connections a moment to end, and resets the rest. */
+  async close(): Promise<void> {
+    const { clock } = this.#parts;
+    const deadline = clock.now() + LINGER_MS;
+    while (this.#clients.size > 0 && clock.now() < deadline) await sleep(clock, LOOK_MS);
+    this.#isClosed = true;
+    resetAll(this.#clients);
+    for (const line of this.#lines.values()) line.wake(Infinity);
+  }
+
+  get #given(): ProxySettings {
+    return must(this.#settings, () => 'This node has no proxy');
+  }
+
+  #refusalOf({ target }: ProxyRequest): string | null {
+    if (this.#isClosed) return 'it is stopping';
+    if (!this.#lines.has(target))
+      return `it has no --proxy with the target ${target}. Give all nodes the same targets`;
+    const { connectionsMax } = this.#given;
+    if (this.#clients.size < connectionsMax) return null;
+    return `it has ${connectionsMax} connections, which is its limit`;
+  }
+
+  async #onOpen(stream: PeerStream, request: ProxyRequest, from: NodeId): Promise<void> {
+    const refusal = this.#parts.isMember(from) ? this.#refusalOf(request) : `${from} is no member`;
+    if (refusal !== null) return stream.reset(refusal);
+    await this.#counting(stream, async () => {
+      const reached = await this.#tryHere(request);
+      if (typeof reached === 'string') return stream.reset(reached);
+      stream.send({ kind: 'opened' });
+      await this.#splice(stream, reached);
+    });
+  }
+
+  async #counting(client: Endpoint, serve: () => Promise<void>): Promise<void> {
+    this.#clients.add(client);
+    this.counts.open++;
+    await serve();
+    this.#clients.delete(client);
+    this.counts.open--;
+  }
+
+  async #splice(client: Endpoint, { application, copy }: Reached): Promise<void> {
+    const { bytesFrom } = this.counts;
+    const gate = copy?.gate ?? NO_GATE;
+    copy?.clients.add(client);
+    await splice({ client, application, gate, bytesFrom, budget: this.#budget });
+    copy?.clients.delete(client);
+  }
+
+  /** Tries until a copy accepts. Returns null if a limit is reached first. */
+  async #reach(request: ProxyRequest): Promise<Reached | null> {
+    const { clock } = this.#parts;
+    const { waitMs, waitingMax } = this.#given;
+    const line = must(this.#lines.get(request.target), () => `No target ${request.target}`);
+    const deadline = clock.now() + waitMs;
+    let reached = await this.#try(request, deadline);
+    if (typeof reached === 'string' && this.counts.waiting >= waitingMax)
+      return this.#giveUp('refused', `${waitingMax} connections wait already: ${reached}`);
+    this.counts.waiting++;
+    while (typeof reached === 'string') {
+      await line.wait(Math.max(0, deadline - clock.now()));
+      if (this.#isClosed || clock.now() >= deadline) break;
+      reached = await this.#try(request, deadline);
+    }
+    this.counts.waiting--;
+    if (typeof reached === 'string') return this.#giveUp('timeout', reached);
+    // Each success lets two more try, so the line empties as fast as the application accepts.
+    line.wake(2);
+    return reached;
+  }
+
+  /** Each attempt returns a connection, or the reason why there is none. */
+  async #try(request: ProxyRequest, deadline: number): Promise<Reached | string> {
+    const { activePeer, clock } = this.#parts;
+    const peer = activePeer();
+    if (peer === null) return await this.#tryHere(request);
+    const stream = this.#streams.open(peer, request);
+    if (stream === null) return `node ${peer} is not connected`;
+    // A node that has fallen silent loses the application sooner than its connection.
+    const look = (): void => {
+      const isWanted = activePeer() === peer && clock.now() < deadline && !this.#isClosed;
+      if (isWanted) timer = clock.after(LOOK_MS, look);
+      else stream.reset('it does not answer');
+    };
+    let timer = clock.after(LOOK_MS, look);
+    const failure = await stream.opened;
+    timer.cancel();
+    return failure === null ? { application: stream, copy: null } : `node ${peer}: ${failure}`;
+  }
+
+  async #tryHere(request: ProxyRequest): Promise<Reached | string> {
+    const { isServing } = this.#parts;
+    const copy = this.#copy;
+    if (copy === null || !isServing()) return 'the application is not serving';
+    const application = await this.#given.connect(request).catch(messageOf);
+    if (typeof application === 'string') return application;
+    if (copy === this.#copy && isServing()) return { application, copy };
+    application.reset();
+    return 'the application has stopped';
+  }
+
+  #giveUp(outcome: 'timeout' | 'refused', reason: string): null {
+    const { clock, logger } = this.#parts;
+    this.counts.outcomes[outcome]++;
+    if (clock.now() - (this.#warnedAt.get(outcome) ?? -Infinity) < WARN_MS) return null;
+    this.#warnedAt.set(outcome, clock.now());
+    logger.warn?.('The proxy cannot pass a connection to the application', { outcome, reason });
+    return null;
+  }
+}
+
+function resetAll(endpoints: Iterable<Endpoint>): void {
+  for (const endpoint of endpoints) endpoint.reset();
+}

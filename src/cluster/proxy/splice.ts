@@ -1,0 +1,131 @@
+/**
+ * Copies bytes between a client and the application.
+ *
+ * - Each direction keeps its order, ends by itself, and reads no faster than its receiver does.
+ * - A failure arrives as a reset, and never as an orderly end.
+ * - Nothing of the application passes before its gate allows it, not even its end.
+ */
+
+import { costOf, type Endpoint, WINDOW_BYTES } from './endpoint.ts';
+import type { TurnBudget } from './turn-budget.ts';
+
+/**
+ * Resolves when what the application has said so far may leave, and rejects if it never may.
+ * Returns null if it may leave now.
+ */
+export type AnswerGate = () => Promise<unknown> | null;
+
+/** The gate that holds nothing. */
+export const NO_GATE: AnswerGate = () => null;
+
+/** What `splice` connects. */
+export interface SpliceOptions {
+  readonly client: Endpoint;
+  readonly application: Endpoint;
+  readonly gate: AnswerGate;
+  readonly budget: TurnBudget;
+  /** Counts what each side has sent. */
+  readonly bytesFrom: Record<'client' | 'application', number>;
+}
+
+/** Starts both endpoints, and resolves when both have closed. */
+export async function splice(options: SpliceOptions): Promise<void> {
+  const { client, application, gate, budget, bytesFrom } = options;
+  const requests = new Direction({ source: client, sink: application, gate: NO_GATE, budget });
+  const answers = new Direction({ source: application, sink: client, gate, budget });
+  const run = (side: keyof typeof bytesFrom, from: Direction, to: Direction): Promise<void> =>
+    new Promise((resolve) => {
+      options[side].start({
+        onData: (bytes) => {
+          bytesFrom[side] += bytes.length;
+          from.onData(bytes);
+        },
+        onEnd: () => from.take('end'),
+        onDrain: () => to.onDrain(),
+        onClose: (how) => {
+          if (how === 'reset') from.take('reset');
+          resolve();
+        },
+      });
+    });
+  await Promise.all([run('client', requests, answers), run('application', answers, requests)]);
+}
+
+type Item = Uint8Array | 'end' | 'reset';
+
+interface DirectionParts extends Pick<SpliceOptions, 'gate' | 'budget'> {
+  readonly source: Endpoint;
+  readonly sink: Endpoint;
+}
+
+class Direction {
+  readonly #parts: DirectionParts;
+  readonly #held: { readonly item: Item; mayPass: boolean }[] = [];
+  #heldCost = 0;
+  #isSinkFull = false;
+  #isOverBudget = false;
+  #isPaused = false;
+
+  constructor(parts: DirectionParts) {
+    this.#parts = parts;
+  }
+
+  onData(bytes: Uint8Array): void {
+    this.take(bytes);
+    this.#isOverBudget ||= !this.#parts.budget.spend(bytes.length, this.#onBudget);
+    this.#regulate();
+  }
+
+  onDrain(): void {
+    this.#isSinkFull = false;
+    this.#regulate();
+  }
+
+  /** Passes an item on, after the earlier ones and when the gate allows it. */
+  take(item: Item): void {
+    const { gate, source, sink } = this.#parts;
+    const wait = item === 'reset' ? null : gate();
+    if (wait === null && this.#held.length === 0) return this.#pass(item);
+    const held = { item, mayPass: wait === null };
+    this.#held.push(held);
+    if (typeof item !== 'string') this.#heldCost += costOf(item);
+    const onAllowed = (): void => {
+      held.mayPass = true;
+      this.#release();
+    };
+    const onLost = (): void => {
+      sink.reset();
+      source.reset();
+    };
+    wait?.then(onAllowed, onLost);
+  }
+
+  #release(): void {
+    for (let [first] = this.#held; first?.mayPass === true; [first] = this.#held) {
+      this.#held.shift();
+      if (typeof first.item !== 'string') this.#heldCost -= costOf(first.item);
+      this.#pass(first.item);
+    }
+    this.#regulate();
+  }
+
+  #pass(item: Item): void {
+    const { sink } = this.#parts;
+    if (item === 'end') sink.end();
+    else if (item === 'reset') sink.reset();
+    else if (!sink.write(item)) this.#isSinkFull = true;
+  }
+
+  readonly #onBudget = (): void => {
+    this.#isOverBudget = false;
+    this.#regulate();
+  };
+
+  #regulate(): void {
+    const mustPause = this.#isSinkFull || this.#isOverBudget || this.#heldCost >= WINDOW_BYTES;
+    if (mustPause === this.#isPaused) return;
+    this.#isPaused = mustPause;
+    if (mustPause) this.#parts.source.pause();
+    else this.#parts.source.resume();
+  }
+}
