@@ -4,6 +4,7 @@ import type { Message } from '../../src/cluster/sinks/envelopes.ts';
 import type { Target } from '../../src/cluster/sinks/target.ts';
 import type { SqlPort } from '../../src/database/open.ts';
 import type { NodePorts } from '../../src/node/assemble.ts';
+import { PageCache } from '../../src/sqlite/pages/page-cache.ts';
 import { type MachineClock, SimulatedClock } from '../common/clock.ts';
 import type { MachineDisk } from '../common/disk.ts';
 import type { Lifetime } from '../common/lifetime.ts';
@@ -67,6 +68,7 @@ function sqlOf(
   return {
     random,
     pageMemoryBytes: 1_048_576,
+    pageCache: new PageCache({ bytes: 65_536, fileBytesMin: 0 }),
     spillPath: (path) => `${directory}/${lifetime.serial}${path.replaceAll('/', '-')}`,
     copiedScriptBytes: COPIED_SCRIPT_BYTES,
     threadsMax: THREADS_MAX,

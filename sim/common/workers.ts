@@ -36,7 +36,7 @@ export function simulatedThread(parts: ThreadParts, events: ThreadEvents): Worke
       get pageCount() {
         return main.pageCount;
       },
-      read: (...where) => main.read(...where),
+      read: (...where) => main.cached.read(...where),
       close: () => {},
     }),
     // A whole backup is the result of its job, because this thread cannot wait for a reader.

@@ -3,8 +3,9 @@ import { dirname } from 'node:path';
 import type { Disk } from '../base/disk/disk.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
-import { memoryShare } from '../base/system/memory.ts';
+import { memoryShare, pageCacheBytes } from '../base/system/memory.ts';
 import { MainFile } from '../sqlite/pages/main-file.ts';
+import { PageCache } from '../sqlite/pages/page-cache.ts';
 import type { TimeZone } from '../sqlite/wasm/system.ts';
 import { DatabaseMachine } from './machine/machine.ts';
 import type { DatabaseMachineOptions } from './machine/options.ts';
@@ -20,6 +21,11 @@ import { longWorkOf } from './workers/work.ts';
  */
 const SPILL_BYTES_MAX = 4_294_967_296;
 
+/** A smaller database fits into SQLite's own cache, and takes no memory once it sleeps. */
+const CACHED_FILE_BYTES_MIN = 2_097_152;
+
+let pageCache: PageCache | undefined;
+
 /** The threads, memory and randomness that SQL uses. The simulator supplies its own. */
 export interface SqlPort {
   /** The source of SQL's `random()` on the main thread. Default: the operating system's. */
@@ -28,6 +34,8 @@ export interface SqlPort {
   readonly timeZone?: TimeZone;
   /** Memory limit for cached pages and for pages that changed since the last checkpoint. */
   readonly pageMemoryBytes: number;
+  /** The cache that all databases share, or null if there is no memory for one. */
+  readonly pageCache: PageCache | null;
   /** Returns the temporary file for the page versions of the database in `directory`. */
   spillPath(directory: string): string;
   readonly threadsMax: number;
@@ -42,6 +50,12 @@ export const THREADED_SQL: SqlPort = {
   timeZone: 'system',
   get pageMemoryBytes() {
     return memoryShare('pages');
+  },
+  get pageCache() {
+    const bytes = pageCacheBytes();
+    if (bytes < CACHED_FILE_BYTES_MIN) return null;
+    pageCache ??= new PageCache({ bytes, fileBytesMin: CACHED_FILE_BYTES_MIN });
+    return pageCache;
   },
   spillPath: (directory) => `${directory}/versions.tmp`,
   get threadsMax() {
@@ -100,6 +114,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     const text = 'The database is unusable until another node sends a copy of it';
     logger.warn?.(text, { reason: main.problem });
   }
+  if (sql.pageCache !== null) main.useCache(sql.pageCache);
   const spillPath = sql.spillPath(directory);
   return new DatabaseMachine({
     main,

@@ -99,3 +99,12 @@ export function memoryShare(name: Share): number {
   const [divisor, max] = SHARES[name];
   return Math.min(max, Math.floor(memoryBytes() / divisor));
 }
+
+/**
+ * Returns the size of the page cache. It never shrinks, so it gets a part only of what the budget
+ * has beyond the 512 MiB that a busy node can need.
+ */
+export function pageCacheBytes(): number {
+  const spare = Math.max(0, memoryBytes() - 512 * MIB);
+  return Math.min(2048 * MIB, Math.floor(spare / 8));
+}

@@ -88,7 +88,7 @@ export class DatabaseMachine implements Machine {
     const { main, clock, sqlite } = options;
     const { start, replies } = stateOf(main.mark);
     const now = (): number => clock.now();
-    const base = new TimeLimitedBase(main, now);
+    const base = new TimeLimitedBase(main.cached, now);
     this.#options = options;
     this.#versions = new PageVersions({ ...options, base, committed: start.index });
     this.#sequence = new Sequence(start);

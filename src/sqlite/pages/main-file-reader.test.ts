@@ -14,6 +14,7 @@ import { Sqlite } from '../wasm/sqlite.ts';
 import type { ReaderReport, ReaderTask } from './main-file-reader.suite.ts';
 import { MainFileReader } from './main-file-reader.ts';
 import { MainFile } from './main-file.ts';
+import { PageCache } from './page-cache.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { factsOf, temporaryDirectory } from './state.suite.ts';
 import { PageVersions } from './versions.ts';
@@ -55,9 +56,11 @@ class Leader {
 
   constructor(main: MainFile, path: string) {
     this.main = main;
+    // Half of the database fits, so the threads also take slots from each other.
+    main.useCache(new PageCache({ bytes: 2 ** 22, fileBytesMin: 0 }));
     this.#version = main.mark?.index ?? 0;
     this.versions = new PageVersions({
-      base: main,
+      base: main.cached,
       committed: this.#version,
       spillPath: `${path}/spill`,
       memoryBytes: 2 ** 20,

@@ -5,6 +5,7 @@ import { isOutOfFiles } from '../../base/disk/out-of-files.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { BaseFile } from './base-file.ts';
 import type { SharedMainFile } from './main-file.ts';
+import { CachedPages } from './page-cache.ts';
 import { PageSums } from './page-sums.ts';
 import { ReadAhead } from './read-ahead.ts';
 import { StoredPages } from './stored-pages.ts';
@@ -12,12 +13,13 @@ import { StoredPages } from './stored-pages.ts';
 /** Reads the pages of `main.db` on a worker thread. */
 export class MainFileReader implements BaseFile {
   readonly #file: CurrentFile;
-  readonly #pages: StoredPages;
+  readonly #pages: BaseFile;
 
-  constructor({ path, sums }: SharedMainFile) {
+  constructor({ path, sums, cache }: SharedMainFile) {
     const shared = new PageSums(sums);
     this.#file = new CurrentFile(path, shared);
-    this.#pages = new StoredPages(new ReadAhead(this.#file, shared), shared);
+    const stored = new StoredPages(new ReadAhead(this.#file, shared), shared);
+    this.#pages = cache === null ? stored : new CachedPages(stored, shared, cache);
   }
 
   get pageCount(): number {

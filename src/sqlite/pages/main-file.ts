@@ -5,6 +5,7 @@ import { type BaseFile, DamagedPage } from './base-file.ts';
 import { openCopy, writeCopy, type WrittenCopy } from './copy.ts';
 import { hashPages } from './hash-pages.ts';
 import { type Change, LiveState } from './live-state.ts';
+import { CachedPages, type PageCache, type SharedPageCache } from './page-cache.ts';
 import { recover } from './recovery.ts';
 import { StateDirectory, type StatePlace } from './state-directory.ts';
 import type { CheckpointInfo, StateMark } from './state-record.ts';
@@ -20,6 +21,7 @@ const PRESERVED_PER_TURN = 256;
 export interface SharedMainFile {
   readonly path: string;
   readonly sums: SharedArrayBuffer;
+  readonly cache: SharedPageCache | null;
 }
 
 /** The result of `MainFile.hash`. */
@@ -53,6 +55,9 @@ export class MainFile implements BaseFile {
   beforeCheckpoint: () => Task<void> = function* nothing() {};
   /** Runs before a checkpoint or a snapshot changes the files, while `read` gives the old pages. */
   beforeChange: (change: Change) => Task<void> = function* nothing() {};
+  /** The same pages as `read` gives, but from memory where possible. See `useCache`. */
+  cached: BaseFile = this;
+  #cache: SharedPageCache | null = null;
   readonly #directory: StateDirectory;
   readonly #state: LiveState;
   readonly #changes: TaskMutex;
@@ -102,7 +107,17 @@ export class MainFile implements BaseFile {
   }
 
   get share(): SharedMainFile {
-    return { path: this.#directory.pathOf('main.db'), sums: this.#state.sums.buffer };
+    const path = this.#directory.pathOf('main.db');
+    return { path, sums: this.#state.sums.buffer, cache: this.#cache };
+  }
+
+  /** Makes `cached` and other threads read through `cache`. Call it once, before they read. */
+  useCache(cache: PageCache): void {
+    const { sums } = this.#state;
+    this.#cache = cache.addFile(this.#directory.path);
+    const cached = new CachedPages(this.#state, sums, this.#cache);
+    sums.onChange = (page) => cached.forget(page);
+    this.cached = cached;
   }
 
   get pageCount(): number {

@@ -28,6 +28,8 @@ const SUMS = 7;
 export class PageSums {
   /** The shared memory that holds the checksums. It can be posted to other threads. */
   readonly buffer: SharedArrayBuffer;
+  /** Called for each page that gets a new checksum through this object, even an equal one. */
+  onChange: ((page: number) => void) | null = null;
   #words: Uint32Array;
 
   constructor(buffer: SharedArrayBuffer = emptyBuffer()) {
@@ -87,6 +89,7 @@ export class PageSums {
   set(page: number, sum: number): void {
     this.#reserve(page);
     Atomics.store(this.#words, SUMS + page, sum);
+    this.onChange?.(page);
   }
 
   /** Signals to readers that the file is about to change. */
@@ -104,6 +107,7 @@ export class PageSums {
     if (until <= from) return;
     this.#reserve(until - 1);
     this.#words.set(other.#words.subarray(SUMS + from, SUMS + until), SUMS + from);
+    if (this.onChange !== null) for (let page = from; page < until; page++) this.onChange(page);
   }
 
   /** The checksum of all checksums. */

@@ -40,6 +40,15 @@ test('ReadAhead reads a scan in few calls, and scattered pages alone', () => {
   assert.equal(scattered.state.bytes, 100 * PAGE_BYTES);
 });
 
+test('ReadAhead goes on with a scan that looks up other pages in between', () => {
+  const { state, check } = setUp();
+  for (let at = 0; at < 100; at++) {
+    check(at);
+    if (at > 0) check(PAGES - 1 - (at % 50));
+  }
+  assert(state.calls <= 110, String(state.calls));
+});
+
 test('ReadAhead returns what the file has now, also in the middle of a write', () => {
   const step = fc.tuple(fc.integer({ min: -3, max: 5 }), fc.nat(9));
   fc.assert(
