@@ -29,7 +29,7 @@ export class Network implements AsyncDisposable {
   async advertise(ports: readonly number[]): Promise<readonly number[]> {
     const advertised: number[] = [];
     for (const [at, port] of ports.entries())
-      advertised.push(at % 2 === 0 ? port : await this.#portFor(port));
+      advertised.push(at % 2 === 0 ? port : await this.portFor(port));
     return advertised;
   }
 
@@ -37,7 +37,7 @@ export class Network implements AsyncDisposable {
   async measureRoundTripMs(): Promise<number | null> {
     await using echo = createServer({ noDelay: true }, (socket) => socket.pipe(socket));
     await once(echo.listen(0, HOST), 'listening');
-    const port = await this.#portFor((echo.address() as AddressInfo).port);
+    const port = await this.portFor((echo.address() as AddressInfo).port);
     const socket = connect({ host: HOST, port, noDelay: true });
     const times: number[] = [];
     for (let probe = 0; probe < PROBES; probe++) {
@@ -54,7 +54,8 @@ export class Network implements AsyncDisposable {
     await this.#process[Symbol.asyncDispose]();
   }
 
-  async #portFor(to: number): Promise<number> {
+  /** Returns a port that leads to `to` through this network. */
+  async portFor(to: number): Promise<number> {
     const from = must((await findFreePorts(1))[0], () => 'No port was found');
     await this.#process.ask({ host: HOST, from, to, oneWayMs: this.#oneWayMs, isExact: true });
     return from;

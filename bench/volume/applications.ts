@@ -25,6 +25,8 @@ export interface MeasuredApplication<Row extends string = string> {
 
 const POCKETBASE_FLAGS = '--dev=false --automigrate=false --dir data';
 const POCKETBASE_PROGRAM = `${installed('pocketbase', 'pocketbase')} ${POCKETBASE_FLAGS}`;
+const NOTES = '/api/collections/notes/records';
+const NOTE = { text: 'A note of a few words' };
 const DJANGO_SITE = join(import.meta.dirname, '../../test/services/volumes');
 
 export const POCKETBASE: MeasuredApplication<`pocketbase-${'write' | '16' | 'read' | 'upload'}`> = {
@@ -36,28 +38,7 @@ export const POCKETBASE: MeasuredApplication<`pocketbase-${'write' | '16' | 'rea
     'pocketbase-read': 1,
     'pocketbase-upload': 1,
   },
-  prepare: async ({ url }) => {
-    await serving(`${url}/api/health`);
-    const login = `${url}/api/collections/_superusers/auth-with-password`;
-    const credentials = { identity: EMAIL, password: PASSWORD };
-    const { token } = await new HttpApi().json<{ token: string }>('POST', login, credentials);
-    const api = new HttpApi({ authorization: token });
-    const fields = ['text', 'file'].map((type) => ({ name: type, type }));
-    const collection = { name: 'notes', fields, createRule: '', viewRule: '' };
-    await api.send('POST', `${url}/api/collections`, collection);
-    const notes = `${url}/api/collections/notes/records`;
-    const note = { text: 'A note of a few words' };
-    const { id } = await api.json('POST', notes, note);
-    const form = new FormData();
-    form.set('file', new Blob([randomBytes(1_048_576)]), 'upload.bin');
-    const write = await posting(notes, Response.json(note));
-    return {
-      'pocketbase-write': write,
-      'pocketbase-16': write,
-      'pocketbase-read': () => send(`${notes}/${id}`, { method: 'GET' }),
-      'pocketbase-upload': await posting(notes, new Response(form)),
-    };
-  },
+  prepare: async ({ url }) => pocketBaseActions(url, await setUpPocketBase(url)),
 };
 
 export const DJANGO: MeasuredApplication<'django-write'> = {
@@ -89,6 +70,36 @@ export const PLAIN: MeasuredApplication<'commit' | 'sync-64k' | 'small-file'> = 
     });
   },
 };
+
+/** Creates a collection with one note, and returns the note's id. */
+export async function setUpPocketBase(url: string): Promise<string> {
+  await serving(`${url}/api/health`);
+  const login = `${url}/api/collections/_superusers/auth-with-password`;
+  const credentials = { identity: EMAIL, password: PASSWORD };
+  const { token } = await new HttpApi().json<{ token: string }>('POST', login, credentials);
+  const api = new HttpApi({ authorization: token });
+  const fields = ['text', 'file'].map((type) => ({ name: type, type }));
+  const collection = { name: 'notes', fields, createRule: '', viewRule: '' };
+  await api.send('POST', `${url}/api/collections`, collection);
+  return (await api.json<{ id: string }>('POST', url + NOTES, NOTE)).id;
+}
+
+/** Returns the actions on that collection, at any address of its server. */
+export async function pocketBaseActions(
+  url: string,
+  id: string,
+): Promise<Record<keyof typeof POCKETBASE.clients, RowAction>> {
+  const notes = url + NOTES;
+  const form = new FormData();
+  form.set('file', new Blob([randomBytes(1_048_576)]), 'upload.bin');
+  const write = await posting(notes, Response.json(NOTE));
+  return {
+    'pocketbase-write': write,
+    'pocketbase-16': write,
+    'pocketbase-read': () => send(`${notes}/${id}`, { method: 'GET' }),
+    'pocketbase-upload': await posting(notes, new Response(form)),
+  };
+}
 
 async function serving(url: string): Promise<void> {
   await until(url, () => send(url, { method: 'GET' }).catch(() => null), 120_000);

@@ -25,6 +25,14 @@ export interface Site {
 /** Returns a shell command that serves on a loopback port, and keeps its files in `data`. */
 export type SiteCommand = (port: number) => string;
 
+/** How the nodes of a volume differ from the usual ones. */
+export interface VolumeSiteOptions {
+  /** Returns further options of a node. `port` is the application's. */
+  readonly flagsOf?: (node: number, port: number) => readonly string[];
+  /** See `Machines.make`. */
+  readonly advertise?: (port: number) => Promise<number>;
+}
+
 const NODES = [0, 1, 2];
 
 /** Runs a command on a local folder, until `stack` is disposed. */
@@ -37,13 +45,13 @@ export async function localSite(stack: AsyncDisposableStack, command: SiteComman
   return { name: 'local', url: urlOf(port), folder, cpu: () => ({ application: cpuOfTree(pid) }) };
 }
 
-/** Runs a command on a volume of three nodes. `flagsOf` returns further options of a node. */
+/** Runs a command on a volume of three nodes. */
 export async function volumeSite(
   stack: AsyncDisposableStack,
   command: SiteCommand,
-  flagsOf: (node: number, port: number) => readonly string[] = () => [],
+  { flagsOf = () => [], advertise }: VolumeSiteOptions = {},
 ): Promise<Site & { readonly active: number }> {
-  const machines = stack.use(await Machines.make(NODES.length));
+  const machines = stack.use(await Machines.make(NODES.length, advertise));
   const port = await freePort();
   const words = ['sh', '-c', `echo started $$; ${command(port)}`];
   const nodes = NODES.map((at) => machines.start(at, [...VOLUME, ...flagsOf(at, port)], words));

@@ -33,6 +33,7 @@ export class Machines implements AsyncDisposable {
   readonly programs: (Program | null)[] = [];
   readonly #ports: readonly number[];
   readonly #count: number;
+  readonly #advertised: string[] = [];
 
   constructor(count: number, ports: readonly number[]) {
     this.#count = count;
@@ -43,8 +44,17 @@ export class Machines implements AsyncDisposable {
     }
   }
 
-  static async make(count: number): Promise<Machines> {
-    return new Machines(count, await findFreePorts(3 * count));
+  /** `advertise` returns the port at which the other nodes reach a node's peer port. */
+  static async make(
+    count: number,
+    advertise?: (port: number) => Promise<number>,
+  ): Promise<Machines> {
+    const ports = await findFreePorts(3 * count);
+    const machines = new Machines(count, ports);
+    if (advertise !== undefined)
+      for (const port of ports.filter((_, at) => at % 3 === 1))
+        machines.#advertised.push(`127.0.0.1:${await advertise(port)}`);
+    return machines;
   }
 
   path(at: number, ...names: string[]): string {
@@ -66,10 +76,14 @@ export class Machines implements AsyncDisposable {
     command: readonly string[] = [process.execPath, 'app.cjs'],
   ): Program {
     const peer = (one: number) => `127.0.0.1:${this.#ports[3 * one + 1]}`;
-    const peers = Array.from({ length: this.#count }, (_, one) => peer(one)).join();
+    const peers = Array.from(
+      { length: this.#count },
+      (_, one) => this.#advertised[one] ?? peer(one),
+    ).join();
     const cluster =
       this.#count === 1 ? [] : ['--join', peers, '--bootstrap-expect', `${this.#count}`];
     const own = ['--id', `m${at}`, '--http', this.url(at).slice(7), '--peer', peer(at)];
+    if (at in this.#advertised) own.push(`--peer-advertise=${this.#advertised[at]}`);
     const env = { ...process.env, PORT: String(this.#ports[3 * at + 2]) };
     const words = ['run', ...own, ...cluster, ...ELECTION_ARGS, ...flags, '--', ...command];
     const program = new Program(words, '', { cwd: this.path(at), env });
