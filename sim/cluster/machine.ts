@@ -22,6 +22,7 @@ import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
 import { hasReplicas } from './replicas.ts';
 import { localFolder, VOLUME } from './volume/folders.ts';
+import { proxyOf } from './volume/proxy-settings.ts';
 import type { World } from './world.ts';
 
 /** The data directory of every node. */
@@ -252,6 +253,7 @@ export class Machine {
       ...(hasReplicas(this.#world.plan) ? { trailingBytes: 512 } : {}),
       applicationFiles: this.applicationFiles,
       ...(this.#world.plan.volume && { volumeFolders: new Map([[VOLUME, this.#folder]]) }),
+      ...(this.#world.plan.isGated && { proxy: proxyOf(this.#world, this.id) }),
       logger: this.#logger(),
       http: null,
       auth: null,

@@ -17,6 +17,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --space         run only the seeds in which the disks are tight
   --teams         run only the seeds in which databases move between nodes
   --volume        run only the seeds in which an application uses a volume
+  --gate          run only the seeds in which it does so under the gate
   --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -38,6 +39,7 @@ const { values, positionals } = parseArgs({
     space: { type: 'boolean', default: false },
     teams: { type: 'boolean', default: false },
     volume: { type: 'boolean', default: false },
+    gate: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -97,6 +99,7 @@ async function soak(): Promise<void> {
     if (values.space && plan.tight === null) continue;
     if (values.teams && plan.teams === undefined) continue;
     if (values.volume && plan.volume === undefined) continue;
+    if (values.gate && plan.isGated === undefined) continue;
     seeds++;
     const report = await run(plan, null, (violation) => {
       if (!values['until-failure']) return;

@@ -112,10 +112,13 @@ export interface Plan {
   readonly teams?: { readonly zones: number; readonly replaceAfterMs: number };
   /** If set, the only client is an application on a volume, with these habits. */
   readonly volume?: SqliteHabits;
+  /** Whether that application runs under the gate, with clients of the proxy. */
+  readonly isGated?: true;
 }
 
 /** The searches for other deliberate bugs rely on the seeds below this. */
 const VOLUME_SEEDS_FROM = 10_000;
+const GATE_SEEDS_FROM = 20_000;
 
 const CLUSTERS: readonly (readonly Role[])[] = [
   ['voter'],
@@ -258,7 +261,9 @@ export function starvesVolume({ seed }: Pick<Plan, 'seed'>): boolean {
 }
 
 function drawVolume(seed: number, draw: Draw): Plan {
-  const plan = drawEras(seed, draw);
+  const isGated = seed > GATE_SEEDS_FROM && seed % 20 === 3;
+  // Calls that do not wait do more in less time.
+  const plan = { ...drawEras(seed, draw), ...(isGated && { isGated, workMs: 10_000 }) };
   const kinds = [...draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8)), 'blackout'] as const;
   const faults = Array.from({ length: draw.between(1, 6) }, () =>
     drawFault(draw, kinds, plan.workMs),

@@ -104,6 +104,7 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
   if (bug !== '' && bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;
+  if (bug !== '' && bug.startsWith('volume: gate ') !== (plan.isGated === true)) return false;
   if (/^volume: .*WAL/.test(bug) && plan.volume?.journalModes.join() !== 'WAL') return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   const copies = bug.includes('side by side') ? 'all' : 'one';

@@ -3,6 +3,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { sleep } from '../../src/base/system/waiting.ts';
+import type { Endpoint } from '../../src/cluster/proxy/endpoint.ts';
+import type { ProxyRequest } from '../../src/cluster/proxy/stream-codec.ts';
 import { MachineClock, SimulatedClock } from '../common/clock.ts';
 import { Events } from '../common/events.ts';
 import { Lifetime } from '../common/lifetime.ts';
@@ -45,6 +47,8 @@ export type Invariant =
   | 'stream'
   | 'undo'
   | 'users'
+  | 'proxy'
+  | 'gate'
   | 'volume';
 
 /** A broken promise. */
@@ -62,6 +66,8 @@ export class World {
   readonly events: Events = new Events();
   readonly randomness: Randomness;
   readonly network: Network;
+  /** Connects a machine's proxy to its application. Returns null if nothing listens. */
+  connectToTarget: (machine: string, request: ProxyRequest) => Endpoint | null = () => null;
   /** The clock of the clients, which no fault touches. */
   readonly clock: SimulatedClock;
   readonly clocks: Clocks = new Clocks(this);

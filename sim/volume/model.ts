@@ -1,7 +1,7 @@
 /**
  * The promise of docs/volumes.md: after a failover, the volume is as it was after some call, no
  * earlier than the last commit, `fsync`, `close` of a written file or change of a name that
- * returned.
+ * returned. Under the gate, it is no earlier than the last answer that a client has got.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -18,8 +18,16 @@ interface TermHistory {
   survivor: Folder | null;
 }
 
+/** What an application says under the gate: it has come to `positionOf(term)`. */
+export interface GatedAnswer {
+  readonly term: number;
+  readonly position: number;
+}
+
 /** The folders that a volume may have. Methods return a violation, or null. */
 export class VolumeModel {
+  /** How many folders of each term are older than an answer, and so were removed. */
+  readonly #answered = new Map<number, number>();
   readonly #terms = new Map<number, TermHistory>();
 
   constructor(movedIn: Folder) {
@@ -55,6 +63,23 @@ export class VolumeModel {
     history.folders = [folder];
     if (history.survivor === null || isSame(folder, history.survivor)) return null;
     return `term ${term} was promised more than survived: ${difference(folder, history.survivor)}`;
+  }
+
+  /** Counts the calls of a term under the gate that have changed its folder. */
+  positionOf(term: number): number {
+    return (this.#answered.get(term) ?? 0) + this.#historyOf(term).folders.length - 1;
+  }
+
+  /** A client has got an answer. That may be after the next term has begun. */
+  onAnswer({ term, position }: GatedAnswer): string | null {
+    const { folders, survivor } = this.#historyOf(term);
+    const older = position - (this.#answered.get(term) ?? 0);
+    if (older <= 0) return null;
+    folders.splice(0, older);
+    this.#answered.set(term, position);
+    if (survivor === null || folders.some((folder) => isSame(folder, survivor))) return null;
+    const lost = difference(folders[0] as Folder, survivor);
+    return `term ${term} answered more than survived: ${lost}`;
   }
 
   #historyOf(term: number): TermHistory {

@@ -19,6 +19,8 @@ export interface ProgramParts {
   readonly nowNs: () => bigint;
   /** Called before each call, so that a fault can aim at it. */
   readonly beforeCall?: (call: FileCall) => void;
+  /** Under the gate, this hears of each call that returns, and the call promises nothing. */
+  readonly gated?: { onReturned(): void };
 }
 
 const JOURNAL_MODES = [
@@ -88,11 +90,12 @@ export class Programs {
   }
 
   async #call({ call, folder, isPromise }: RecordedCall): Promise<void> {
-    const { model, term } = this.#parts;
+    const { model, term, gated } = this.#parts;
     this.#parts.beforeCall?.(call);
     model.onCall(term, folder);
     const result = await this.#kernel.call(call);
-    if (isPromise) check(model.onPromise(term, folder));
+    if (gated !== undefined) gated.onReturned();
+    else if (isPromise) check(model.onPromise(term, folder));
     if (call.kind !== 'read') return;
     const expected = inodeAt(folder, call.handle).content.read(call.position, call.length);
     assert(

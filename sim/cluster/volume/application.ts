@@ -16,6 +16,7 @@ import { starvesVolume } from '../plan.ts';
 import type { Workload } from '../workload.ts';
 import { VolumeCopy } from './copy.ts';
 import { firstFolder, VOLUME } from './folders.ts';
+import { ProxyClients } from './proxy-clients.ts';
 
 const CLIENT = 'outsider';
 
@@ -39,6 +40,7 @@ export class VolumeApplication implements Workload {
   readonly #model = new VolumeModel(firstFolder());
   readonly #habits: SqliteHabits;
   readonly #copies: VolumeCopy[] = [];
+  readonly #visitors: ProxyClients | null;
   readonly #supervising = new Set<AssembledNode>();
   /** Called before a call whose change would fail if it were committed twice. */
   #onNewName: () => void = () => {};
@@ -48,11 +50,15 @@ export class VolumeApplication implements Workload {
     this.#cluster = cluster;
     this.#draw = cluster.world.drawFor(CLIENT);
     this.#habits = habits;
+    this.#visitors = cluster.world.plan.isGated
+      ? new ProxyClients(cluster, this.#model, this.#copies)
+      : null;
   }
 
   async run(): Promise<void> {
     const { world } = this.#cluster;
     void this.#superviseAll();
+    this.#visitors?.start();
     const starving = starvesVolume(world.plan) ? this.#starve() : null;
     while (world.isWorking) {
       await world.sleep(this.#draw.below(3000));
@@ -69,6 +75,7 @@ export class VolumeApplication implements Workload {
     await world.sleep(100);
     const copy = await this.#idleCopy();
     if (copy !== null) await this.#useOnceMore(copy);
+    await this.#visitors?.check();
     for (const one of this.#copies) one.dispose();
     this.#isOver = true;
   }
@@ -161,11 +168,12 @@ export class VolumeApplication implements Workload {
     return complaint === null ? (running()[0] as VolumeCopy) : null;
   }
 
-  async #useOnceMore({ parts: { machine, store }, idle }: VolumeCopy): Promise<void> {
+  async #useOnceMore(copy: VolumeCopy): Promise<void> {
+    const { machine } = copy.parts;
     const cluster = this.#cluster;
     const { world } = cluster;
-    const programs = must(idle, () => 'The copy is busy');
-    const run = (): Promise<void> => programs.perform(makeLastFile).then(() => store.settled());
+    const programs = must(copy.idle, () => 'The copy is busy');
+    const run = (): Promise<void> => programs.perform(makeLastFile).then(() => copy.drain());
     const { kind } = await cluster.ask(machine, { client: CLIENT, what: 'make last.db', run });
     if (kind !== 'done') return world.violate('volume', `the last commit is ${kind}`);
     const { folder } = programs;

@@ -3,6 +3,9 @@
 import type { Edit } from '../bugs.ts';
 
 const FINDER = 'volume/core/commit-finder.ts';
+const GATE = 'cluster/volume/gate.ts';
+const BATCH = 'cluster/volume/commit-batch.ts';
+const SPLICE = 'cluster/proxy/splice.ts';
 const STORE = 'cluster/volume/store.ts';
 const WAL = 'volume/core/wal-index.ts';
 
@@ -39,6 +42,34 @@ export const VOLUME_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'this.#queue.push({',
       "this.#queue.splice('token' in shipment && this.open?.add ? -1 : Infinity, 0, {",
     ],
+  ],
+  'volume: gate does not wait for a majority': [[GATE, 'await this.#shipped();', '']],
+  'volume: gate misses messages on their way': [[GATE, 'if (count > this.#taken)', 'if (false)']],
+  'volume: gate takes later messages as durable': [
+    [GATE, 'this.#durable, count)', 'this.#durable, this.#taken)'],
+  ],
+  'volume: gate lets an end pass': [
+    [SPLICE, "item === 'reset' ? null", "typeof item === 'string' ? null"],
+  ],
+  'volume: gate opens when the term ends': [[SPLICE, 'onAllowed, onLost', 'onAllowed, onAllowed']],
+  'volume: gate is open for other nodes': [
+    [
+      'cluster/proxy/proxy.ts',
+      'this.#splice(stream, reached)',
+      'this.#splice(stream, { ...reached, copy: null })',
+    ],
+  ],
+  'volume: gate turns a failure into an end': [[SPLICE, "from.take('reset')", "from.take('end')"]],
+  'volume: gate joins commits with the older page': [
+    [
+      BATCH,
+      'this.#pages.set(page, content)',
+      'this.#pages.set(page, this.#pages.get(page) ?? content)',
+    ],
+  ],
+  'volume: gate keeps pages that were cut off': [[BATCH, 'page <= pageCount', 'true']],
+  'volume: gate reads pages before their commit': [
+    [STORE, 'shipment.changesAnyOf(asked.numbers)', 'false'],
   ],
   'volume: a read overtakes a write': [[STORE, 'one.changesBytesOf(question.ino)', 'false']],
   'volume: a truncation leaves a block whole': [

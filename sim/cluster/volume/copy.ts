@@ -8,6 +8,7 @@ import type { FileCall } from '../../volume/folder.ts';
 import { type ProgramParts, Programs } from '../../volume/programs.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
+import { GatedMount } from './gate.ts';
 
 /** What a copy runs on. */
 export interface VolumeCopyParts extends Pick<ProgramParts, 'term' | 'model' | 'habits' | 'draw'> {
@@ -25,6 +26,8 @@ const ENDINGS = /the volume is closed|its node has stopped|no longer active|anot
 export class VolumeCopy implements Copy {
   readonly exited: Promise<number | null>;
   readonly parts: VolumeCopyParts;
+  /** Null without the gate. */
+  readonly mount: GatedMount | null;
   /** Its programs, once they have stopped working by themselves. */
   idle: Programs | null = null;
   #callsLeft = Infinity;
@@ -33,6 +36,7 @@ export class VolumeCopy implements Copy {
   constructor(parts: VolumeCopyParts) {
     const { store } = parts;
     this.parts = parts;
+    this.mount = parts.world.plan.isGated ? new GatedMount(parts) : null;
     this.exited = new Promise((resolve) => {
       if (store.ended.aborted) resolve(null);
       store.ended.addEventListener('abort', () => resolve(null));
@@ -47,6 +51,14 @@ export class VolumeCopy implements Copy {
   get isRunning(): boolean {
     const { store, machine, node } = this.parts;
     return !store.ended.aborted && machine.running?.node === node;
+  }
+
+  readonly gate = (): Promise<void> | null => this.mount?.gate() ?? null;
+
+  /** Resolves when a majority has all its changes, and their databases have names. */
+  async drain(): Promise<void> {
+    if (this.mount !== null) await this.mount.gate();
+    await this.parts.store.settled();
   }
 
   stop(graceMs: number): void {
@@ -65,8 +77,10 @@ export class VolumeCopy implements Copy {
       : given;
     const nowNs = (): bigint => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n;
     const beforeCall = (call: FileCall): void => this.#aimAt(call);
-    const programs = await Programs.start({ ...this.parts, start, nowNs, beforeCall });
+    const gated = this.mount && { store: this.mount, gated: this.mount };
+    const programs = await Programs.start({ ...this.parts, ...gated, start, nowNs, beforeCall });
     this.#programs = programs;
+    this.mount?.onReturned();
     world.count('volume compared');
     while (world.isWorking) {
       store.ended.throwIfAborted();
@@ -78,7 +92,7 @@ export class VolumeCopy implements Copy {
       world.count(`volume ${did}`);
       if (draw.percent(30)) await sleep(node.clock, draw.exponential(world.plan.thinkMs));
     }
-    await store.settled();
+    await this.drain();
     this.idle = programs;
   }
 
