@@ -4,7 +4,8 @@ import { test } from 'node:test';
 
 /**
  * A script that keeps objects alive across garbage collections, as pending requests do. It prints
- * the size of V8's young generation in MiB: when busy, after V8 has shrunk it, and when busy again.
+ * the size of V8's young generation in MiB: after work without a turn of the event loop, when busy,
+ * after V8 has shrunk it, and when busy again.
  */
 const SCRIPT = `
   import { setImmediate } from 'node:timers/promises';
@@ -16,23 +17,24 @@ const SCRIPT = `
     return spaces.find((space) => space.space_name === 'new_space').space_size / 2 ** 20;
   }
 
-  async function work() {
+  async function work(turnsAtOnce = 10) {
     const kept = [];
     for (let turn = 0; turn < 2_000; turn++) {
       kept.push(Array.from({ length: 1000 }, (_, at) => [at]));
       if (kept.length > 100) kept.shift();
-      if (turn % 10 === 0) await setImmediate();
+      if (turn % turnsAtOnce === 0) await setImmediate();
     }
     return size();
   }
 
   if (process.argv[1] === 'limited') limitNewSpace();
+  const unbroken = await work(Infinity);
   const busy = await work();
   gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-  console.log(JSON.stringify({ busy, shrunk: size(), busyAgain: await work() }));
+  console.log(JSON.stringify({ unbroken, busy, shrunk: size(), busyAgain: await work() }));
 `;
 
-function mebibytes(limited: string): { busy: number; shrunk: number; busyAgain: number } {
+function mebibytes(limited: string): Record<'unbroken' | 'busy' | 'shrunk' | 'busyAgain', number> {
   const args = ['--expose-gc', '--input-type=module', '--eval', SCRIPT, limited];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.equal(stderr, '');
@@ -41,8 +43,9 @@ function mebibytes(limited: string): { busy: number; shrunk: number; busyAgain: 
 
 test('limitNewSpace() keeps the young generation small, and lets it regain its size', () => {
   assert(mebibytes('unlimited').busy > 32);
-  const { busy, shrunk, busyAgain } = mebibytes('limited');
-  assert(busy >= 2 && busy <= 32, `${busy} MiB`);
+  const { unbroken, busy, shrunk, busyAgain } = mebibytes('limited');
+  assert(unbroken <= 16, `${unbroken} MiB`);
+  assert(busy >= 2 && busy <= 16, `${busy} MiB`);
   assert(shrunk < 8, `${shrunk} MiB`);
-  assert(busyAgain >= 8 && busyAgain <= 32, `${busyAgain} MiB`);
+  assert(busyAgain >= 8 && busyAgain <= 16, `${busyAgain} MiB`);
 });
