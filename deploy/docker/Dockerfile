@@ -16,8 +16,6 @@ RUN ln -s /opt/quorlite/bin/quorlite.js /usr/local/bin/quorlite \
 USER 1000:1000
 # Store the data in a subdirectory, because the root of a volume may already contain lost+found.
 ENV QUORLITE_DATA=/data/quorlite
-# Make glibc return large blocks to the system when they are freed.
-ENV MALLOC_MMAP_THRESHOLD_=1048576
 VOLUME /data
 EXPOSE 4001 4002
 ENTRYPOINT ["quorlite"]

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import type { Disk } from '../base/disk/disk.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import type { Logger } from '../base/pure/logger.ts';
+import { hasRoomForThread } from '../base/system/memory-watch.ts';
 import { memoryShare, pageCacheBytes } from '../base/system/memory.ts';
 import { MainFile } from '../sqlite/pages/main-file.ts';
 import { PageCache } from '../sqlite/pages/page-cache.ts';
@@ -75,7 +76,13 @@ export function poolOf(
   }: Pick<WorkerPoolOptions, 'clock' | 'readWorkers'> & { readonly functions: string | null },
 ): WorkerPool {
   const start: StartThread = (events) => sql.startThread(functions, events);
-  return new WorkerPool({ clock, readWorkers, threadsMax: sql.threadsMax, startThread: start });
+  return new WorkerPool({
+    clock,
+    readWorkers,
+    threadsMax: sql.threadsMax,
+    startThread: start,
+    hasRoom: hasRoomForThread,
+  });
 }
 
 /** Options of `openDatabase`. */

@@ -73,6 +73,31 @@ test(`a node with ${BUDGET_MIB} MiB refuses overload, and stays within them`, as
   assert.equal(await until('an answer', count, 120_000), written.rows);
 });
 
+test('closed databases give their address space back, also on worker threads', async () => {
+  await using cluster = await FaultCluster.start(async (directory) =>
+    localCluster({ directory, ports: await findFreePorts(2), args: STABLE_LEADER }),
+  );
+  const url = cluster.url(0);
+  // A database reserves a little less than 1 GiB in one piece, which nothing else does.
+  const reservations = (): number =>
+    readFileSync(`/proc/${cluster.node(0).pid}/maps`, 'latin1')
+      .matchAll(/^(\w+)-(\w+) ---p/gm)
+      .map(([, from, to]) => (Number(`0x${to}`) - Number(`0x${from}`)) / 2 ** 30)
+      .filter((gibibytes) => gibibytes > 0.99 && gibibytes < 1.2)
+      .toArray().length;
+  const long = JSON.stringify([`${ROWS} 100000) SELECT count(*) FROM n`]);
+  const names = Array.from({ length: 12 }, (_, at) => `d${at}`);
+  const before = reservations();
+  for (const name of names) {
+    assert((await fetch(`${url}/databases/${name}`, { method: 'PUT' })).ok);
+    assert.equal((await send(`${url}/db/query?db=${name}`, long, 60_000)).status, 200);
+  }
+  assert(reservations() > before + 4);
+  for (const name of names)
+    assert((await fetch(`${url}/databases/${name}`, { method: 'DELETE' })).ok);
+  await until('the release', () => reservations() <= before + 2 || null, 60_000);
+});
+
 /** For each kind of load, its number of clients and a request that returns its status. */
 type Kinds = Record<string, [clients: number, request: (client: number) => Promise<number>]>;
 

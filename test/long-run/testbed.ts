@@ -36,9 +36,6 @@ const NODE_ARGS: readonly string[] = [
   ['--compact-bytes', '128KiB', '--trailing-bytes', '16KiB'],
 ].flat();
 
-/** As the manual says for a node with less than 2 GiB. */
-const ALLOCATOR = 'MALLOC_MMAP_THRESHOLD_=1048576';
-
 /**
  * The machines of a long run. Each has a network namespace, a disk, a wall clock, a relay that
  * delays the traffic between nodes, and a node under `quorlite run`. Call `start` first.
@@ -128,7 +125,7 @@ export class Testbed implements AsyncDisposable {
     const home = path.join(directory, spec.id);
     mkdirSync(home);
     writeFileSync(path.join(home, 'app.cjs'), APPLICATION);
-    const environment = ['env', `--chdir=${home}`, ALLOCATOR];
+    const environment = ['env', `--chdir=${home}`];
     const isBroken = this.#options.isBroken && at === this.#options.nodes - 1;
     return {
       ...spec,

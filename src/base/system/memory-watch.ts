@@ -10,7 +10,7 @@ import v8 from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
-import { memoryBytes } from './memory.ts';
+import { memoryBytes, memoryShare } from './memory.ts';
 
 /**
  * With `short` memory, large requests take turns. With `exhausted` memory a node runs no request,
@@ -37,6 +37,14 @@ const SAMPLE_MS_MIN = 2;
 /** While memory is exhausted, garbage is collected this often. */
 const COLLECT_MS = 500;
 
+/** Shared memory is released within these times, so that it takes about that part of them. */
+const RELEASE_MS_MIN = 2000;
+const RELEASE_MS_MAX = 20_000;
+const RELEASE_TIME_PART = 1 / 200;
+
+/** What a worker thread takes before it does any work. */
+const THREAD_BYTES = 15 * 1_048_576;
+
 /** The name under which worker threads learn that memory is watched. */
 const INHERITED = 'quorlite:memory-watch';
 
@@ -55,6 +63,7 @@ export interface MemoryPort {
 export class MemoryWatch {
   readonly #port: MemoryPort;
   #pressure: Pressure = 'none';
+  #used = 0;
   #sampleAt = -Infinity;
   #collectAt = -Infinity;
   #exhaustedAt: number | null = null;
@@ -81,6 +90,7 @@ export class MemoryWatch {
     }
     this.#buffersMin = Math.min(this.#buffersMin, port.buffers());
     this.#usedMin = Math.min(this.#usedMin, used);
+    this.#used = used;
     const left = SHORT_FROM * port.budget - used;
     this.#sampleAt = now + Math.max(SAMPLE_MS_MIN, left / GROWTH_BYTES_PER_MS);
     this.#exhaustedAt = used > EXHAUSTED_FROM * port.budget ? (this.#exhaustedAt ?? now) : null;
@@ -88,9 +98,18 @@ export class MemoryWatch {
     this.#pressure = isExhausted ? 'exhausted' : left < 0 ? 'short' : 'none';
     return this.#pressure;
   }
+
+  /** Whether that many more bytes would leave memory unexhausted. */
+  hasRoomFor(bytes: number): boolean {
+    this.check();
+    return this.#used + bytes <= EXHAUSTED_FROM * this.#port.budget;
+  }
 }
 
 let watch = getEnvironmentData(INHERITED) === true ? systemWatch() : null;
+let gc: ((options: object) => void) | null = null;
+let release: NodeJS.Timeout | null = null;
+let releaseDelayMs = RELEASE_MS_MIN;
 
 /** Makes `checkMemory` work, in this thread and in those that it starts. Set the budget first. */
 export function watchMemory(): void {
@@ -103,21 +122,43 @@ export function checkMemory(): Pressure {
   return watch?.check() ?? 'none';
 }
 
+/** Whether another worker thread fits, with all that its job may take. */
+export function hasRoomForThread(): boolean {
+  const bytes = THREAD_BYTES + memoryShare('workerHeap') + memoryShare('changedPages');
+  return watch?.hasRoomFor(bytes) ?? true;
+}
+
+/**
+ * Collects garbage soon, because this thread has dropped shared memory. That is freed only when all
+ * threads that had it have collected, and V8 does not count it when it decides to do so.
+ */
+export function releaseSharedMemory(): void {
+  if (watch === null) return;
+  release ??= setTimeout(() => {
+    const startMs = performance.now();
+    collect('regular');
+    const dueMs = (performance.now() - startMs) / RELEASE_TIME_PART;
+    releaseDelayMs = Math.min(RELEASE_MS_MAX, Math.max(RELEASE_MS_MIN, dueMs));
+    release = null;
+  }, releaseDelayMs).unref();
+}
+
 function systemWatch(): MemoryWatch {
-  let gc: ((options: object) => void) | null = null;
   return new MemoryWatch({
     budget: memoryBytes(),
     now: () => performance.now(),
     used,
     buffers: () => v8.getHeapStatistics().external_memory,
-    collect: () => {
-      // Only a context that is created after the flag was set has the function.
-      v8.setFlagsFromString('--expose-gc');
-      gc ??= runInNewContext('gc') as (options: object) => void;
-      // This flavor also returns the heap's empty pages to the system.
-      gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-    },
+    // This flavor also returns the heap's empty pages to the system.
+    collect: () => collect('last-resort'),
   });
+}
+
+function collect(flavor: 'regular' | 'last-resort'): void {
+  // Only a context that is created after the flag was set has the function.
+  v8.setFlagsFromString('--expose-gc');
+  gc ??= runInNewContext('gc') as (options: object) => void;
+  gc({ type: 'major', execution: 'sync', flavor });
 }
 
 function used(): number {

@@ -108,3 +108,14 @@ export function pageCacheBytes(): number {
   const spare = Math.max(0, memoryBytes() - 512 * MIB);
   return Math.min(2048 * MIB, Math.floor(spare / 8));
 }
+
+/**
+ * Returns shared memory that takes room only where it is written, and goes back to the system when
+ * it is freed. V8 maps a growable buffer itself. It takes any other from `calloc`, and once glibc
+ * has freed a large block, it serves all up to that size from its heap, and seldom returns them.
+ *
+ * Give each view its length: one that follows the buffer's is several times slower.
+ */
+export function mapSharedMemory(bytes: number): SharedArrayBuffer {
+  return new SharedArrayBuffer(bytes, { maxByteLength: bytes });
+}

@@ -1,6 +1,6 @@
 import { must } from '../../base/pure/assert.ts';
 import type { Clock } from '../../base/pure/clock.ts';
-import { memoryShare } from '../../base/system/memory.ts';
+import { mapSharedMemory, memoryShare } from '../../base/system/memory.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Connection } from '../../sqlite/wasm/connection.ts';
 import type { FileSystem } from '../../sqlite/wasm/files.ts';
@@ -76,7 +76,7 @@ export class RunnerThread {
 
   /** Returns a buffer for the changed pages of one transaction. */
   takeMemory(): SharedArrayBuffer {
-    return this.#memories.pop() ?? new SharedArrayBuffer(memoryShare('changedPages') & -PAGE_BYTES);
+    return this.#memories.pop() ?? mapSharedMemory(memoryShare('changedPages') & -PAGE_BYTES);
   }
 
   returnMemory(memory: SharedArrayBuffer): void {

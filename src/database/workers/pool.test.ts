@@ -37,13 +37,14 @@ function startFake(threads: FakeThread[], events: ThreadEvents): WorkerThread {
 }
 
 /** A pool whose threads do only what the test tells them. */
-function setUp({ threadsMax = 8, readWorkers = 2 } = {}) {
+function setUp({ threadsMax = 8, readWorkers = 2, hasRoom = true } = {}) {
   const clock = new TestClock();
   const threads: FakeThread[] = [];
   const pool = new WorkerPool({
     clock,
     threadsMax,
     readWorkers,
+    hasRoom: () => hasRoom,
     startThread: (events) => startFake(threads, events),
   });
   const outcomes = new Map<string, string>();
@@ -115,6 +116,17 @@ test('databases take turns, and busy threads that keep finishing start no others
     finish(running());
   }
   assert.deepEqual([order.join(' '), pool.count], ['a1 b1 c1 a2 b2 a3', 1]);
+});
+
+test('without room for a second thread, jobs take turns, but wait for no client', () => {
+  const { database, run, finish, running, pass } = setUp({ hasRoom: false });
+  run(database(), 'write', 'a');
+  run(database(), 'read', 'b');
+  pass(2000);
+  assert.equal(running(), 'a');
+  finish('a', 'open');
+  pass(100);
+  assert.equal(running(), 'b');
 });
 
 test('endless reads of one database leave room for its short reads and for other databases', () => {

@@ -13,7 +13,7 @@ import { assert } from '../../base/pure/assert.ts';
 import type { Clock, Dating, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
-import { checkMemory } from '../../base/system/memory-watch.ts';
+import { checkMemory, releaseSharedMemory } from '../../base/system/memory-watch.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
 import type { Job, Report, Result, StartThread, WorkerThread } from './protocol.ts';
@@ -53,6 +53,8 @@ export interface WorkerPoolOptions {
   readonly threadsMax: number;
   /** Maximum number of threads that run the reads of one database. */
   readonly readWorkers: number;
+  /** Whether the memory for another thread and its job is free. */
+  readonly hasRoom: () => boolean;
 }
 
 /** A database that threads can open. `directory` is for temporary files. */
@@ -168,6 +170,7 @@ export class WorkerPool {
     }
     for (const [{ activity, open }, stopped] of this.#stopping)
       if (activity.queue === queue || open.has(queue) || this.#queues.size === 0) await stopped;
+    releaseSharedMemory();
   }
 
   #writerOf(queue: Queue): Thread | undefined {
@@ -282,7 +285,8 @@ export class WorkerPool {
     if (this.#threads.some(({ activity }) => activity.kind === 'starting')) return;
     // A thread takes memory before its job does, so with little memory the jobs take turns.
     const isWanted = isStalled || this.#threads.length < readWorkers;
-    if (isWanted && this.count < THREADS_MAX[checkMemory()]) this.#start();
+    const fits = this.#options.hasRoom() || this.#threads.every(waitsForClient);
+    if (isWanted && fits && this.count < THREADS_MAX[checkMemory()]) this.#start();
     else
       this.#stall ??= clock.after(STALL_MS, () => {
         this.#stall = null;
@@ -418,6 +422,11 @@ function useOf(activity: Activity): Kind | null {
   if (activity.kind === 'running') return activity.task.kind;
   if (activity.kind === 'interrupted') return 'read';
   return activity.kind === 'kept' ? 'write' : null;
+}
+
+/** Such a thread takes no more memory, and other jobs cannot wait for it. */
+function waitsForClient({ activity }: Thread): boolean {
+  return activity.kind === 'kept' || useOf(activity) === 'stream';
 }
 
 /** Whether the next write needs what this one has left in its connection. */

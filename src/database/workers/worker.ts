@@ -5,7 +5,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { must } from '../../base/pure/assert.ts';
-import { checkMemory } from '../../base/system/memory-watch.ts';
+import { checkMemory, releaseSharedMemory } from '../../base/system/memory-watch.ts';
 import { loadFunctions } from '../../sqlite/functions/load.ts';
 import { MainFileReader } from '../../sqlite/pages/main-file-reader.ts';
 import type { SharedMainFile } from '../../sqlite/pages/main-file.ts';
@@ -39,6 +39,7 @@ const orders = new Orders({
 checkMemory();
 port.on('message', (order: Order<SharedMainFile>) => {
   orders.take(order);
+  if (order.kind === 'close') releaseSharedMemory();
   checkMemory();
 });
 

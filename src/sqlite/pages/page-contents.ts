@@ -21,7 +21,7 @@ export class PageContents {
 
   constructor({ memory, spillPath }: SharedContents) {
     this.memorySlots = memory.byteLength / PAGE_BYTES;
-    this.bytes = Buffer.from(memory);
+    this.bytes = Buffer.from(memory, 0, memory.byteLength);
     this.spill = new SpillFile(spillPath);
   }
 

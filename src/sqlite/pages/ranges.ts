@@ -48,8 +48,8 @@ export class RangeWriter {
   #written = 0;
 
   constructor(memory: SharedArrayBuffer) {
-    this.#memory = Buffer.from(memory);
-    this.#words = new BigInt64Array(memory);
+    this.#memory = Buffer.from(memory, 0, memory.byteLength);
+    this.#words = new BigInt64Array(memory, 0, memory.byteLength / 8);
   }
 
   /** Returns a copy of everything written since the last call. */

@@ -1,5 +1,6 @@
 import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { mapSharedMemory } from '../../base/system/memory.ts';
 import type { Heap } from '../wasm/files.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyReader, isBody } from './body.ts';
@@ -109,7 +110,7 @@ export class PageVersions {
     const { base, committed, spillPath, memoryBytes, spillBytesMax } = options;
     this.share = {
       ...makeIndex(),
-      memory: new SharedArrayBuffer(Math.floor(memoryBytes / PAGE_BYTES) * PAGE_BYTES),
+      memory: mapSharedMemory(Math.floor(memoryBytes / PAGE_BYTES) * PAGE_BYTES),
       spillPath,
       control: this.readers.control,
     };
