@@ -1,0 +1,101 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { until } from '../cluster/nodes.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { logs, volumeTests } from './volume-test.ts';
+
+const test = volumeTests(import.meta.filename, 'python3 -V');
+
+const ALL = [0, 1, 2];
+
+/** Greets a client with its machine's number, runs the client's code, and answers with `result`. */
+const SERVER = `
+import os, signal, socket, sqlite3, sys
+db = sqlite3.connect('a/app.db', isolation_level=None)
+db.executescript('PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS t (v)')
+def append(path, size=1):
+    with open(path, 'ab') as file: file.write(b'x' * size)
+def last_changes(*_):
+    for _ in range(30): db.execute('INSERT INTO t VALUES (1)'); append('a/last')
+    os._exit(0)
+signal.signal(signal.SIGTERM, last_changes)
+server = socket.create_server(('127.0.0.1', int(sys.argv[1])))
+while True:
+    with server.accept()[0] as client:
+        try:
+            client.sendall(os.getcwd()[-1].encode())
+            result = 'done'
+            exec(client.makefile().read())
+            client.sendall(str(result).encode())
+        except ConnectionError: pass`;
+
+/** Three machines with two volumes under the gate. The first has files to move in. */
+async function gatedMachines() {
+  const machines = await Machines.make(ALL.length);
+  const [target, ...ports] = await findFreePorts(1 + ALL.length);
+  const start = async (at: number): Promise<void> => {
+    const proxy = [`--proxy=127.0.0.1:${ports[at]}=127.0.0.1:${target}`, '--gate'];
+    const flags = ['--volume=a', '--volume=b', '--cut-off=10m', '--stop-timeout=1m', ...proxy];
+    await logs(machines.start(at, flags, ['python3', '-c', SERVER, `${target}`]), /proxy listens/);
+  };
+  const open = async (at: number): Promise<{ socket: Socket; active: number }> => {
+    const socket = connect(Number(ports[at]), '127.0.0.1').on('error', () => {});
+    const active = Number(String(await once(socket, 'data')));
+    return { socket, active };
+  };
+  mkdirSync(machines.path(0, 'a'));
+  for (const at of ALL) writeFileSync(machines.path(0, 'a', `old-${at}`), 'old');
+  await Promise.all(ALL.map(start));
+  return Object.assign(machines, {
+    restart: start,
+    open,
+    ask: async (at: number, code: string) => text((await open(at)).socket.end(code)),
+    progress: (at: number) =>
+      statSync(machines.path(at, 'progress'), { throwIfNoEntry: false })?.size ?? 0,
+  });
+}
+
+test('a stop sends the backlog, and a kill keeps the order of volumes', async () => {
+  await using machines = await gatedMachines();
+  const first = await machines.open(0);
+  assert.equal(await text(first.socket.end()), 'done');
+  machines.programs[first.active]?.signal('SIGTERM');
+  assert.equal((await machines.programs[first.active]?.ended())?.code, 0);
+  const count = `result = len(db.execute('SELECT * FROM t').fetchall()), os.stat('a/last').st_size`;
+  assert.equal(await machines.ask((first.active + 1) % 3, count), '(30, 30)');
+  await machines.restart(first.active);
+
+  await machines.ask(0, `append('a/n', 0); append('b/n', 0)`);
+  const { socket, active } = await machines.open(0);
+  socket.end(`while True:
+    db.execute('INSERT INTO t VALUES (1)'); append('a/n'); append('b/n'); append('progress')`);
+  await until('writes', () => machines.progress(active) > 40 || null);
+  await machines.kill(active);
+  const ahead = `result = os.stat('a/n').st_size - os.stat('b/n').st_size`;
+  assert.match(await machines.ask((active + 1) % 3, ahead), /^[01]$/);
+});
+
+test('without a majority, calls return until the backlog is full, but no answer does', async () => {
+  await using machines = await gatedMachines();
+  const { active, socket: first } = await machines.open(0);
+  await text(first.end(`append('a/file')`));
+  const { socket } = await machines.open(active);
+  for (const at of ALL) if (at !== active) await machines.kill(at);
+  socket.end(`append('a/file'); client.sendall(b'stored')
+for _ in range(40): append('a/file', 2 ** 20); append('progress')`);
+  await until('writes', () => machines.progress(active) > 2 || null);
+  for (let seen = 0; machines.progress(active) > seen; await delay(500))
+    seen = machines.progress(active);
+  assert.ok(machines.progress(active) < 10, `${machines.progress(active)} MiB have returned`);
+  const metrics = await (await fetch(`${machines.url(active)}/metrics`)).text();
+  assert.match(metrics, /^quorlite_proxy_bytes_total\{from="application"\} [1-9]/m);
+  assert.equal(socket.bytesRead, 1);
+});
