@@ -54,7 +54,7 @@ export class ExcludedDirectory implements ExcludedFiles {
   }
 
   adopt(path: string, ino: InodeNumber): void {
-    fs.linkSync(this.#at(path), this.#scratch.pathOf(ino));
+    fs.linkSync(this.#at(path), this.#scratch.keepOnDisk(ino));
   }
 
   create(path: string, attributes: Attributes): void {
@@ -65,8 +65,9 @@ export class ExcludedDirectory implements ExcludedFiles {
     if (target !== null) fs.symlinkSync(Buffer.from(target, 'latin1'), this.#at(path));
     else if ((mode & MODE.type) === MODE.directory) fs.mkdirSync(this.#at(path));
     else if ((mode & MODE.type) === MODE.file) {
+      const file = this.#scratch.keepOnDisk(ino);
       this.#scratch.resize(ino, 0);
-      fs.linkSync(this.#scratch.pathOf(ino), this.#at(path));
+      fs.linkSync(file, this.#at(path));
     }
     this.update(path, attributes);
   }

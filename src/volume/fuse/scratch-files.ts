@@ -1,8 +1,10 @@
 import fs from 'node:fs';
 
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
+import { assert } from '../../base/pure/assert.ts';
 import type { ByteRange, Scratch } from '../core/ports.ts';
 import type { InodeNumber } from '../core/protocol.ts';
+import { MemoryFile } from './memory-file.ts';
 
 /** More files are closed, and opened again when they are needed. */
 const OPEN_MAX = 128;
@@ -13,38 +15,64 @@ const MEASURE_MS = 10;
 /** Files stop growing before the node refuses writes, so that a deletion can still be committed. */
 const RESERVED_BYTES = 2 * FREE_BYTES.temporary;
 
-/** Scratch files in a directory that is empty at first. */
+/** The most memory for one file, and for all. A WAL has 4 MiB at SQLite's automatic checkpoint. */
+const MEMORY_BYTES_MAX = { file: 6_291_456, all: 16_777_216 };
+
+const EMPTY = new MemoryFile();
+
+/** Scratch files. Each begins in memory, and moves to an initially empty directory if it grows. */
 export class ScratchFiles implements Scratch {
   readonly #directory: string;
   readonly #open = new Map<InodeNumber, number>();
+  readonly #inMemory = new Map<InodeNumber, MemoryFile>();
+  readonly #onDisk = new Set<InodeNumber>();
+  #memoryBytes = 0;
   #free = { bytes: 0, measuredMs: -Infinity };
 
   constructor(directory: string) {
     this.#directory = directory;
   }
 
-  pathOf(ino: InodeNumber): string {
-    return `${this.#directory}/${ino}`;
+  /** Returns the path of a new file, for a hard link. All its writes will go there at once. */
+  keepOnDisk(ino: InodeNumber): string {
+    assert(!this.#inMemory.has(ino), () => `Inode ${ino} has been written`);
+    this.#onDisk.add(ino);
+    return this.#pathOf(ino);
   }
 
   read(ino: InodeNumber, { position, length }: ByteRange): Uint8Array {
+    if (!this.#onDisk.has(ino))
+      return (this.#inMemory.get(ino) ?? EMPTY).read({ position, length });
     const bytes = Buffer.allocUnsafe(length);
     return bytes.fill(0, fs.readSync(this.#descriptor(ino), bytes, 0, length, position));
   }
 
   write(ino: InodeNumber, position: number, data: Uint8Array): void {
-    for (let at = 0; at < data.length;)
-      at += fs.writeSync(this.#descriptor(ino), data, at, data.length - at, position + at);
+    if (this.#onDisk.has(ino)) return this.#writeToDisk(ino, position, data);
+    const file = this.#inMemory.get(ino) ?? new MemoryFile();
+    const capacity = file.capacityFor(position + data.length);
+    const memoryBytes = this.#memoryBytes + capacity - file.capacity;
+    if (capacity <= MEMORY_BYTES_MAX.file && memoryBytes <= MEMORY_BYTES_MAX.all) {
+      this.#memoryBytes = memoryBytes;
+      this.#inMemory.set(ino, file);
+      return file.write(position, data);
+    }
+    this.#freeMemory(ino);
+    this.#onDisk.add(ino);
+    this.#writeToDisk(ino, 0, file.content);
+    this.#writeToDisk(ino, position, data);
   }
 
   resize(ino: InodeNumber, size: number): void {
-    fs.ftruncateSync(this.#descriptor(ino), size);
+    if (this.#onDisk.has(ino)) fs.ftruncateSync(this.#descriptor(ino), size);
+    else if (size === 0) this.#freeMemory(ino);
+    else this.#inMemory.get(ino)?.cut(size);
   }
 
   remove(ino: InodeNumber): void {
-    const exists = this.#open.has(ino) || fs.existsSync(this.pathOf(ino));
+    if (!this.#onDisk.delete(ino)) return this.#freeMemory(ino);
     this.#close(ino);
-    if (exists) fs.unlinkSync(this.pathOf(ino));
+    fs.rmSync(this.#pathOf(ino), { force: true });
   }
 
   freeBytes(): number {
@@ -56,13 +84,27 @@ export class ScratchFiles implements Scratch {
     return this.#free.bytes;
   }
 
+  #freeMemory(ino: InodeNumber): void {
+    this.#memoryBytes -= this.#inMemory.get(ino)?.capacity ?? 0;
+    this.#inMemory.delete(ino);
+  }
+
+  #writeToDisk(ino: InodeNumber, position: number, data: Uint8Array): void {
+    for (let at = 0; at < data.length;)
+      at += fs.writeSync(this.#descriptor(ino), data, at, data.length - at, position + at);
+  }
+
+  #pathOf(ino: InodeNumber): string {
+    return `${this.#directory}/${ino}`;
+  }
+
   #descriptor(ino: InodeNumber): number {
     const known = this.#open.get(ino);
     if (known !== undefined) return known;
     const [oldest = ino] = this.#open.keys();
     if (this.#open.size === OPEN_MAX) this.#close(oldest);
     const descriptor = fs.openSync(
-      this.pathOf(ino),
+      this.#pathOf(ino),
       fs.constants.O_RDWR | fs.constants.O_CREAT,
       0o600,
     );
