@@ -41,6 +41,7 @@ export class MainFile {
     const found = numbers.map((page) => newer(page) ?? this.#readOwn(page));
     const shared = numbers.filter((_, at) => found[at] === null);
     if (shared.length === numbers.length) return yield* this.fetch(shared);
+    if (found.length === 1) return found[0] as Uint8Array;
     const fetched = yield* this.fetch(shared);
     const data = new Uint8Array(numbers.length * PAGE_BYTES);
     let next = 0;

@@ -100,7 +100,8 @@ export function frameBytesOf(head: Uint8Array): number | null {
 
 /** Whether all bytes are 0. */
 export function isZero(data: Uint8Array): boolean {
-  return data.every((byte) => byte === 0);
+  for (let at = 0; at < data.length; at++) if (data[at] !== 0) return false;
+  return true;
 }
 
 /** Returns a view of exactly these bytes. */

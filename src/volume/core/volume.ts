@@ -17,6 +17,7 @@ import { Names, type RenameMode } from './names.ts';
 import { Outbox } from './outbox.ts';
 import type { ByteRange, VolumePorts } from './ports.ts';
 import type { Attributes, InodeNumber, Steps, VolumeStart } from './protocol.ts';
+import { FileReadAhead } from './read-ahead.ts';
 import { SqliteFiles } from './sqlite-files.ts';
 import { NAME_BYTES_MAX, type NewInode, Tree } from './tree.ts';
 
@@ -55,6 +56,7 @@ export interface VolumeSpace {
 export class Volume {
   readonly #context: VolumeContext;
   readonly #contents: Contents;
+  readonly #ahead: FileReadAhead;
   readonly #tree: Tree;
   readonly #sqlite: SqliteFiles;
   readonly #names: Names;
@@ -69,6 +71,7 @@ export class Volume {
       newToken: () => `${start.tokenPrefix}${tokens++}`,
     };
     this.#contents = new Contents(this.#context);
+    this.#ahead = new FileReadAhead(this.#contents);
     this.#tree = new Tree(this.#context, this.#contents, start);
     this.#sqlite = new SqliteFiles(this.#context, this.#contents, this.#tree);
     this.#names = new Names(this.#context, this.#tree, this.#sqlite);
@@ -116,6 +119,7 @@ export class Volume {
     const inode = this.#tree.get(ino);
     if (size !== undefined) {
       this.#contents.checkRoom(inode, size);
+      this.#ahead.forget(inode);
       yield* this.#sqlite.resize(inode, size);
       if (mode === undefined && Object.keys(others).length === 0) return inode;
     }
@@ -166,7 +170,7 @@ export class Volume {
   }
 
   read(ino: InodeNumber, range: ByteRange): Steps<Uint8Array> {
-    return this.#contents.read(this.#tree.get(ino), range);
+    return this.#ahead.read(this.#tree.get(ino), range);
   }
 
   *write(ino: InodeNumber, { position, data, isMapped }: FileWrite): Steps {
@@ -174,6 +178,7 @@ export class Volume {
     this.#contents.checkRoom(inode, position + data.length);
     inode.isWritten = true;
     if (isMapped && inode.home === 'store') yield* this.#context.outbox.notice(inode, 'mapped');
+    this.#ahead.forget(inode);
     yield* this.#sqlite.write(inode, position, data);
   }
 
@@ -193,6 +198,7 @@ export class Volume {
     const inode = this.#tree.get(ino);
     if (--inode.opens > 0) return;
     inode.isWritten = false;
+    this.#ahead.forget(inode);
     yield* this.#sqlite.onClosed(inode);
     this.#tree.collect(inode);
   }

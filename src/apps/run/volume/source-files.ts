@@ -85,7 +85,7 @@ export async function* entriesOf(files: AsyncIterable<FoundFile>): AsyncGenerato
   for await (const found of files) {
     const { path, file, attributes, type } = found;
     if (type === 'file' && databases.has(companionOf(path)?.main)) continue;
-    const head = type === 'file' ? headOf(file) : Buffer.alloc(0);
+    const head = type === 'file' ? readHead(file) : Buffer.alloc(0);
     if (parsePlaceholder(head.toString()) !== null)
       throw refusal(
         file,
@@ -140,9 +140,12 @@ async function* readWithWal(found: FoundFile): AsyncGenerator<Uint8Array, void> 
 
 /** Returns the first bytes of a regular file, and none if there is no such file. */
 function headOf(file: fs.PathLike): Buffer {
-  const head = Buffer.allocUnsafe(HEAD_BYTES);
   // The name of a journal can also be too long to exist.
-  if (!fs.existsSync(file) || !fs.lstatSync(file).isFile()) return head.subarray(0, 0);
+  return fs.existsSync(file) && fs.lstatSync(file).isFile() ? readHead(file) : Buffer.alloc(0);
+}
+
+function readHead(file: fs.PathLike): Buffer {
+  const head = Buffer.allocUnsafe(HEAD_BYTES);
   const descriptor = fs.openSync(file, 'r');
   try {
     return head.subarray(0, fs.readSync(descriptor, head));
